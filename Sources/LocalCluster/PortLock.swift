@@ -1,7 +1,7 @@
 import Glibc
 
-/// Prevents two new clusters on this machine from choosing the same ports. `cluster up` holds this lock while it
-/// chooses the ports, and until its nodes listen on them.
+/// Prevents two clusters on this machine from taking the same ports. Every command that gives a cluster ports holds
+/// this lock while it chooses or checks them, and until its nodes listen on them.
 public final class PortLock {
     public static let path = "/tmp/suanpan-ports.lock"
     private let descriptor: Int32
@@ -22,8 +22,7 @@ public final class PortLock {
             if isSilent, silence.hasPassed {
                 isSilent = false
                 launcher.progress(
-                    "waiting until another new cluster on this machine has its ports, but at most "
-                        + "\(deadline.seconds) s")
+                    "waiting until another cluster on this machine has its ports, but at most \(deadline.seconds) s")
             }
             Deadline.pause(milliseconds: 20)
         }

@@ -36,42 +36,25 @@ struct ClusterUp: ParsableCommand {
         let launcher = Launcher.interruptible(directory)
         // Ctrl-C also ends the reader of 'cluster up | tee FILE'. The nodes must stop in order all the same.
         if !detach { signal(SIGPIPE, SIG_IGN) }
-        // Only a new cluster chooses ports.
-        var ports: PortLock?
         let hadDirectory = FileStore.names(directory.root) != nil
-        if directory.hasCluster {
-            let running = try directory.state().running
-            guard running.isEmpty else {
-                let dir = directory.flag
-                throw LaunchError.failed(
-                    "the cluster in \(directory.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
-                        + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down")
-            }
-            guard !cluster.isForNewOnly else {
-                throw LaunchError.configuration(
-                    "there is a cluster in \(directory.root) already: start it without these flags, or remove it with "
-                        + "'suanpan cluster purge\(directory.flag)' first")
-            }
-            if let base = cluster.ports { try launcher.changePorts(base: base) }
-            if cluster.allowFaults { try launcher.allowFaults() }
-        } else {
-            let request = try cluster.request()
-            ports = try PortLock(launcher)
-            try launcher.create(request)
-        }
+        let isNew = !directory.hasCluster
+        let request = isNew ? try cluster.request() : nil
+        // A cluster that keeps its ports waits for nobody.
+        let ports = isNew || cluster.ports != nil ? try PortLock(launcher) : nil
+        if let request { try launcher.create(request) } else { try applyFlags(toExisting: launcher) }
         let started = Deadline.now()
         do {
+            defer { ports?.release() }
             try bringUp(launcher)
-            ports?.release()
         } catch {
             let running = try directory.state().running.map(\.nodeID)
-            guard ports == nil, !running.isEmpty, Interrupts.count == 0 else {
+            guard !isNew, !running.isEmpty, Interrupts.count == 0 else {
                 // Stop all processes if the cluster is new, or if the user has pressed Ctrl-C.
                 _ = try? launcher.drain { true }
                 if case LaunchError.interrupted = error {
                     // Nobody has used a new cluster yet. Without it, the user can repeat the same command.
-                    if ports != nil { try launcher.purge(keepsDirectory: hadDirectory) }
-                    Console.note(ports == nil ? "the nodes are stopped again" : "nothing is left of the new cluster")
+                    if isNew { try launcher.purge(keepsDirectory: hadDirectory) }
+                    Console.note(isNew ? "nothing is left of the new cluster" : "the nodes are stopped again")
                 }
                 throw error
             }
@@ -84,6 +67,25 @@ struct ClusterUp: ParsableCommand {
         if detach { return }
         page.start(beside: launcher)
         try launcher.supervise(since: started)
+    }
+
+    /// Changes a stopped cluster as the flags say. Throws an error if it runs, or if a flag is only for new clusters.
+    private func applyFlags(toExisting launcher: Launcher) throws {
+        let directory = launcher.directory
+        let dir = directory.flag
+        let running = try directory.state().running
+        guard running.isEmpty else {
+            throw LaunchError.failed(
+                "the cluster in \(directory.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
+                    + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down")
+        }
+        guard !cluster.isForNewOnly else {
+            throw LaunchError.configuration(
+                "there is a cluster in \(directory.root) already: start it without these flags, or remove it with "
+                    + "'suanpan cluster purge\(dir)' first")
+        }
+        if let base = cluster.ports { try launcher.changePorts(base: base) }
+        if cluster.allowFaults { try launcher.allowFaults() }
     }
 
     private func bringUp(_ launcher: Launcher) throws {

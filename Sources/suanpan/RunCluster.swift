@@ -38,8 +38,6 @@ struct RunCluster {
         self.launcher = launcher
         if let shape {
             Console.note("making a cluster of \(shape.nodes) nodes in \(directory.root)")
-            let ports = try PortLock(.interruptible(directory))
-            defer { ports.release() }
             let plan = try TopologyPlan(
                 nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
             let new = try ScratchCluster(directory, maker: maker, plan, asksBanks: asksBanks)

@@ -14,6 +14,7 @@ struct ScratchCluster {
     let topology: ClusterTopology
 
     private let maker: Maker
+    private let ports: PortLock
     /// The journal of the load on this cluster.
     var journal: String { "\(directory.root)/journal.jsonl" }
     /// The journal of its subscribers.
@@ -48,7 +49,7 @@ struct ScratchCluster {
         try launcher.purge()
     }
 
-    /// Makes the cluster, but does not start it.
+    /// Makes the cluster, but does not start it. Other commands that choose ports wait until `start` has ended.
     ///
     /// - Parameter asksBanks: whether it has simulated banks, and larger payments must ask them.
     init(_ directory: ClusterDirectory, maker: Maker, _ plan: TopologyPlan, asksBanks: Bool = false) throws {
@@ -60,6 +61,7 @@ struct ScratchCluster {
         population = Population.generate(count: Self.participants)
         let request = try Launcher.Request(
             plan: plan, allowFaults: maker != .bench, participants: Self.participants, asksBanks: asksBanks)
+        ports = try PortLock(.interruptible(directory))
         try launcher.create(request)
         if !maker.hasOwnDirectory {
             try LoadSetup.write(
@@ -75,6 +77,7 @@ struct ScratchCluster {
     /// - Parameter foreground: whether the processes end together with this one.
     @discardableResult
     func start(foreground: Bool = true) throws -> (leaders: UInt64, directory: UInt64) {
+        defer { ports.release() }
         let began = Deadline.now()
         try launcher.start(foreground: foreground)
         try launcher.awaitLeaders()

@@ -75,8 +75,8 @@ extension RealProcesses {
         let detached = try cluster.run("cluster", "up", "--detach", "--console")
         #expect(detached.code == 64 && detached.error.contains("suanpan console"), "\(detached)")
 
-        // Far from the ports of all clusters.
-        let port = 40_000 + UInt16(getpid() % 10_000)
+        // Far from the ports of all clusters, and below 32768, where Linux begins to give ports to callers.
+        let port = 31_000 + UInt16(getpid() % 1_000)
         let flags = ["--nodes", "1", "--shards", "1", "--replicas", "1", "--participants", "30"]
         let up = try cluster.start(["cluster", "up", "--console", "--console-port", "\(port)"] + flags)
         try eventually("the address of the console") {

@@ -3,13 +3,11 @@ import Testing
 
 /// Several clusters on one machine, and clusters that are made without a start.
 extension RealProcesses {
-    private func small() throws -> LocalCluster { try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1") }
-
     @Test func twoClustersMadeOneAfterTheOther() throws {
-        let first = try small()
+        let first = try LocalCluster.small()
         defer { first.end() }
         try first.down()
-        let second = try small()
+        let second = try LocalCluster.small()
         defer { second.end() }
         try first.upAgain()
         #expect(try first.node(1).listener.port != second.node(1).listener.port)
@@ -22,38 +20,70 @@ extension RealProcesses {
         #expect(json.out.contains("{\"directory\": \"\(first.directory)\", \"running\": 1, "), "\(json)")
     }
 
-    @Test func aPortOfAnotherClusterIsToldWithTheWayOut() throws {
-        let first = try small()
-        defer { first.end() }
-        let second = try small()
-        defer { second.end() }
-        try second.down()
-        let taken = try first.node(1).listener.port - 1
-        let refused = try second.run("cluster", "up", "--detach", "--ports", "\(taken)")
-        #expect(refused.code == 78 && refused.error.contains("cluster down --dir \(first.directory)'"), "\(refused)")
-        let advice = try #require(refused.error.firstMatch(of: /--ports ([0-9]+)/), "\(refused)")
-        let base = try #require(UInt16(advice.1))
-        try second.mustRun(["cluster", "up", "--detach", "--ports", "\(base)"])
-        #expect(try second.node(1).listener.port == base + 1)
-        #expect(second.text("topology.yaml").contains("port: \(base + 1)\n"))
+    @Test(arguments: [
+        ["cluster", "up", "--nodes", "1", "--shards", "1", "--replicas", "1"], ["demo"],
+        ["bench", "--case", "lone", "--commit", "this"],
+    ])
+    func aNewClusterWaitsForItsPorts(command: [String]) throws {
+        let place = try DiskPlace()
+        defer { place.end() }
+        try interruptWaitForPorts { try place.launch(command + ["--dir", place.clusters]) }
+        #expect(try place.leftovers.isEmpty)
     }
 
-    @Test func aStartThatWaitsForPortsSaysSo() throws {
-        let cluster = try LocalCluster()
+    @Test func aStoppedClusterWaitsOnlyForNewPorts() throws {
+        let cluster = try LocalCluster.small()
         defer { cluster.end() }
+        try cluster.down()
+        let topology = cluster.text("topology.yaml")
+        try interruptWaitForPorts { try cluster.start("cluster", "up", "--ports", "7000") }
+        #expect(cluster.text("topology.yaml") == topology)
+        let up = try withPortLock { try cluster.mustRun(["cluster", "up", "--detach"]) }
+        #expect(!up.error.contains("waiting"), "\(up)")
+    }
+
+    /// Ctrl-C removes a new cluster. A cluster that only gets new ports has payments, and must stay.
+    @Test func anInterruptedStartWithNewPortsKeepsThePayments() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 1, ownNetwork: true)
+        defer { cluster.end() }
+        let payment = Payment(sequence: 1)
+        #expect(try cluster.submit(payment).code == 0)
+        try cluster.down()
+        // The nodes cannot reach each other, so the start waits for a leader.
+        let links = [(1, 2), (1, 3), (2, 3)]
+        for (a, b) in links { try cluster.cut(a, b) }
+        let up = try cluster.start("cluster", "up", "--ports", "7000")
+        try eventually("a node at its new port") { cluster.log(of: 3).contains(":7003 ") }
+        up.signal(SIGINT)
+        let interrupted = try up.wait()
+        #expect(interrupted.code == 130 && interrupted.error.contains("stopped again"), "\(interrupted)")
+        for (a, b) in links { try cluster.cut(a, b, false) }
+        try cluster.upAgain()
+        #expect(try cluster.submit(payment).json["answer"] as? String == "duplicate")
+    }
+
+    /// Starts a command while another cluster chooses its ports. Expects that it waits, says so, and ends at Ctrl-C.
+    private func interruptWaitForPorts(of start: () throws -> Child) throws {
+        try withPortLock {
+            let command = try start()
+            try eventually("the reason of the wait") { command.error.contains("waiting until another cluster") }
+            command.signal(SIGINT)
+            let outcome = try command.wait()
+            #expect(outcome.code == 130, "\(outcome)")
+        }
+    }
+
+    private func withPortLock<Result>(_ body: () throws -> Result) throws -> Result {
         let lock = open("/tmp/suanpan-ports.lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0o666)
         defer { close(lock) }
         let isLocked = flock(lock, LOCK_EX) == 0
         try #require(isLocked)
-        let up = try cluster.start("cluster", "up", "--nodes", "1", "--shards", "1", "--replicas", "1")
-        try eventually("the reason of the wait") { up.error.contains("waiting until another new cluster") }
-        up.signal(SIGINT)
-        #expect(try up.wait().code == 130)
-        #expect(!FileManager.default.fileExists(atPath: cluster.path))
+        return try body()
     }
 
     @Test func aClusterThatCannotBeRememberedStarts() throws {
-        let cluster = try LocalCluster()
+        // The command knows no stopped cluster. In the network of the other tests, it could take the ports of one.
+        let cluster = try LocalCluster(ownNetwork: true)
         defer { cluster.end() }
         let program = ["env", "XDG_STATE_HOME=/proc/none", try LocalCluster.binary(), "cluster"]
         let flags = ["--nodes", "1", "--shards", "1", "--replicas", "1", "--participants", "0"]
@@ -107,4 +137,27 @@ extension RealProcesses {
         try cluster.upAgain()
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
     }
+}
+
+extension TimedProcesses {
+    /// This test runs alone. The advice names the first free ports, which the next cluster of another test would take.
+    @Test func aPortOfAnotherClusterIsToldWithTheWayOut() throws {
+        let first = try LocalCluster.small()
+        defer { first.end() }
+        let second = try LocalCluster.small()
+        defer { second.end() }
+        try second.down()
+        let taken = try first.node(1).listener.port - 1
+        let refused = try second.run("cluster", "up", "--detach", "--ports", "\(taken)")
+        #expect(refused.code == 78 && refused.error.contains("cluster down --dir \(first.directory)'"), "\(refused)")
+        let advice = try #require(refused.error.firstMatch(of: /--ports ([0-9]+)/), "\(refused)")
+        let base = try #require(UInt16(advice.1))
+        try second.mustRun(["cluster", "up", "--detach", "--ports", "\(base)"])
+        #expect(try second.node(1).listener.port == base + 1)
+        #expect(second.text("topology.yaml").contains("port: \(base + 1)\n"))
+    }
+}
+
+extension LocalCluster {
+    fileprivate static func small() throws -> LocalCluster { try up(nodes: 1, shards: 1, "--replicas", "1") }
 }

@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
-/// Clusters of real processes on real disks whose speed is measured. One test at a time: each has the machine for
-/// itself.
+/// Clusters of real processes on real disks that need the machine for themselves, most of them because their speed is
+/// measured. One test runs at a time.
 @Suite(.serialized)
 struct TimedProcesses {}
 

@@ -1,0 +1,35 @@
+import Glibc
+
+/// Finds free ports.
+public enum PortProbe {
+    /// Tests whether this process can listen on an IPv4 address and port now. Returns 0, or the `errno` that says why
+    /// not.
+    public static func hindrance(_ address: String, _ port: UInt16) -> Int32 {
+        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        guard descriptor >= 0 else { return errno }
+        defer { close(descriptor) }
+        var yes: Int32 = 1
+        // The nodes set this option too. With it, a port is free although its last connection is still in TIME_WAIT.
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
+        // `bind` fails if another socket listens there. Do not call `listen`: a node that starts at the same moment
+        // would find its port in use, and end.
+        return withSocketAddress(address, port) { bind(descriptor, $0, $1) } == 0 ? 0 : errno
+    }
+
+    /// Returns the first base, from 7400 on, whose whole block of ports is free on every address that the nodes will
+    /// use, and belongs to no other cluster that this machine knows.
+    static func freeBase(nodes: Int) throws(LaunchError) -> UInt16 {
+        let known = KnownClusters.ports
+        let step = PortBlock(base: PortBlock.firstBase, nodes: nodes).length
+        for base in stride(from: Int(PortBlock.firstBase), to: 32_000, by: step) {
+            let block = PortBlock(base: UInt16(base), nodes: nodes)
+            // Binding to 0.0.0.0 fails if any address of this machine uses the port. So one test for each port covers
+            // all addresses.
+            let ports = (0..<nodes).flatMap { [block.port($0), block.adminPort($0)] }
+            if ports.allSatisfy({ !known.contains($0) && hindrance("0.0.0.0", $0) == 0 }) { return UInt16(base) }
+        }
+        throw .failed(
+            "no block of \(step) ports is free from \(PortBlock.firstBase) to 32000: 'suanpan cluster list' shows the "
+                + "clusters that have them, and 'suanpan cluster purge --dir DIR' removes one")
+    }
+}
