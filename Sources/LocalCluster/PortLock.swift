@@ -1,7 +1,7 @@
 import Glibc
 
 /// Prevents two clusters on this machine from taking the same ports. Every command that gives a cluster ports holds
-/// this lock while it chooses or checks them, and until its nodes listen on them.
+/// this lock meanwhile. If the command also starts the nodes, it holds the lock until they listen.
 public final class PortLock {
     public static let path = "/tmp/suanpan-ports.lock"
     private let descriptor: Int32

@@ -20,11 +20,15 @@ extension RealProcesses {
         #expect(json.out.contains("{\"directory\": \"\(first.directory)\", \"running\": 1, "), "\(json)")
     }
 
-    @Test(arguments: [
-        ["cluster", "up", "--nodes", "1", "--shards", "1", "--replicas", "1"], ["demo"],
-        ["bench", "--case", "lone", "--commit", "this"],
-    ])
-    func aNewClusterWaitsForItsPorts(command: [String]) throws {
+    @Test func aNewClusterWaitsForItsPorts() throws {
+        let cluster = try LocalCluster()
+        defer { cluster.end() }
+        try interruptWaitForPorts { try cluster.start("cluster", "up") }
+        #expect(!FileManager.default.fileExists(atPath: cluster.path))
+    }
+
+    @Test(arguments: [["demo"], ["bench", "--case", "lone", "--commit", "this"]])
+    func aCommandWithItsOwnClusterWaitsForPorts(command: [String]) throws {
         let place = try DiskPlace()
         defer { place.end() }
         try interruptWaitForPorts { try place.launch(command + ["--dir", place.clusters]) }
