@@ -86,6 +86,9 @@ public struct ClusterState: Codable, Hashable, Sendable {
     public var importedVersion: UInt64?
     /// `nil` for a cluster without simulated banks (`--unasked`).
     public var banks: Banks?
+    /// The command that has made the cluster, or has claimed it in order to start it. `nil` after another command has
+    /// told the whole cluster to stop.
+    public var owner: ProcessIdentity?
     /// The `cluster up` that runs in the foreground. The nodes and the banks are its child processes and end with it.
     public var launcher: ProcessIdentity?
     /// How many processors each node may use; `nil` = as many as it needs.

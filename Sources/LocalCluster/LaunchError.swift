@@ -7,6 +7,8 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
     case noCluster(directory: String)
     /// The command needs a running cluster, and the cluster does not run (exit code 69).
     case notRunning(directory: String)
+    /// This command has made or started the cluster, but another command has stopped or claimed it since then.
+    case takenOver(directory: String)
     /// A file is wrong, or the flags contradict the existing cluster (exit code 78).
     case configuration(String)
     /// A target or flag is not possible (exit code 64).
@@ -31,6 +33,9 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
                 + "'suanpan cluster list' shows the clusters of this machine, and --dir names one"
         case .notRunning(let directory):
             "the cluster in \(directory) does not run: start it with 'suanpan cluster up\(Self.flag(directory))'"
+        case .takenOver(let directory):
+            "another command has stopped or started the cluster in \(directory), so this command leaves it alone: "
+                + "'suanpan cluster status\(Self.flag(directory))' shows it"
         case .configuration(let text), .usage(let text), .failed(let text): text
         case .file(let path, let action, let code): "cannot \(action) \(path): \(String(cString: strerror(code)))"
         case .nodeDied(let node, let how, let log, let tail):

@@ -4,26 +4,40 @@ import Wire
 
 /// Signals, restarts, stops and deletes the nodes of a cluster that was started before.
 extension Launcher {
+    /// The processes that run these nodes now. A command reads them once. If it looked again later, it could find the
+    /// processes that a newer command has started.
+    private func processes(of nodes: [NodeID], in state: ClusterState) -> [ClusterState.Node] {
+        nodes.compactMap(state.node).filter(\.isRunning)
+    }
+
     /// Sends a signal to nodes. Returns the nodes that were alive and got the signal.
-    private func signal(_ nodes: [NodeID], _ number: Int32) throws(LaunchError) -> [NodeID] {
-        let state = try directory.state()
-        return nodes.filter { state.node($0)?.process?.signal(number) ?? false }
+    @discardableResult
+    private func signal(_ nodes: [ClusterState.Node], _ number: Int32) -> [NodeID] {
+        nodes.filter { $0.process?.signal(number) ?? false }.map(\.nodeID)
     }
 
     /// Sends SIGKILL, which ends the processes at once, like a crash. Waits until they have ended. The banks end with
     /// the last node.
     public func kill(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
-        let hit = try signal(nodes, SIGKILL)
-        try requireEnd(of: hit, seconds: 5)
+        try kill(processes: processes(of: nodes, in: directory.state()))
+    }
+
+    private func kill(processes nodes: [ClusterState.Node]) throws(LaunchError) -> [NodeID] {
+        let hit = signal(nodes, SIGKILL)
+        try requireEnd(of: nodes, seconds: 5)
         try endBanksWithoutNodes()
         return hit
     }
 
     /// Sends SIGSTOP. The processes freeze, and their connections stay open.
-    public func pause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] { try signal(nodes, SIGSTOP) }
+    public func pause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
+        signal(processes(of: nodes, in: try directory.state()), SIGSTOP)
+    }
 
     /// Sends SIGCONT. Frozen processes continue. The signals that they have missed reach them now.
-    public func resume(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] { try signal(nodes, SIGCONT) }
+    public func resume(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
+        signal(processes(of: nodes, in: try directory.state()), SIGCONT)
+    }
 
     /// Says in which state an interrupted command leaves the nodes, and which command continues. `nil` = there is
     /// nothing left to do.
@@ -85,28 +99,29 @@ extension Launcher {
     /// Sends SIGTERM. The nodes hand over their leadership and end. If some nodes do not end in time, the error names
     /// them. If `hurry` returns true, the wait ends with `LaunchError.interrupted`.
     public func stop(_ nodes: [NodeID], hurry: () -> Bool = { false }) throws(LaunchError) {
-        // A frozen process receives SIGTERM only after it continues.
-        _ = try signal(nodes, SIGCONT)
-        try requireEnd(of: signal(nodes, SIGTERM), seconds: stopSeconds, hurry: hurry)
+        let state = try directory.state()
+        try requireNoStop(in: state)
+        let running = processes(of: nodes, in: state)
+        tellToStop(running)
+        try requireEnd(of: running, seconds: stopSeconds, hurry: hurry)
     }
 
-    private func requireEnd(of nodes: [NodeID], seconds: Int, hurry: () -> Bool = { false }) throws(LaunchError) {
-        let left = try running(of: nodes, after: seconds, hurry: hurry)
+    private func tellToStop(_ nodes: [ClusterState.Node]) {
+        // A frozen process receives SIGTERM only after it continues.
+        signal(nodes, SIGCONT)
+        signal(nodes, SIGTERM)
+    }
+
+    private func requireEnd(
+        of nodes: [ClusterState.Node], seconds: Int, hurry: () -> Bool = { false }
+    ) throws(LaunchError) {
+        awaitEnd(of: nodes.compactMap(\.process), seconds: seconds, hurry: hurry)
+        let left = nodes.filter(\.isRunning)
         guard let first = left.first else { return }
         if hurry() { throw .interrupted }
         let names = left.map { "node \($0.id) (pid \($0.process!.pid))" }.joined(separator: ", ")
         throw .failed(
             "still there after \(seconds) s: \(names); 'suanpan cluster kill \(first.id)\(directory.flag)' ends it")
-    }
-
-    /// Waits until the processes of these nodes have ended, the time is over, or `hurry` returns true. Returns the
-    /// nodes that still run.
-    private func running(
-        of nodes: [NodeID], after seconds: Int, hurry: () -> Bool = { false }
-    ) throws(LaunchError) -> [ClusterState.Node] {
-        let entries = try directory.state().nodes.filter { nodes.contains($0.nodeID) }
-        awaitEnd(of: entries.compactMap(\.process), seconds: seconds, hurry: hurry)
-        return entries.filter(\.isRunning)
     }
 
     /// Waits until these processes have ended, the time is over, or `hurry` returns true.
@@ -126,33 +141,44 @@ extension Launcher {
 
     /// Ends all faults. From now on, no command that runs already starts a node (`untilStopped`).
     ///
-    /// Returns the nodes that run.
-    private func beginStop() throws(LaunchError) -> [NodeID] {
-        guard directory.hasCluster else { throw .noCluster(directory: directory.root) }
-        for step in [forgetFaults, noteStop] {
-            do throws(LaunchError) {
-                try step()
-            } catch {
-                // A full disk cannot take new files. That must not keep the nodes running.
-                progress("\(error)")
+    /// Returns the state of that moment. Its processes are the ones that must end.
+    ///
+    /// - Parameter onlyOwn: whether this process must be the cluster's owner.
+    private func beginStop(onlyOwn: Bool) throws(LaunchError) -> ClusterState {
+        var stopped = try directory.state()
+        if onlyOwn { try requireOwnership(in: stopped) }
+        try despiteFullDisk { () throws(LaunchError) in try forgetFaults(onlyOwn: onlyOwn) }
+        try despiteFullDisk { () throws(LaunchError) in
+            try directory.update { state throws(LaunchError) in
+                if onlyOwn { try requireOwnership(in: state) }
+                findLostProcesses(&state)
+                stopped = state
+                state.stops = (state.stops ?? 0) + 1
+                if state.owner != ProcessIdentity.current { state.owner = nil }
             }
         }
-        return try directory.state().running.map(\.nodeID)
+        return stopped
     }
 
-    private func noteStop() throws(LaunchError) {
-        try directory.update { state in
-            state.stops = (state.stops ?? 0) + 1
-            findLostProcesses(&state)
+    /// Only reports the error of a step. A full disk cannot take new files, but that must not keep the nodes running.
+    private func despiteFullDisk(_ step: () throws(LaunchError) -> Void) throws(LaunchError) {
+        do {
+            try step()
+        } catch {
+            if case .takenOver = error { throw error }
+            progress("\(error)")
         }
     }
 
-    /// Ends the banks, and forgets the processes that have ended. Nodes that newer commands have started stay.
-    private func endStop() throws(LaunchError) {
+    /// Ends the banks, and forgets the processes that have ended. What newer commands have started stays.
+    ///
+    /// - Parameter stopped: the result of `beginStop`.
+    private func endStop(of stopped: ClusterState) throws(LaunchError) {
         try endBanksWithoutNodes()
         // If a full disk cannot take this, the next start does it.
-        try? directory.endShares()
         try? directory.update { state in
+            guard state.owner == nil || state.owner == stopped.owner else { return }
+            state.endShares()
             for index in state.nodes.indices where !state.nodes[index].isRunning { state.nodes[index].process = nil }
             if state.running.isEmpty { state.launcher = nil }
         }
@@ -160,14 +186,16 @@ extension Launcher {
 
     /// Ends all faults, and stops all nodes and then the banks. Returns whether any node was running.
     public func down() throws(LaunchError) -> Bool {
-        let running = try beginStop()
+        let stopped = try beginStop(onlyOwn: false)
+        let running = stopped.running
+        tellToStop(running)
         do throws(LaunchError) {
-            try stop(running, hurry: shouldStop)
+            try requireEnd(of: running, seconds: stopSeconds, hurry: shouldStop)
         } catch {
             if case .interrupted = error { try explainDown() }
             throw error
         }
-        try endStop()
+        try endStop(of: stopped)
         return !running.isEmpty
     }
 
@@ -182,14 +210,17 @@ extension Launcher {
     /// returns true, kills all that still run.
     ///
     /// Returns the nodes that were killed.
-    public func drain(hurry: () -> Bool) throws(LaunchError) -> [NodeID] {
-        let nodes = try beginStop()
-        _ = try signal(nodes, SIGCONT)
-        _ = try signal(nodes, SIGTERM)
-        let left = try running(of: nodes, after: stopSeconds, hurry: hurry).map(\.nodeID)
-        _ = try kill(left)
-        try endStop()
-        return left
+    ///
+    /// - Parameter onlyOwn: whether this process must be the cluster's owner. Then a cluster that another command has
+    ///   stopped or claimed stays as it is, and the error is `LaunchError.takenOver`.
+    public func drain(onlyOwn: Bool = true, hurry: () -> Bool) throws(LaunchError) -> [NodeID] {
+        let stopped = try beginStop(onlyOwn: onlyOwn)
+        let running = stopped.running
+        tellToStop(running)
+        awaitEnd(of: running.compactMap(\.process), seconds: stopSeconds, hurry: hurry)
+        let killed = try kill(processes: running)
+        try endStop(of: stopped)
+        return killed
     }
 
     /// Deletes the cluster with its data, also if its making was cut short. Throws an error if a node still runs.
@@ -244,17 +275,19 @@ extension Launcher {
     ) throws(LaunchError) -> [(program: ClusterProgram, how: String)] {
         var news: [(program: ClusterProgram, how: String)] = []
         for program in requests {
-            // Whoever sees no request finds the process in the cluster's state.
-            defer { unlink(directory.request(program)) }
             var launcher = self
             launcher.stops = FileStore.read(directory.request(program)).flatMap { Int($0) }
             do throws(LaunchError) {
                 try launcher.launch(program, foreground: true)
             } catch {
+                // The request is meant for a newer launcher.
+                if case .takenOver = error { break }
                 // Report the error and continue. An error thrown here would end this process, and all other nodes with
                 // it.
                 news.append((program, "was not started: \(error)"))
             }
+            // Whoever sees no request finds the process in the cluster's state.
+            unlink(directory.request(program))
         }
         let state = try directory.state()
         for program in state.programs {

@@ -27,19 +27,8 @@ public struct Launcher {
         self.progress = progress
     }
 
-    /// The same launcher, but it starts nothing any more after another command has stopped the whole cluster.
-    public func untilStopped() throws(LaunchError) -> Launcher {
-        var launcher = self
-        if stops == nil { launcher.stops = try directory.state().stops ?? 0 }
-        return launcher
-    }
-
-    /// Throws an error if the whole cluster was stopped since `untilStopped`.
-    func requireNoStop(in state: ClusterState) throws(LaunchError) {
-        if let stops, stops != state.stops ?? 0 { throw .notRunning(directory: directory.root) }
-    }
-
-    /// Makes a new cluster in the directory: topology, certificates and data directories. Does not start it.
+    /// Makes a new cluster in the directory: topology, certificates and data directories. Does not start it. This
+    /// process becomes its owner.
     ///
     /// - Parameter isForHere: whether the nodes will run on this machine. Then nothing is made if they could not listen
     ///   on their ports.
@@ -91,6 +80,7 @@ public struct Launcher {
         var state = ClusterState(
             cluster: topology.cluster.description, nodes: nodes, allowFaults: request.allowFaults,
             participants: request.population?.participants.count ?? 0)
+        state.owner = ProcessIdentity.current
         if request.asksBanks { state.banks = ClusterState.Banks() }
         try FileStore.replace(directory.unfinishedFile, with: state.encoded(), mode: 0o600)
         let participants = request.population?.certified ?? []
@@ -124,20 +114,26 @@ public struct Launcher {
         }
     }
 
-    /// Starts all nodes that do not run, and the banks. Ends the faults that have outlived the cluster.
+    /// Starts all nodes that do not run, and the banks. Ends the faults that have outlived the cluster. This process
+    /// must be the owner: see `create` and `claim`.
     ///
     /// - Parameter foreground: whether all of them end together with this process.
     public func start(foreground: Bool) throws(LaunchError) {
         try readTopology()
         try writeTargets()
-        try forgetFaults()
+        try forgetFaults(onlyOwn: true)
         try endBanksWithoutNodes()
         let state = try directory.state()
         let stopped = state.nodes.filter { !$0.isRunning }
         try checkPorts(of: stopped)
         try checkSpace(for: stopped)
         let launcher = try untilStopped()
-        try directory.update { state in state.launcher = foreground ? ProcessIdentity.current : nil }
+        try directory.update { state throws(LaunchError) in
+            try requireOwnership(in: state)
+            // These requests were meant for an earlier launcher.
+            try FileStore.removeAll(directory.requestDirectory)
+            state.launcher = foreground ? ProcessIdentity.current : nil
+        }
         for node in stopped {
             if node.rejoin == .needed, let error = directory.mustRejoin(node) {
                 progress(error.description)
@@ -167,6 +163,7 @@ public struct Launcher {
         var started: ProcessIdentity?
         do throws(LaunchError) {
             try directory.update { state throws(LaunchError) in
+                if foreground, state.launcher != ProcessIdentity.current { throw .takenOver(directory: directory.root) }
                 try requireNoStop(in: state)
                 // A launcher that has died has taken its nodes with it. This program does not belong to it.
                 if let launcher = state.launcher, !launcher.isAlive { state.launcher = nil }

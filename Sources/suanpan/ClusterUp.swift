@@ -47,10 +47,16 @@ struct ClusterUp: ParsableCommand {
             defer { ports?.release() }
             try bringUp(launcher)
         } catch {
-            let running = try directory.state().running.map(\.nodeID)
+            let state = try directory.state()
+            try launcher.requireOwnership(in: state)
+            let running = state.running.map(\.nodeID)
             guard !isNew, !running.isEmpty, Interrupts.count == 0 else {
                 // Stop all processes if the cluster is new, or if the user has pressed Ctrl-C.
-                _ = try? launcher.drain { true }
+                do throws(LaunchError) {
+                    _ = try launcher.drain { true }
+                } catch {
+                    if case .takenOver = error { throw error }
+                }
                 if case LaunchError.interrupted = error {
                     // Nobody has used a new cluster yet. Without it, the user can repeat the same command.
                     if isNew { try launcher.purge(keepsDirectory: hadDirectory) }
@@ -73,17 +79,13 @@ struct ClusterUp: ParsableCommand {
     private func applyFlags(toExisting launcher: Launcher) throws {
         let directory = launcher.directory
         let dir = directory.flag
-        let running = try directory.state().running
-        guard running.isEmpty else {
-            throw LaunchError.failed(
-                "the cluster in \(directory.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
-                    + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down")
-        }
-        guard !cluster.isForNewOnly else {
+        // A wrong flag must not take the cluster from a command that waits for its nodes. If nodes run, `claim` says so.
+        guard try !cluster.isForNewOnly || !directory.state().running.isEmpty else {
             throw LaunchError.configuration(
                 "there is a cluster in \(directory.root) already: start it without these flags, or remove it with "
                     + "'suanpan cluster purge\(dir)' first")
         }
+        try launcher.claim()
         if let base = cluster.ports { try launcher.changePorts(base: base) }
         if cluster.allowFaults { try launcher.allowFaults() }
     }

@@ -12,7 +12,22 @@ extension Launcher {
     /// - Parameter started: when the cluster started.
     func supervise(since started: UInt64) throws {
         Console.note("running in the foreground; Ctrl-C stops the cluster")
-        let stops = try directory.state().stops
+        let killed: [NodeID]
+        do throws(LaunchError) {
+            try watchUntilInterrupt()
+            Console.note("stopping; Ctrl-C again kills")
+            killed = try drain { Interrupts.count > 1 }
+        } catch {
+            guard case .takenOver = error else { throw error }
+            return Console.note("another command has stopped the cluster")
+        }
+        let seconds = (Deadline.now() - started) / 1_000_000_000
+        Console.note(
+            "ran \(seconds) s; " + (killed.isEmpty ? "every node stopped in order" : "killed: \(killed.named)"))
+        throw ExitCode(ExitStatus.interrupted)
+    }
+
+    private func watchUntilInterrupt() throws(LaunchError) {
         var ended: Set<ClusterProgram> = []
         while true {
             // A fault that has killed all nodes starts them again when it ends. It asks for them, and then it leaves
@@ -20,24 +35,16 @@ extension Launcher {
             let wereHeld = areNodesHeld
             for (program, how) in try superviseOnce(ended: &ended) { Console.note("\(program) \(how)") }
             let state = try directory.state()
-            let isOver = state.running.isEmpty && !state.isRestarting && !wereHeld && !areNodesHeld
-            if state.launcher != ProcessIdentity.current || (isOver && state.stops != stops) {
-                return Console.note("another command has stopped the cluster")
-            }
-            if isOver {
+            try requireOwnership(in: state)
+            if state.running.isEmpty, !state.isRestarting, !wereHeld, !areNodesHeld {
+                // Without an owner, the nodes have ended because another command has told them to.
+                guard state.owner != nil else { throw .takenOver(directory: directory.root) }
                 _ = try drain { true }
-                throw LaunchError.failed("no node runs any more: 'suanpan cluster logs\(directory.flag)' shows why")
+                throw .failed("no node runs any more: 'suanpan cluster logs\(directory.flag)' shows why")
             }
-            // Only now, because this process may have been suspended for a long time.
-            if Interrupts.count > 0 { break }
+            if Interrupts.count > 0 { return }
             Deadline.pause(milliseconds: 100)
         }
-        Console.note("stopping; Ctrl-C again kills")
-        let killed = try drain { Interrupts.count > 1 }
-        let seconds = (Deadline.now() - started) / 1_000_000_000
-        Console.note(
-            "ran \(seconds) s; " + (killed.isEmpty ? "every node stopped in order" : "killed: \(killed.named)"))
-        throw ExitCode(ExitStatus.interrupted)
     }
 
     /// Whether a fault keeps nodes from running.

@@ -107,7 +107,8 @@ struct RunCluster {
     /// Stops the nodes in order if the cluster belongs to the run.
     func stop() throws {
         guard isOwn else { return }
-        let killed = try launcher.drain { Interrupts.count > 1 }
+        // The directory belongs to the run, whoever has started its nodes.
+        let killed = try launcher.drain(onlyOwn: false) { Interrupts.count > 1 }
         if !killed.isEmpty, Interrupts.count < 2 { Console.note("killed, because they did not stop: \(killed.named)") }
     }
 

@@ -45,7 +45,7 @@ struct ScratchCluster {
                 "the cluster in \(directory.root) was not made by '\(maker.rawValue)': give it another --dir")
         }
         let launcher = Launcher.local(directory)
-        _ = try launcher.drain { true }
+        _ = try launcher.drain(onlyOwn: false) { true }
         try launcher.purge()
     }
 

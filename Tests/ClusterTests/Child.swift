@@ -81,6 +81,33 @@ final class Child {
         if isRunning { kill(pid, number) }
     }
 
+    /// Suspends it as Ctrl-Z does, and waits until it is suspended.
+    func suspend() throws {
+        signal(SIGSTOP)
+        try awaitWhileRunning("the suspension of '\(command)'") {
+            let stat = FileManager.default.contents(atPath: "/proc/\(pid)/stat") ?? Data()
+            return String(decoding: stat, as: UTF8.self).contains(") T ")
+        }
+    }
+
+    /// Waits until it has opened a file of this name. If the test holds a lock on that file, the process waits there.
+    func awaitOpening(_ name: String) throws {
+        let (files, list) = (FileManager.default, "/proc/\(pid)/fd")
+        try awaitWhileRunning("the wait of '\(command)' for \(name)") {
+            ((try? files.contentsOfDirectory(atPath: list)) ?? []).contains { descriptor in
+                (try? files.destinationOfSymbolicLink(atPath: "\(list)/\(descriptor)"))?.hasSuffix("/\(name)") == true
+            }
+        }
+    }
+
+    /// Waits for a condition that this process brings about. If the process ends first, the error has its output.
+    func awaitWhileRunning(_ what: String, _ condition: () throws -> Bool) throws {
+        try eventually(what, seconds: 60) {
+            guard isRunning else { throw Failure("\(try wait())") }
+            return try condition()
+        }
+    }
+
     /// Waits for the end; a process that takes longer is killed, and that is an error.
     func wait(seconds: Double = 60) throws -> Outcome {
         do {

@@ -70,15 +70,8 @@ extension RealProcesses {
     @Test func olderCommandsLeaveAStoppedClusterAlone() throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }
-        func up(_ flags: String...) throws -> Child {
-            let up = try cluster.start(["cluster", "up", "--json"] + flags)
-            try eventually("the cluster", seconds: 30) {
-                guard up.isRunning else { throw Failure("\(try up.wait())") }
-                return up.out.contains("\"shards\"")
-            }
-            return up
-        }
-        let first = try up("--nodes", "3", "--shards", "1", "--participants", "30", "--unasked")
+        let first = try cluster.upInForeground(
+            ["cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "30", "--unasked"])
         let restart = try cluster.start("cluster", "restart", "all")
         try eventually("node 1 is told to stop") { restart.error.contains("node 1: stopping") }
         try cluster.down()
@@ -87,19 +80,6 @@ extension RealProcesses {
         let left = try first.wait()
         #expect(left.code == 0 && left.error.contains("another command has stopped the cluster"), "\(left)")
         #expect(cluster.processes.isEmpty)
-
-        // Suspended as with Ctrl-Z, the launcher does not see that another command starts the cluster anew. When its
-        // terminal closes, it gets both signals.
-        let second = try up()
-        second.signal(SIGSTOP)
-        try cluster.down()
-        try cluster.upAgain()
-        let nodes = try cluster.status().nodes.map(\.pid)
-        second.signal(SIGHUP)
-        second.signal(SIGCONT)
-        let late = try second.wait()
-        #expect(late.code == 0 && late.error.contains("another command has stopped the cluster"), "\(late)")
-        #expect(try cluster.status().nodes.map(\.pid) == nodes && !nodes.contains(nil))
     }
 
     /// Runs the command that an interrupted command has suggested.

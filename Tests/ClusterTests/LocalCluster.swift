@@ -9,8 +9,8 @@ import Testing
 /// defer { cluster.end() }
 /// try cluster.kill(.leader(of: 1))
 /// ```
-/// Whatever becomes of the test, nothing stays behind: a shell holds the other end of a pipe (the *leash*), and when
-/// that closes, be it by `end` or with the test's own process, it ends the nodes and removes the directory.
+/// Whatever becomes of the test, nothing stays behind: a shell holds the other end of a socket (the *leash*), and
+/// when that closes, be it by `end` or with the test's own process, it ends the nodes and removes the directory.
 final class LocalCluster {
     enum Target: CustomStringConvertible {
         case node(Int)
@@ -59,9 +59,11 @@ final class LocalCluster {
         let files = root + "/output"
         try FileManager.default.createDirectory(atPath: files, withIntermediateDirectories: true)
         var ends: [Int32] = [-1, -1]
-        guard pipe(&ends) == 0 else { throw Failure("no pipe: \(String(cString: strerror(errno)))") }
-        // No other child may hold the test's end, or the leash would not feel it go.
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+        // No other child may hold the test's end, or the leash would not feel it go. Unlike `pipe`, this call sets the
+        // flag at once, before another test can start a child.
+        guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
+            throw Failure("no socket pair: \(String(cString: strerror(errno)))")
+        }
         defer { close(ends[0]) }
         leashInput = ends[1]
         let hold = """
@@ -184,6 +186,26 @@ final class LocalCluster {
 
     /// Starts a whole cluster again after it went down.
     func upAgain() throws { try mustRun(["cluster", "up", "--detach"]) }
+
+    /// Runs this `cluster up` in the foreground, and waits until the cluster is ready.
+    func upInForeground(_ arguments: [String]) throws -> Child {
+        let up = try start(arguments)
+        try up.awaitWhileRunning("the cluster") { up.error.contains("running in the foreground") }
+        return up
+    }
+
+    /// Holds a lock of the cluster's directory meanwhile. A command that needs the lock waits at that step.
+    func holding<Result>(_ lock: String, _ body: () throws -> Result) throws -> Result {
+        let descriptor = open("\(path)/\(lock)", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw Failure("cannot open \(lock): \(String(cString: strerror(errno)))") }
+        defer {
+            // A child that another test starts at this moment still has a copy of the descriptor.
+            flock(descriptor, LOCK_UN)
+            close(descriptor)
+        }
+        try eventually("the lock \(lock)") { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }
+        return try body()
+    }
 
     // MARK: - Processes
 

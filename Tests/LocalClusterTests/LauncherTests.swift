@@ -217,14 +217,68 @@ import Testing
     @Test func aLauncherDoesNotStartWhatWasRequestedBeforeAStop() throws {
         let launcher = launcher()
         try launcher.create(try request())
-        // This launcher does not look for requests.
-        let parent = try #require(ProcessIdentity(pid: getppid()))
-        try directory.update { $0.launcher = parent }
+        try giveClusterToAnotherLauncher()
         #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1)]) }
         #expect(try !launcher.down())
+        try directory.update { $0.launcher = ProcessIdentity.current }
         var ended: Set<ClusterProgram> = []
         #expect(try launcher.superviseOnce(ended: &ended).map(\.program) == [.node(NodeID(1))])
         #expect(try directory.state().running.isEmpty)
+    }
+
+    @Test func aRequestIsOnlyForTheLauncherOfItsTime() throws {
+        let launcher = launcher()
+        try launcher.create(try request())
+        try giveClusterToAnotherLauncher()
+        #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1)]) }
+        // An older launcher neither starts the node nor removes the request.
+        var ended: Set<ClusterProgram> = []
+        #expect(try launcher.superviseOnce(ended: &ended).isEmpty)
+        #expect(try directory.state().running.isEmpty)
+        #expect(FileStore.names(directory.root + "/requests")?.count == 1)
+        // A newer launcher does not start a node because of that request.
+        try launcher.claim()
+        try launcher.start(foreground: true)
+        _ = try launcher.kill([NodeID(1)])
+        _ = try launcher.superviseOnce(ended: &ended)
+        #expect(try directory.state().running.map(\.id) == [2, 3])
+        _ = try launcher.down()
+    }
+
+    @Test func aStopThatEndsLateLeavesANewerLauncherAlone() throws {
+        var launcher = launcher(script: "trap '' TERM; echo ready; exec sleep 60")
+        try launcher.create(try request())
+        try launcher.startNode(NodeID(1), foreground: false)
+        #expect(Deadline(seconds: 10).await { directory.logTail(NodeID(1)).isEmpty ? nil : true } == true)
+        let other = launcher
+        // This happens while the stop waits for node 1.
+        launcher.shouldStop = {
+            _ = try? other.kill([NodeID(1)])
+            try? giveClusterToAnotherLauncher()
+            return false
+        }
+        #expect(try launcher.down())
+        #expect(try directory.state().launcher?.pid == getppid())
+    }
+
+    @Test func anOlderCommandStopsNoNodeOfANewerStart() throws {
+        let launcher = launcher()
+        try launcher.create(try request())
+        let older = try launcher.untilStopped()
+        _ = try launcher.down()
+        try launcher.start(foreground: false)
+        try giveClusterToAnotherLauncher()
+        #expect(throws: LaunchError.self) { try older.stop([NodeID(1)]) }
+        #expect(throws: LaunchError.self) { try older.drain { true } }
+        #expect(try directory.state().running.count == 3)
+        #expect(try launcher.drain(onlyOwn: false) { false }.isEmpty)
+        #expect(try directory.state().running.isEmpty)
+    }
+
+    /// Leaves the state as `cluster up` does in another process. That launcher does not look for requests.
+    private func giveClusterToAnotherLauncher() throws {
+        let other = try #require(ProcessIdentity(pid: getppid()))
+        try directory.update { state in (state.owner, state.launcher) = (other, other) }
     }
 
     @Test func aNodeWithoutADiskKeepsNoOtherDown() throws {

@@ -73,9 +73,12 @@ extension Launcher {
     }
 
     /// Ends all faults because the whole cluster stops, or has stopped. Starts no node.
-    func forgetFaults() throws(LaunchError) {
+    ///
+    /// - Parameter onlyOwn: whether this process must be the cluster's owner.
+    func forgetFaults(onlyOwn: Bool) throws(LaunchError) {
         let lock = try lockFaults()
         defer { close(lock) }
+        if onlyOwn { try requireOwnership(in: directory.state()) }
         var list = try directory.faultList()
         let ended = list.faults
         let commands = ended.compactMap(\.restart) + list.commands

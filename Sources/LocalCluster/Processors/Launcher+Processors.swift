@@ -30,12 +30,14 @@ extension Launcher {
 
 extension ClusterDirectory {
     /// Removes the limits of all nodes, and their groups. Nodes that run continue without limits.
-    public func endShares() throws(LaunchError) {
-        try update { state in
-            guard state.cpus != nil else { return }
-            ProcessorGroups.ofThisMachine?.remove(state.cluster)
-            state.cpus = nil
-        }
+    public func endShares() throws(LaunchError) { try update { $0.endShares() } }
+}
+
+extension ClusterState {
+    mutating func endShares() {
+        guard cpus != nil else { return }
+        ProcessorGroups.ofThisMachine?.remove(cluster)
+        cpus = nil
     }
 }
 

@@ -68,7 +68,7 @@ struct ClusterHeal: ParsableCommand {
         guard launcher.directory.hasCluster else { return }
         // Nodes end together with their launcher, if it was in the foreground. Then none of them should start again.
         let isOver = try parent != nil && launcher.directory.state().launcher == parent
-        if purge || isOver { _ = try launcher.drain { true } } else { _ = try launcher.heal() }
+        if purge || isOver { _ = try launcher.drain(onlyOwn: false) { true } } else { _ = try launcher.heal() }
         if purge { try launcher.purge() }
     }
 }

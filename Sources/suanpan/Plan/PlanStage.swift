@@ -68,7 +68,7 @@ final class PlanStage {
     }
 
     private func discard() throws {
-        _ = try cluster.launcher.drain { true }
+        _ = try cluster.launcher.drain(onlyOwn: false) { true }
         try cluster.remove()
         cluster.endWatch()
         isGone = true

@@ -1,0 +1,39 @@
+/// Keeps an old command away from a cluster that another command has stopped, and perhaps started again.
+///
+/// A command can be suspended between any two of its steps, for example by Ctrl-Z, and can continue hours later. So a
+/// check protects only a change under the same lock, or a signal to a process that was read together with the check.
+extension Launcher {
+    /// Makes this process the owner of a cluster that exists already. Throws an error if the cluster runs.
+    public func claim() throws(LaunchError) {
+        try directory.update { state throws(LaunchError) in
+            let (running, dir) = (state.running, directory.flag)
+            guard running.isEmpty else {
+                throw .failed(
+                    "the cluster in \(directory.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
+                        + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down")
+            }
+            state.owner = ProcessIdentity.current
+        }
+    }
+
+    /// Throws an error if another command has stopped or claimed the cluster since this process became its owner.
+    ///
+    /// A stop can be interrupted. The nodes that are left still belong to their launcher in the foreground.
+    public func requireOwnership(in state: ClusterState) throws(LaunchError) {
+        guard state.owner ?? state.launcher == ProcessIdentity.current else {
+            throw .takenOver(directory: directory.root)
+        }
+    }
+
+    /// The same launcher, but it starts and stops no node any more after another command has stopped the whole cluster.
+    public func untilStopped() throws(LaunchError) -> Launcher {
+        var launcher = self
+        if stops == nil { launcher.stops = try directory.state().stops ?? 0 }
+        return launcher
+    }
+
+    /// Throws an error if the whole cluster was stopped since `untilStopped`.
+    func requireNoStop(in state: ClusterState) throws(LaunchError) {
+        if let stops, stops != state.stops ?? 0 { throw .notRunning(directory: directory.root) }
+    }
+}
