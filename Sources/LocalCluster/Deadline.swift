@@ -19,6 +19,17 @@ public struct Deadline: Sendable {
     /// A signal ends the pause early.
     public static func pause(milliseconds: Int) { usleep(UInt32(milliseconds) * 1_000) }
 
+    /// A long pause that ends as soon as `isOver` returns true. A signal alone is not enough for that: it may come
+    /// before the pause, or reach another thread.
+    public static func pause(milliseconds: Int, unless isOver: () -> Bool) {
+        let end = now() + UInt64(milliseconds) * 1_000_000
+        while !isOver() {
+            let moment = now()
+            guard moment < end else { return }
+            pause(milliseconds: min(50, Int((end - moment) / 1_000_000) + 1))
+        }
+    }
+
     /// Checks the condition every `every` milliseconds, and returns its first value that is not `nil`. Returns `nil`
     /// when the time is over.
     public func await<T>(every: Int = 50, _ condition: () throws -> T?) rethrows -> T? {

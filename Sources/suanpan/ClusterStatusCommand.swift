@@ -65,7 +65,7 @@ struct ClusterStatusCommand: ParsableCommand {
             } else {
                 Console.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.directory)))
             }
-            for _ in 0..<20 where Interrupts.count == 0 { Deadline.pause(milliseconds: 50) }
+            Deadline.pause(milliseconds: 1_000) { Interrupts.count > 0 }
         }
         throw ExitCode(ExitStatus.interrupted)
     }

@@ -22,8 +22,7 @@ extension RealProcesses {
         #expect(settled.json["window"] as? Int == 1 && settled.json["payments"] as? Int == 2, "\(settled)")
 
         // 17 had paid 1000 in advance, and the central bank has collected the rest.
-        try eventually("the ledger has the settlement") { try cluster.money(of: 2) == 10_400 }
-        #expect(try cluster.money(of: 17) == 0 && cluster.money(of: 18) == 0)
+        try eventually("every shard has the settlement") { try [2, 17, 18].map(cluster.money) == [10_400, 0, 0] }
         #expect(try cluster.centralBank() == [2: 10_400, 17: 0, 18: 0])
         let csv = try cluster.mustRun(["window", "positions", "1", "--csv"]).out
         #expect(csv.hasPrefix("window,participant,") && csv.contains("\n1,17,156,5200,0,-5200,4200,1,0,\n"), "\(csv)")
@@ -67,18 +66,36 @@ extension RealProcesses {
         defer { cluster.end() }
         try cluster.mustRun(["central-bank", "--delay", "1m"])
         try cluster.mustRun(["window", "cut-off"])
-        let settle = try cluster.start("settle")
-        try eventually("the central bank has booked window 1") { try cluster.bookedWindow() == 1 }
-        settle.signal(SIGINT)
-        let interrupted = try settle.wait()
-        #expect(interrupted.code == 130 && interrupted.out.isEmpty, "\(interrupted)")
-        #expect(interrupted.error.contains("interrupted: 'suanpan settle"), "\(interrupted)")
+        // Ctrl-C comes before the wait begins: the command still waits for the books of the central bank.
+        let early = try cluster.holding("cluster.lock") {
+            let settle = try cluster.start("settle")
+            try settle.awaitOpening("cluster.lock")
+            settle.signal(SIGINT)
+            return settle
+        }
+        try expectInterruption(of: early)
+        #expect(try cluster.bookedWindow() == 1)
+        // Ctrl-C comes after the command has been at the central bank.
+        let late = try cluster.holding("cluster.lock") {
+            let settle = try cluster.start("settle")
+            try settle.awaitOpening("cluster.lock")
+            return settle
+        }
+        try late.awaitWhileRunning("the visit at the central bank") { !late.hasOpened("cluster.lock") }
+        late.signal(SIGINT)
+        try expectInterruption(of: late)
         #expect(try cluster.mustRun(["window", "--json"]).json["settled"] as? Int == 0)
         // The central bank answers again and again, but each answer is lost.
         try cluster.mustRun(["central-bank", "--delay", "0", "--lose-replies", "100"])
-        let unanswered = try cluster.run("settle", "--timeout", "1")
+        let unanswered = try cluster.run("settle", "--timeout", "3")
         #expect(unanswered.code == 1, "\(unanswered)")
         #expect(unanswered.error.matches(of: /asking until it does/).count == 1, "\(unanswered)")
+    }
+
+    private func expectInterruption(of settle: Child) throws {
+        let interrupted = try settle.wait(seconds: 20)
+        #expect(interrupted.code == 130 && interrupted.out.isEmpty, "\(interrupted)")
+        #expect(interrupted.error.contains("interrupted: 'suanpan settle"), "\(interrupted)")
     }
 
     @Test func aSettlementThatIsKilledGoesOn() throws {

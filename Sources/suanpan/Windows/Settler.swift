@@ -79,7 +79,7 @@ struct Settler {
             return (booking, bank.behaviour, bank.losesAnswer())
         }
         if behaviour.delayMilliseconds > 0 {
-            Deadline.pause(milliseconds: behaviour.delayMilliseconds)
+            Deadline.pause(milliseconds: behaviour.delayMilliseconds) { Interrupts.count > 0 }
             // Ctrl-C ends the pause early, before the answer has come.
             if Interrupts.count > 0 { return nil }
         }
