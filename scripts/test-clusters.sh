@@ -10,11 +10,11 @@ say() { printf '\n%(%T)T  %s\n' -1 "$*"; }
 test=(swift test --configuration release --disable-testable-imports --disable-xctest)
 
 # Only the simulator's own build can contain known bugs, which the simulator must find. It is made during the first
-# tests, because they wait most of their time.
+# tests, because they wait most of their time. It has the lowest priority, or the nodes would wait for the processors.
 swift package resolve
 log=$(mktemp)
-SUANPAN_MUTATIONS=1 swift build --configuration release --product simulator --scratch-path .build/mutations \
-    >"$log" 2>&1 &
+SUANPAN_MUTATIONS=1 nice -n 19 swift build --configuration release --product simulator \
+    --scratch-path .build/mutations >"$log" 2>&1 &
 simulator=$!
 trap 'kill "$simulator" 2>/dev/null || true; rm -f "$log"' EXIT
 

@@ -94,6 +94,11 @@ extension LocalCluster {
         }
         return bank
     }
+
+    /// Banks usually have one second for an answer. On a busy machine, that is not always enough.
+    func giveTimeToAnswer(_ banks: ClosedRange<Int>) throws {
+        for bank in banks { try mustRun(["participants", "set", "\(bank)", "--answer-time", "15s"]) }
+    }
 }
 
 /// The simulated banks that belong to a cluster.
@@ -115,7 +120,7 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "kill", "banks"])
         let silent = try cluster.run("load", "--rate", "100", "--duration", "3s")
         #expect(silent.error.contains("no bank answers"), "\(silent)")
-        let stopped = try cluster.run("cluster", "status")
+        let stopped = try cluster.run("cluster", "status", "--wait", "20s")
         #expect(stopped.code == 0 && stopped.out.contains("\nbanks  stopped: "), "\(stopped)")
         try cluster.mustRun(["cluster", "restart", "banks"])
         #expect(try cluster.status().banks?.answering == 30)

@@ -1,5 +1,6 @@
 import Foundation
 import Testing
+import Wire
 
 extension RealProcesses {
     @Test func aLostDiskComesBackAsANewReplica() throws {
@@ -22,7 +23,8 @@ extension RealProcesses {
         ])
         .wait()
         #expect(alone.code == 78 && alone.error.contains("cluster rejoin 2"), "\(alone)")
-        #expect(try cluster.status().shards.allSatisfy { $0.leader != nil }, "the others go on")
+        // The others go on.
+        try cluster.awaitLeaders()
 
         // Leaders change in the middle of it: the order is given again until every group has the new replica.
         let rejoin = try cluster.start("cluster", "rejoin", "2")
@@ -37,9 +39,12 @@ extension RealProcesses {
         #expect(back.code == 0, "\(back)")
         let report = try #require(try cluster.report(of: cluster.node(2)))
         #expect(report.incarnation == 2)
-        let reports = try cluster.status().nodes.compactMap { try cluster.report(of: $0) }
-        let led = reports.flatMap(\.shards).filter { $0.role == "leader" }
-        #expect(Set(led.map(\.id)) == [0, 1, 2, 3, 4])
+        var led: [NodeStatus.Shard] = []
+        try eventually("the reports of all leaders") {
+            let reports = try cluster.status().nodes.compactMap { try cluster.report(of: $0) }
+            led = reports.flatMap(\.shards).filter { $0.role == "leader" }
+            return Set(led.map(\.id)) == [0, 1, 2, 3, 4]
+        }
         for shard in led {
             let own = shard.replicas.filter { $0.node == 2 }.map { "incarnation \($0.incarnation), \($0.part)" }
             #expect(own == ["incarnation 2, voter"], "shard \(shard.id)")
@@ -61,7 +66,7 @@ extension RealProcesses {
         let before = try load.finish()
         #expect(Load.ends.contains(before.code), "\(before)")
         try cluster.awaitCaughtUp()
-        let leader = try #require(try cluster.leader(of: shard))
+        let leader = try cluster.awaitLeader(of: shard)
         let victim = leader % 3 + 1
         try cluster.kill(.node(victim))
         try flipABit(of: payment, in: "\(cluster.path)/node-\(victim)/data/segment-0000000001.log")
@@ -92,7 +97,7 @@ extension RealProcesses {
             #expect(altered.json["answer"] as? String == "idConflict", "\(altered)")
             if other == leader {
                 try cluster.restart(.node(leader))
-                try eventually("a leader of shard \(shard)") { try cluster.leader(of: shard) != nil }
+                _ = try cluster.awaitLeader(of: shard)
             }
         }
         #expect(try cluster.node(victim).state == "running")
@@ -112,19 +117,23 @@ extension RealProcesses {
     /// Waits until neither the node nor `cluster status` tells of damage any more.
     private func awaitRepair(of node: Int, in cluster: LocalCluster) throws {
         try eventually("node \(node) to be repaired") {
-            try cluster.node(node).state == "running" && cluster.node(node).out.isEmpty
+            let entry = try cluster.node(node)
+            return entry.state == "running" && entry.out.isEmpty
         }
     }
 
     @Test func aDamagedCheckpoint() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1)
         defer { cluster.end() }
-        // A checkpoint is due after 128 MiB of entries, a million payments.
-        let load = try cluster.start(
-            "load", "--rate", "200000", "--batch", "2000", "--duration", "7s", "--json"
-        ).wait(seconds: 60)
-        #expect(Load.ends.contains(load.code), "\(load)")
-        let victim = try #require(try cluster.leader(of: 1)) % 3 + 1
+        // A checkpoint is due after 128 MiB of entries, a million payments. A slow machine needs several loads.
+        var payments = 0
+        try eventually("more than a million payments", seconds: 120) {
+            let load = try cluster.run("load", "--rate", "200000", "--batch", "2000", "--duration", "7s", "--json")
+            #expect(Load.ends.contains(load.code), "\(load)")
+            payments += load.json["accepted"] as? Int ?? 0
+            return payments > 1_100_000
+        }
+        let victim = try cluster.awaitLeader(of: 1) % 3 + 1
         let data = "\(cluster.path)/node-\(victim)/data"
         func checkpoints() throws -> [String] {
             try FileManager.default.contentsOfDirectory(atPath: data)

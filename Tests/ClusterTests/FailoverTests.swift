@@ -58,7 +58,7 @@ extension TimedProcesses {
         defer { cluster.end() }
         let load = try Load(cluster, rate: 1_000, seconds: 8)
         try load.awaitSecond(1)
-        let paused = try #require(try cluster.leader(of: 1))
+        let paused = try cluster.awaitLeader(of: 1)
         let led = try cluster.shards(ledBy: paused)
         try cluster.pause(.node(paused))
         let moment = Date()

@@ -7,7 +7,7 @@ extension RealProcesses {
     @Test func aNodeThatIsCutOffLosesItsShardsAlsoAfterARestart() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--allow-faults")
         defer { cluster.end() }
-        let victim = try #require(try cluster.leader(of: 1))
+        let victim = try cluster.awaitLeader(of: 1)
         func isReplaced() throws -> Bool {
             guard let leader = try cluster.leader(of: 1) else { return false }
             return leader != victim
@@ -24,7 +24,7 @@ extension RealProcesses {
         try cluster.kill(.node(victim))
         try cluster.restart(.node(victim))
         try eventually("the new process has the fault too") { try report()?.revision ?? 0 > 0 }
-        #expect(try isReplaced())
+        #expect(try cluster.awaitLeader(of: 1) != victim)
         let status = try cluster.run("cluster", "status")
         #expect(status.out.contains("broken on purpose, cut between"), "\(status)")
 

@@ -25,31 +25,27 @@ extension RealProcesses {
         try cluster.mustRun(up + ["--detach"])
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
 
-        let restart = try cluster.start("cluster", "restart", "1,2")
-        try eventually("node 1 is told to stop") { restart.error.contains("node 1: stopping") }
-        restart.signal(SIGINT)
+        // The command needs this lock after it has stopped node 1, in order to start that node again.
+        let restart = try cluster.holding("faults.lock") {
+            let restart = try cluster.start("cluster", "restart", "1,2")
+            try restart.awaitOpening("faults.lock")
+            restart.signal(SIGINT)
+            return restart
+        }
         let restarted = try restart.wait()
         let states = "started: node 1\nnot restarted yet: node 2\nto continue: suanpan cluster restart 2 "
         #expect(restarted.code == 130 && restarted.error.contains(states), "\(restarted)")
         try goOn(cluster, after: restarted)
         try eventually("all nodes run") { try cluster.status().nodes.allSatisfy { $0.state == "running" } }
 
-        // The command wakes node 2 to stop it. Frozen again at once, node 2 cannot end. The condition must be quick:
-        // an awake node 2 needs only some milliseconds to end.
-        let nodes = try cluster.status().nodes
-        let frozen = try #require(nodes.first { $0.id == 2 }?.pid)
-        let others = nodes.filter { $0.id != 2 }.compactMap(\.pid)
-        let down = try cluster.start("cluster", "down")
-        try eventually("nodes 1 and 3 end") {
-            kill(frozen, SIGSTOP)
-            // A process that is ending has no command line any more.
-            return others.allSatisfy { FileManager.default.contents(atPath: "/proc/\($0)/cmdline")?.isEmpty ?? true }
+        let stopped = try blocking(2, of: cluster) {
+            let down = try cluster.start("cluster", "down")
+            try down.awaitWhileRunning("only node 2 is left") {
+                try cluster.status().nodes.filter { $0.state != "stopped" }.map(\.id) == [2]
+            }
+            down.signal(SIGINT)
+            return try down.wait()
         }
-        try eventually("only node 2 is left") {
-            try cluster.status().nodes.filter { $0.state != "stopped" }.map(\.id) == [2]
-        }
-        down.signal(SIGINT)
-        let stopped = try down.wait()
         let halves = "stopped: nodes 1, 3\nstill stopping: node 2\n"
         #expect(stopped.code == 130 && stopped.error.contains(halves), "\(stopped)")
         try goOn(cluster, after: stopped)
@@ -72,14 +68,35 @@ extension RealProcesses {
         defer { cluster.end() }
         let first = try cluster.upInForeground(
             ["cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "30", "--unasked"])
-        let restart = try cluster.start("cluster", "restart", "all")
-        try eventually("node 1 is told to stop") { restart.error.contains("node 1: stopping") }
+        let restart = try cluster.holding("faults.lock") {
+            let restart = try cluster.start("cluster", "restart", "all")
+            try restart.awaitOpening("faults.lock")
+            try restart.suspend()
+            return restart
+        }
         try cluster.down()
+        restart.signal(SIGCONT)
         let restarted = try restart.wait()
         #expect(restarted.code == 69 && restarted.error.contains("does not run"), "\(restarted)")
         let left = try first.wait()
         #expect(left.code == 0 && left.error.contains("another command has stopped the cluster"), "\(left)")
         #expect(cluster.processes.isEmpty)
+    }
+
+    /// Keeps a node from ending meanwhile: the node reads its certificate again, and finds a pipe that stays silent.
+    private func blocking(_ node: Int, of cluster: LocalCluster, _ body: () throws -> Outcome) throws -> Outcome {
+        let pid = try #require(try cluster.node(node).pid)
+        let path = "\(cluster.path)/certificates/node-\(node).pem"
+        try #require(rename(path, path + ".kept") == 0 && mkfifo(path, 0o600) == 0)
+        kill(pid, SIGHUP)
+        var pipe: Int32 = -1
+        try eventually("node \(node) reads its certificate") {
+            pipe = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC)
+            return pipe >= 0
+        }
+        defer { close(pipe) }
+        try #require(rename(path + ".kept", path) == 0)
+        return try body()
     }
 
     /// Runs the command that an interrupted command has suggested.

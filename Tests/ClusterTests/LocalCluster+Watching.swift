@@ -18,7 +18,10 @@ struct ClusterStatus: Decodable {
         var address: String
         var admin: String
         var out: [Out]
+        var accepted: Int?
 
+        /// Whether its process is awake, but has not answered.
+        var owesAnswer: Bool { pid != nil && state != "paused" && accepted == nil }
         /// Address and port of the TLS listener.
         var listener: (address: String, port: UInt16) {
             let parts = address.split(separator: ":")
@@ -53,7 +56,14 @@ struct ClusterStatus: Decodable {
 }
 
 extension LocalCluster {
+    /// On a busy machine, a node may need longer for its answer than the command waits. Then this asks again.
     func status() throws -> ClusterStatus {
+        var status = try statusNow()
+        for _ in 0..<4 where status.nodes.contains(where: \.owesAnswer) { status = try statusNow() }
+        return status
+    }
+
+    private func statusNow() throws -> ClusterStatus {
         let outcome = try run("cluster", "status", "--json")
         // 4 and 5 tell that some replicas do not count.
         guard [0, 4, 5].contains(outcome.code) else { throw Failure("\(outcome)") }
@@ -68,6 +78,20 @@ extension LocalCluster {
     }
 
     func leader(of shard: Int) throws -> Int? { try status().shards.first { $0.id == shard }?.leader }
+
+    /// The leader of a shard. Waits for it, because a busy machine can cause an election at any moment.
+    func awaitLeader(of shard: Int) throws -> Int {
+        var found: Int?
+        try eventually("a leader of shard \(shard)") {
+            found = try leader(of: shard)
+            return found != nil
+        }
+        return found!
+    }
+
+    func awaitLeaders() throws {
+        try eventually("a leader of every shard") { try status().shards.allSatisfy { $0.leader != nil } }
+    }
 
     /// Soon after the start of three nodes, shards may still move to their preferred leaders.
     func awaitPreferredLeaders() throws {

@@ -178,7 +178,14 @@ final class LocalCluster {
         return outcome
     }
 
-    func kill(_ target: Target) throws { try mustRun(["cluster", "kill", "\(target)"]) }
+    func kill(_ target: Target) throws {
+        try eventually("the kill of \(target)") {
+            let outcome = try run("cluster", "kill", "\(target)")
+            guard outcome.code == 0 || outcome.error.contains("has no leader now") else { throw Failure("\(outcome)") }
+            return outcome.code == 0
+        }
+    }
+
     func pause(_ target: Target) throws { try mustRun(["cluster", "pause", "\(target)"]) }
     func resume(_ target: Target) throws { try mustRun(["cluster", "resume", "\(target)"]) }
     func restart(_ target: Target) throws { try mustRun(["cluster", "restart", "\(target)"]) }

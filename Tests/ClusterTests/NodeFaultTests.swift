@@ -84,10 +84,10 @@ extension RealProcesses {
             toFile: "\(cluster.path)/topology.yaml", atomically: true, encoding: .utf8)
         try cluster.upAgain()
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
-        let leader = try #require(try cluster.leader(of: 1))
-        let metrics = try cluster.metrics(of: leader)
-        let entries = try #require(metrics["suanpan_commit_seconds_count"])
-        let seconds = try #require(metrics["suanpan_commit_seconds_sum"])
+        // A node counts the entries that it has committed as the leader, and the leader may have changed.
+        let metrics = try (1...3).map(cluster.metrics)
+        let entries = metrics.compactMap { $0["suanpan_commit_seconds_count"] }.reduce(0, +)
+        let seconds = metrics.compactMap { $0["suanpan_commit_seconds_sum"] }.reduce(0, +)
         // Each entry goes to another city, and its confirmation comes back.
         #expect(entries > 0 && seconds >= 0.04 * entries, "\(seconds) s for \(entries) entries")
     }

@@ -37,6 +37,9 @@ extension RealProcesses {
             (try? HTTP.get("/healthz", port: cluster.node(3).adminPort).body)?.contains("no leader has taken it in")
                 == true
         }
+        try eventually("the others are connected to it") {
+            [1, 2].allSatisfy { cluster.log(of: $0).contains("event=\"peer connected\" peer=3.2") }
+        }
         // A number that nobody has would cost every shard a replica.
         let mistyped = try cluster.run("cluster", "rejoin", "3", "--incarnation", "7")
         #expect(mistyped.code == 1 && mistyped.error.contains("connected as incarnation 2"), "\(mistyped)")

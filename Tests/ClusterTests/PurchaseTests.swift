@@ -8,6 +8,7 @@ extension RealProcesses {
     @Test func aPurchaseIsPaidOnce() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
+        try cluster.giveTimeToAnswer(18...20)
         let banks = [
             try cluster.startBanks("--participants", "18,20", "--reject", "0"),
             try cluster.startBanks("--participants", "19", "--reject", "1:accountLacksMoney"),
@@ -58,6 +59,7 @@ extension RealProcesses {
     @Test func aPurchaseOutlivesItsProgram() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
+        try cluster.giveTimeToAnswer(18...19)
         let banks = [
             try cluster.startBanks("--participants", "18", "--reject", "0"),
             try cluster.startBanks("--participants", "19", "--reject", "1:accountBlocked"),

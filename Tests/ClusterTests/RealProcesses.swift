@@ -16,7 +16,8 @@ struct RealProcesses {
         #expect(status.nodes.allSatisfy { $0.state == "running" && !$0.city.isEmpty && !$0.dataCentre.isEmpty })
         #expect(Set(status.nodes.compactMap(\.pid)) == Set(cluster.processes))
         #expect(status.shards.map(\.id) == [1, 2, 3, 4])
-        #expect(status.shards.allSatisfy { $0.leader != nil && $0.term > 0 && Set($0.replicas) == [1, 2, 3] })
+        #expect(status.shards.allSatisfy { $0.term > 0 && Set($0.replicas) == [1, 2, 3] })
+        try cluster.awaitLeaders()
 
         // What the Tab key asks for after 'suanpan cluster kill '.
         let question = ["---completion", "cluster", "kill", "--", "positional@0", "3", "0"]

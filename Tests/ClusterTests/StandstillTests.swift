@@ -9,6 +9,8 @@ extension RealProcesses {
         defer { cluster.end() }
         let load = try Load(cluster, rate: 1_000, seconds: 3)
         #expect(Load.ends.contains(try load.finish().code))
+        // Only the disk of node 3 stays, so that disk must have every payment.
+        try cluster.awaitCaughtUp()
         try cluster.down()
         for node in [1, 2] {
             try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data")
