@@ -87,14 +87,14 @@ public struct ClusterState: Codable, Hashable, Sendable {
     /// `nil` for a cluster without simulated banks (`--unasked`).
     public var banks: Banks?
     /// The command that has made the cluster, or has claimed it in order to start it. `nil` after another command has
-    /// told the whole cluster to stop.
+    /// told the whole cluster to stop, or has started it without a claim.
     public var owner: ProcessIdentity?
     /// The `cluster up` that runs in the foreground. The nodes and the banks are its child processes and end with it.
     public var launcher: ProcessIdentity?
     /// How many processors each node may use; `nil` = as many as it needs.
     public var cpus: Double?
     var restart: Restart?
-    /// How often the whole cluster was told to stop; `nil` = never.
+    /// How often the whole cluster was told to stop, or was claimed for a new start; `nil` = never.
     public internal(set) var stops: Int?
     /// The next step on the way to a new certificate authority; `nil` = there is no new one on its way.
     var newAuthority: AuthorityStep?

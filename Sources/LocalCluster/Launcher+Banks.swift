@@ -49,7 +49,8 @@ extension Launcher {
             throw .usage("this cluster has no banks of its own: 'suanpan bank\(directory.flag)' simulates some")
         }
         guard !state.running.isEmpty else { throw .notRunning(directory: directory.root) }
-        _ = try killBanks()
+        try requireNoStop(in: state)
+        if let process = banks.process { _ = killBanks(process) }
         try bringUp(.banks)
         guard try areBanksReady(after: banks.process) else { throw .failed(bankSilence) }
     }

@@ -225,19 +225,24 @@ extension Launcher {
 
     /// Deletes the cluster with its data, also if its making was cut short. Throws an error if a node still runs.
     ///
-    /// - Parameter keepsDirectory: whether the cluster's directory stays, even if it is empty.
-    public func purge(keepsDirectory: Bool = false) throws(LaunchError) {
-        if try !removeUnfinished() { try removeFiles() }
+    /// - Parameters:
+    ///   - onlyOwn: whether this process must be the cluster's owner.
+    ///   - keepsDirectory: whether the cluster's directory stays, even if it is empty.
+    public func purge(onlyOwn: Bool = false, keepsDirectory: Bool = false) throws(LaunchError) {
+        // A cluster that is half made has no owner yet.
+        let wasUnfinished = try onlyOwn ? false : removeUnfinished()
+        if !wasUnfinished { try removeFiles(onlyOwn: onlyOwn) }
         // This removes the directory only if it is empty. Other files of the user stay, for example journals.
         if !keepsDirectory { rmdir(directory.root) }
     }
 
-    private func removeFiles() throws(LaunchError) {
+    private func removeFiles(onlyOwn: Bool) throws(LaunchError) {
         guard directory.hasCluster else { throw .noCluster(directory: directory.root) }
         // Nobody can start a node meanwhile. Nothing is written, because the disk may be full.
         let lock = try directory.lock(directory.lockFile)
         defer { close(lock) }
         var state = try directory.state()
+        if onlyOwn { try requireOwnership(in: state) }
         findLostProcesses(&state)
         let running = state.running
         guard running.isEmpty else {

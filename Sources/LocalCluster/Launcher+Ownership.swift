@@ -4,16 +4,25 @@
 /// check protects only a change under the same lock, or a signal to a process that was read together with the check.
 extension Launcher {
     /// Makes this process the owner of a cluster that exists already. Throws an error if the cluster runs.
+    ///
+    /// For older commands, this counts as a stop. So it does not matter how the nodes have ended.
     public func claim() throws(LaunchError) {
         try directory.update { state throws(LaunchError) in
-            let (running, dir) = (state.running, directory.flag)
-            guard running.isEmpty else {
-                throw .failed(
-                    "the cluster in \(directory.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
-                        + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down")
-            }
+            try requireNoNodes(in: state)
             state.owner = ProcessIdentity.current
+            state.stops = (state.stops ?? 0) + 1
+            // A launcher that was killed may have left some.
+            state.endShares()
         }
+    }
+
+    /// Throws an error if a node runs.
+    public func requireNoNodes(in state: ClusterState) throws(LaunchError) {
+        let (running, dir) = (state.running, directory.flag)
+        guard !running.isEmpty else { return }
+        throw .failed(
+            "the cluster in \(directory.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
+                + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down")
     }
 
     /// Throws an error if another command has stopped or claimed the cluster since this process became its owner.

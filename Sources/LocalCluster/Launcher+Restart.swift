@@ -21,7 +21,7 @@ extension Launcher {
         var left = nodes.filter { !running.contains($0) } + nodes.filter { running.contains($0) }
         var started: [NodeID] = []
         var faults: [LaunchError] = []
-        defer { try? directory.update { $0.restart = nil } }
+        defer { try? directory.update { if $0.restart?.process == ProcessIdentity.current { $0.restart = nil } } }
         do throws(LaunchError) {
             while let node = left.first {
                 if try directory.state().node(node)?.isRunning ?? false {
@@ -60,7 +60,10 @@ extension Launcher {
         if shouldStop() { throw .interrupted }
         // From now on `cluster status` says that the node is starting, even while it does not run.
         let restart = ProcessIdentity.current.map { ClusterState.Restart(process: $0, node: node.rawValue) }
-        try directory.update { $0.restart = restart }
+        try directory.update { state throws(LaunchError) in
+            try requireNoStop(in: state)
+            state.restart = restart
+        }
         let topology = try directory.topology()
         let deadline = Deadline(seconds: catchUpSeconds)
         var awaited: [NodeID] = []

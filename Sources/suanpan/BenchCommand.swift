@@ -147,8 +147,8 @@ struct BenchSuite {
             }
             return result
         } catch {
-            let isStopped = (try? cluster.launcher.drain { true }) != nil
-            if isStopped, case LaunchError.interrupted = error { try? cluster.remove() }
+            _ = try? cluster.launcher.drain { true }
+            if case LaunchError.interrupted = error { try? cluster.remove() }
             throw error
         }
     }

@@ -22,7 +22,8 @@ extension BenchRun {
         let victim = NodeID(busiest.id)
         let led = status.shards.filter { $0.leader == victim.rawValue }.map(\.id)
         let gone = LaunchError.failed("node \(victim) was gone before it could be killed")
-        guard let entry = try cluster.directory.state().node(victim), let process = entry.process else { throw gone }
+        guard let entry = try cluster.directory.state().node(victim), let process = try cluster.process(of: victim)
+        else { throw gone }
         // Read the CPU time of the node now, because it is lost when the process ends.
         meter.end(Self.name(victim), try reading(entry))
         let killed = Deadline.now()

@@ -59,7 +59,7 @@ struct ClusterUp: ParsableCommand {
                 }
                 if case LaunchError.interrupted = error {
                     // Nobody has used a new cluster yet. Without it, the user can repeat the same command.
-                    if isNew { try launcher.purge(keepsDirectory: hadDirectory) }
+                    if isNew { try launcher.purge(onlyOwn: true, keepsDirectory: hadDirectory) }
                     Console.note(isNew ? "nothing is left of the new cluster" : "the nodes are stopped again")
                 }
                 throw error
@@ -75,29 +75,26 @@ struct ClusterUp: ParsableCommand {
         try launcher.supervise(since: started)
     }
 
-    /// Changes a stopped cluster as the flags say. Throws an error if it runs, or if a flag is only for new clusters.
+    /// Changes a stopped cluster as the flags say, and claims it. Throws an error if it runs, or if a flag is only for
+    /// new clusters.
     private func applyFlags(toExisting launcher: Launcher) throws {
         let directory = launcher.directory
         let dir = directory.flag
-        // A wrong flag must not take the cluster from a command that waits for its nodes. If nodes run, `claim` says so.
-        guard try !cluster.isForNewOnly || !directory.state().running.isEmpty else {
+        try launcher.requireNoNodes(in: directory.state())
+        guard !cluster.isForNewOnly else {
             throw LaunchError.configuration(
                 "there is a cluster in \(directory.root) already: start it without these flags, or remove it with "
                     + "'suanpan cluster purge\(dir)' first")
         }
-        try launcher.claim()
         if let base = cluster.ports { try launcher.changePorts(base: base) }
         if cluster.allowFaults { try launcher.allowFaults() }
+        // Do this last. A wrong flag must not take the cluster from a launcher that waits for its nodes.
+        try launcher.claim()
     }
 
     private func bringUp(_ launcher: Launcher) throws {
         let directory = launcher.directory
-        if let cpus {
-            try launcher.shareProcessors(cpus: cpus)
-        } else {
-            // A launcher that was killed may have left some.
-            try directory.endShares()
-        }
+        if let cpus { try launcher.shareProcessors(cpus: cpus, onlyOwn: true) }
         try launcher.start(foreground: !detach)
         try launcher.awaitLeaders()
         try DirectoryImport.generated(in: directory, launcher: launcher)

@@ -130,7 +130,7 @@ final class DemoFailover {
         let led = status.groups.filter { $0.leader == busiest.id }
         takeovers = led.map { Takeover(shard: $0.id, term: $0.term) }
         let payment = try DemoPayment(cluster: cluster, subscribers: subscribers).pay(in: led.map { ShardID($0.id) })
-        guard let process = try cluster.directory.state().node(victim)?.process, process.signal(SIGKILL) else {
+        guard let process = try cluster.process(of: victim), process.signal(SIGKILL) else {
             throw LaunchError.failed("node \(victim) was gone before it could be killed: see its node.log")
         }
         killed = Deadline.now()

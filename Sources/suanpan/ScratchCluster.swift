@@ -86,6 +86,13 @@ struct ScratchCluster {
         return ((leaders - began) / 1_000_000, (Deadline.now() - leaders) / 1_000_000)
     }
 
+    /// The process of a node, in order to send it a signal. Throws an error if another command has taken the cluster.
+    func process(of node: NodeID) throws -> ProcessIdentity? {
+        let state = try directory.state()
+        try launcher.requireOwnership(in: state)
+        return state.node(node)?.process
+    }
+
     func status() throws -> ClusterStatus { try directory.status(topology) }
 
     /// The certificates of so many service bureaus. Each one names its part of all participants, large and small ones.
@@ -98,7 +105,9 @@ struct ScratchCluster {
     }
 
     func remove() throws {
-        for file in [journal, bankLog, maker.mark(directory)] { unlink(file) }
-        try launcher.purge()
+        // The next run may have made its cluster in the same directory.
+        try launcher.purge(onlyOwn: !maker.hasOwnDirectory)
+        for file in [journal, maker.mark(directory)] { unlink(file) }
+        rmdir(directory.root)
     }
 }

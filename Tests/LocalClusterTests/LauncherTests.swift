@@ -273,6 +273,21 @@ import Testing
         #expect(try directory.state().running.count == 3)
         #expect(try launcher.drain(onlyOwn: false) { false }.isEmpty)
         #expect(try directory.state().running.isEmpty)
+        #expect(throws: LaunchError.self) { try older.purge(onlyOwn: true) }
+        #expect(directory.hasCluster)
+    }
+
+    @Test func aNewStartAfterAKillEndsTheRightsOfOlderCommands() throws {
+        let launcher = launcher()
+        try launcher.create(try request())
+        let older = try launcher.untilStopped()
+        try launcher.claim()
+        #expect(throws: LaunchError.self) { try older.startNode(NodeID(1), foreground: false) }
+        // This process starts the cluster without a claim, as 'cluster restart' does.
+        try directory.update { $0.owner = ProcessIdentity(pid: getppid()) }
+        try launcher.startNode(NodeID(1), foreground: false)
+        #expect(try directory.state().owner == nil)
+        _ = try launcher.down()
     }
 
     /// Leaves the state as `cluster up` does in another process. That launcher does not look for requests.

@@ -6,10 +6,15 @@
 extension Launcher {
     /// Limits all nodes, those that run and those that start later. Replaces earlier shares. They last until
     /// `ClusterDirectory.endShares`, or until the cluster stops.
-    public func shareProcessors(cpus: Double) throws(LaunchError) {
+    ///
+    /// - Parameter onlyOwn: whether this process must be the cluster's owner.
+    public func shareProcessors(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
         let quota = try ProcessorQuota(cpus: cpus)
         let machine = try ProcessorGroups.usable()
-        try directory.update { $0.cpus = cpus }
+        try directory.update { state throws(LaunchError) in
+            if onlyOwn { try requireOwnership(in: state) }
+            state.cpus = cpus
+        }
         let state = try directory.state()
         do throws(LaunchError) {
             for node in state.nodes {
