@@ -10,7 +10,10 @@ public enum Operation: Hashable, Sendable {
     case replaceReplica(shard: ShardID, with: ReplicaID)
     /// Begins the credits from one shard to another again, after one of the two has lost entries. The destination then
     /// corrects what it has credited. Only the leader of the source does this.
-    case restartCredits(source: ShardID, destination: ShardID)
+    ///
+    /// A change of the leader can lose the order. So repeat the order with the same `ticket`, which is any number that
+    /// no other order has, until the reply is `done`. Without a ticket, every order is a new one.
+    case restartCredits(source: ShardID, destination: ShardID, ticket: UInt64? = nil)
 }
 
 public struct OperateRequest: ClientMessage, Hashable {
@@ -68,10 +71,11 @@ extension Operation: WireValue {
         case .recoverShard(let shard):
             writer.u8(5)
             writer.id(shard)
-        case .restartCredits(let source, let destination):
-            writer.u8(6)
+        case .restartCredits(let source, let destination, let ticket):
+            writer.u8(ticket == nil ? 6 : 7)
             writer.id(source)
             writer.id(destination)
+            if let ticket { writer.u64(ticket) }
         }
     }
 
@@ -82,6 +86,7 @@ extension Operation: WireValue {
         case 2: self = .replaceReplica(shard: try reader.id(), with: try ReplicaID(decoding: &reader))
         case 5: self = .recoverShard(try reader.id())
         case 6: self = .restartCredits(source: try reader.id(), destination: try reader.id())
+        case 7: self = .restartCredits(source: try reader.id(), destination: try reader.id(), ticket: try reader.u64())
         default: throw .invalid(field: "operation", value: UInt64(tag))
         }
     }

@@ -36,12 +36,14 @@ struct CreditRestarts {
     /// Orders the restarts, and waits until no credits are stopped any more. Credits that run are not harmed.
     func restart(_ streams: [Stream]) throws {
         var left = streams
+        var ticket = UInt64.random(in: 0...UInt64.max)
         while true {
-            left = try left.filter { try !order($0) }
+            left = try left.filter { try !order($0, ticket: ticket) }
             if left.isEmpty {
                 // A source may have lost an earlier restart, and learns of it only now. Then it needs another order.
                 let patience = Deadline(seconds: 3)
                 left = try patience.await { () -> [Stream]? in try stopped().isEmpty ? [] : nil } ?? stopped()
+                ticket &+= 1
             }
             if left.isEmpty { return }
             if Interrupts.count > 0 { throw LaunchError.interrupted }
@@ -55,15 +57,16 @@ struct CreditRestarts {
         }
     }
 
-    /// Returns whether the source has taken the order.
-    private func order(_ stream: Stream) throws -> Bool {
+    /// Returns whether the source has committed the restart. Before that, a change of its leader would lose the order.
+    private func order(_ stream: Stream, ticket: UInt64) throws -> Bool {
         if Interrupts.count > 0 { return false }
         do {
             let reply = try client.operate(
-                .restartCredits(source: stream.source, destination: stream.destination), at: .leader(stream.source))
+                .restartCredits(source: stream.source, destination: stream.destination, ticket: ticket),
+                at: .leader(stream.source))
             switch reply.result {
-            case .started: return true
-            case .notNow: return false
+            case .done: return true
+            case .started, .notNow: return false
             default: throw LaunchError.failed(reply.message)
             }
         } catch is ClientError {

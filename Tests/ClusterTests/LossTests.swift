@@ -4,7 +4,10 @@ import Testing
 /// What is left of payments after their shard has lost most of its disks.
 extension RealProcesses {
     /// The replica that is left was frozen for some seconds. So it lacks payments that other shards have credited.
-    @Test func creditsBeginAgainAfterALoss() throws {
+    ///
+    /// - Parameter losesLeader: whether another shard loses its leader while the restart of its credits waits.
+    @Test(arguments: [false, true])
+    func creditsBeginAgainAfterALoss(losesLeader: Bool) throws {
         let cluster = try LocalCluster.up(nodes: 6, shards: 4)
         defer { cluster.end() }
         let load = try Load(cluster, rate: 500, seconds: 120)
@@ -18,7 +21,16 @@ extension RealProcesses {
         for node in lost { try FileManager.default.removeItem(atPath: "\(cluster.path)/node-\(node)/data") }
         try cluster.resume(.node(kept))
 
-        let recovered = try cluster.run("cluster", "recover", "--accept-loss")
+        let recover = try cluster.start("cluster", "recover", "--accept-loss")
+        if losesLeader {
+            var leader: Int?
+            try recover.awaitWhileRunning("the order for the credits of shard 2") {
+                leader = (1...6).first { cluster.log(of: $0).contains("restartCredits(source: 2, destination: 3") }
+                return leader != nil
+            }
+            try cluster.kill(.node(try #require(leader)))
+        }
+        let recovered = try recover.wait()
         #expect(recovered.code == 0, "\(recovered)")
         load.interrupt()
         let loaded = try load.finish()
@@ -29,9 +41,12 @@ extension RealProcesses {
 
         // The lost payments belong to a window that no shard had closed. So its sum is 0.
         try cluster.mustRun(["window", "cut-off"])
-        try eventually("all shards close the window") {
-            try cluster.mustRun(["window"]).out.contains("\n     1  closed\n")
+        var windows = ""
+        try? eventually("all shards close the window") {
+            windows = try cluster.mustRun(["window"]).out
+            return windows.contains("\n     1  closed\n")
         }
+        try #require(windows.contains("\n     1  closed\n"))
         let settled = try cluster.mustRun(["settle"])
         #expect(settled.out.contains("window 1 is settled"), "\(settled)")
     }

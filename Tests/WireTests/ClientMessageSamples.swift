@@ -80,6 +80,7 @@ enum Samples {
         .transferLeadership(shard: ShardID(3), to: NodeID(1)), .transferLeadership(shard: ShardID(3), to: nil),
         .replaceReplica(shard: ShardID(1), with: replica),
         .recoverShard(ShardID(4)), .restartCredits(source: ShardID(2), destination: ShardID(3)),
+        .restartCredits(source: ShardID(2), destination: ShardID(3), ticket: 9),
     ]
 
     static func instruction(_ n: UInt64) -> Instruction {

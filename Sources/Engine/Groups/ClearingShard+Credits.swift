@@ -96,11 +96,18 @@ extension ClearingShard {
 
     /// An operator orders that the credits to another shard begin again. The order waits for a moment, until the
     /// destination has confirmed what is on its way. Otherwise these credits could be booked in another window.
-    func restartCredits(to destination: ShardID, now: MonotonicTime) {
+    func restartCredits(to destination: ShardID, ticket: UInt64?, now: MonotonicTime) {
         let slot = Int(destination.rawValue)
-        // No batches are closed while a restart waits. So a repeated order must not make it wait longer.
+        if let ticket, !outgoing[slot].tickets.insert(ticket).inserted { return }
+        // No batches are closed while a restart waits. So another order must not make it wait longer.
         if outgoing[slot].restartDue == nil { outgoing[slot].restartDue = now + .seconds(1) }
         isQuiet = false
+    }
+
+    /// Whether every restart that this leader has taken is committed, so that the next leader knows it too.
+    func hasCommittedRestarts(to destination: ShardID) -> Bool {
+        let stream = outgoing[Int(destination.rawValue)]
+        return stream.restartDue == nil && stream.stagedRestart <= ledger.lastClosed(to: destination).number.restart
     }
 
     /// Whether a restart waits. Then no further batches are closed.
@@ -122,6 +129,7 @@ extension ClearingShard {
             // After the last possible restart, the order changes nothing. It must not wait for ever.
             let number = min(max(last.restart, outgoing[slot].knownRestart) + 1, BatchNumber.maximumRestart)
             guard open.builder.add(CreditRestart(destination: destination, number: number)) else { continue }
+            outgoing[slot].stagedRestart = number
             outgoing[slot].knownRestart = number
             outgoing[slot].restartDue = nil
         }

@@ -25,6 +25,10 @@ struct OutgoingStream {
     var knownRestart: UInt32 = 0
     /// An operator has ordered a restart. It is logged at this time, or earlier if all batches are confirmed.
     var restartDue: MonotonicTime?
+    /// The highest restart that this leader has put into an entry, applied or not.
+    var stagedRestart: UInt32 = 0
+    /// The orders for restarts that this leader has taken. An operator repeats an order to hear whether it is done.
+    var tickets: Set<UInt64> = []
 }
 
 /// What a leader remembers in memory about the credits from one other shard.

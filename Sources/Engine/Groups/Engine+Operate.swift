@@ -7,7 +7,7 @@ extension Operation {
     fileprivate var shard: ShardID {
         switch self {
         case .transferLeadership(let shard, _), .replaceReplica(let shard, _), .recoverShard(let shard),
-            .restartCredits(let shard, _):
+            .restartCredits(let shard, _, _):
             shard
         }
     }
@@ -41,18 +41,18 @@ extension Engine {
         case .replaceReplica(_, let replica):
             group.raft.mayChangeMembership ? replaceReplica(of: group, with: replica) : nil
         case .recoverShard: recoverAlone(group)
-        case .restartCredits(_, let destination): restartCredits(of: group, to: destination)
+        case .restartCredits(_, let destination, let ticket): restartCredits(of: group, to: destination, ticket)
         }
     }
 
-    private func restartCredits(of group: Group, to destination: ShardID) -> OperateReply? {
+    private func restartCredits(of group: Group, to destination: ShardID, _ ticket: UInt64?) -> OperateReply? {
         guard let source = group.clearing, groups.isClearing(destination), destination != group.shard else {
             return OperateReply(
                 .unknownShard, message: "no credits go from shard \(group.shard) to shard \(destination)")
         }
         guard source.isReady else { return nil }
-        source.restartCredits(to: destination, now: now)
-        return OperateReply(.started)
+        source.restartCredits(to: destination, ticket: ticket, now: now)
+        return OperateReply(source.hasCommittedRestarts(to: destination) ? .done : .started)
     }
 
     private func transferLeadership(of group: Group, to node: NodeID?) -> OperateReply {

@@ -8,12 +8,12 @@ import Wire
 struct CreditRestartTests {
     /// Gives the order until a leader takes it. A new leader is not ready at once.
     private func order(
-        from source: ShardID, to destination: ShardID, _ scenario: Scenario
+        from source: ShardID, to destination: ShardID, ticket: UInt64? = nil, _ scenario: Scenario
     ) throws -> OperateReply {
         var reply: OperateReply?
         for _ in 0..<100 where reply == nil {
             scenario.operatorClient.frames = []
-            scenario.operate(.restartCredits(source: source, destination: destination), shard: source)
+            scenario.operate(.restartCredits(source: source, destination: destination, ticket: ticket), shard: source)
             reply = scenario.operatorClient.reply(to: 77)
             if reply == nil { scenario.cluster.run(milliseconds: 10) }
         }
@@ -63,6 +63,31 @@ struct CreditRestartTests {
             cluster.run(milliseconds: 600)
         }
         #expect(cluster.confirmedBatches(from: source, to: destination) == BatchNumber.start(of: 1).rawValue)
+    }
+
+    @Test("are done only when they are committed, whenever the leader dies", arguments: [nil, 0, 500, 990, 1_500])
+    func repeatedUntilDone(leaderDiesAfter milliseconds: UInt64?) throws {
+        // Each group has three nodes of its own. The destination confirms nothing, so the restart waits for a second.
+        let scenario = try Scenario(EngineCluster(.sample(nodes: 9, shards: 2)))
+        let cluster = scenario.cluster
+        let (source, destination, creditor) = try scenario.crossing()
+        for node in try #require(cluster.topology.placement(of: destination)).nodes { cluster.kill(node) }
+        #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
+        cluster.run(milliseconds: 50)
+        func ask() throws -> OperateReply.Result {
+            try order(from: source, to: destination, ticket: 7, scenario).result
+        }
+        #expect(try ask() == .started)
+        if let milliseconds {
+            cluster.run(milliseconds: .init(milliseconds))
+            cluster.kill(try #require(cluster.leader(of: source)))
+            try cluster.require(cluster.leader(of: source) != nil)
+        }
+        for _ in 0..<30 where try ask() != .done { cluster.run(milliseconds: 100) }
+        #expect(try ask() == .done)
+        // Each leader restarts the credits once at most, however often it hears the order.
+        let restarts: UInt32 = milliseconds == 1_500 ? 2 : 1
+        #expect(cluster.confirmedBatches(from: source, to: destination) == BatchNumber.start(of: restarts).rawValue)
     }
 
     @Test("leave all credits in their windows, also if an entry is under way that closes a batch")
