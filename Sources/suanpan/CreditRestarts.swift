@@ -38,7 +38,15 @@ struct CreditRestarts {
         var left = streams
         var ticket = UInt64.random(in: 0...UInt64.max)
         while true {
-            left = try left.filter { try !order($0, ticket: ticket) }
+            var failure = ""
+            left = try left.filter { stream in
+                do {
+                    return try !order(stream, ticket: ticket)
+                } catch let error as ClientError {
+                    failure = " (\(error))"
+                    return true
+                }
+            }
             if left.isEmpty {
                 // A source may have lost an earlier restart, and learns of it only now. Then it needs another order.
                 let patience = Deadline(seconds: 3)
@@ -50,8 +58,8 @@ struct CreditRestarts {
             guard !deadline.hasPassed else {
                 throw LaunchError.timeout(
                     waitingFor: "the restart of credits", seconds: deadline.seconds,
-                    state: "those from shard \(left[0].source) to shard \(left[0].destination) still wait. The same "
-                        + "command goes on")
+                    state: "those from shard \(left[0].source) to shard \(left[0].destination) still wait\(failure). "
+                        + "The same command goes on")
             }
             Deadline.pause(milliseconds: 200)
         }
@@ -60,17 +68,13 @@ struct CreditRestarts {
     /// Returns whether the source has committed the restart. Before that, a change of its leader would lose the order.
     private func order(_ stream: Stream, ticket: UInt64) throws -> Bool {
         if Interrupts.count > 0 { return false }
-        do {
-            let reply = try client.operate(
-                .restartCredits(source: stream.source, destination: stream.destination, ticket: ticket),
-                at: .leader(stream.source))
-            switch reply.result {
-            case .done: return true
-            case .started, .notNow: return false
-            default: throw LaunchError.failed(reply.message)
-            }
-        } catch is ClientError {
-            return false
+        let reply = try client.operate(
+            .restartCredits(source: stream.source, destination: stream.destination, ticket: ticket),
+            at: .leader(stream.source))
+        switch reply.result {
+        case .done: return true
+        case .started, .notNow: return false
+        default: throw LaunchError.failed(reply.message)
         }
     }
 }

@@ -65,7 +65,7 @@ struct CreditRestartTests {
         #expect(cluster.confirmedBatches(from: source, to: destination) == BatchNumber.start(of: 1).rawValue)
     }
 
-    @Test("are done only when they are committed, whenever the leader dies", arguments: [nil, 0, 500, 990, 1_500])
+    @Test("are done only when they are committed, whenever the leader dies", arguments: [nil, 500, 1_500])
     func repeatedUntilDone(leaderDiesAfter milliseconds: UInt64?) throws {
         // Each group has three nodes of its own. The destination confirms nothing, so the restart waits for a second.
         let scenario = try Scenario(EngineCluster(.sample(nodes: 9, shards: 2)))
@@ -88,6 +88,25 @@ struct CreditRestartTests {
         // Each leader restarts the credits once at most, however often it hears the order.
         let restarts: UInt32 = milliseconds == 1_500 ? 2 : 1
         #expect(cluster.confirmedBatches(from: source, to: destination) == BatchNumber.start(of: restarts).rawValue)
+    }
+
+    @Test("are not done while their entry is on its way to the disks")
+    func notDoneBeforeTheCommit() throws {
+        let scenario = try Scenario()
+        let cluster = scenario.cluster
+        let (source, destination, _) = try scenario.crossing()
+        for machine in cluster.machines { machine.holdsDisk = true }
+        // Nothing is unconfirmed, so the restart goes into an entry at once.
+        for _ in 0..<3 {
+            #expect(try order(from: source, to: destination, ticket: 7, scenario).result == .started)
+            cluster.run(milliseconds: 50)
+        }
+        for machine in cluster.machines {
+            machine.holdsDisk = false
+            cluster.releaseDisk(machine)
+        }
+        cluster.run(milliseconds: 50)
+        #expect(try order(from: source, to: destination, ticket: 7, scenario).result == .done)
     }
 
     @Test("leave all credits in their windows, also if an entry is under way that closes a batch")
