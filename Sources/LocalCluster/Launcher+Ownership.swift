@@ -5,13 +5,13 @@
 extension Launcher {
     /// Makes this process the owner of a cluster that exists already. Throws an error if the cluster runs.
     ///
-    /// For older commands, this counts as a stop. So it does not matter how the nodes have ended.
+    /// A claim counts as a stop. So older commands also end if the nodes were killed, and nobody has typed `down`.
     public func claim() throws(LaunchError) {
         try directory.update { state throws(LaunchError) in
             try requireNoNodes(in: state)
             state.owner = ProcessIdentity.current
             state.stops = (state.stops ?? 0) + 1
-            // A launcher that was killed may have left some.
+            // A launcher that was killed may have left its shares of the processors.
             state.endShares()
         }
     }

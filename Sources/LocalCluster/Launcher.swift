@@ -167,7 +167,7 @@ public struct Launcher {
                 try requireNoStop(in: state)
                 // A launcher that has died has taken its nodes with it. This program does not belong to it.
                 if let launcher = state.launcher, !launcher.isAlive { state.launcher = nil }
-                // The cluster starts anew, for example by `cluster restart all`.
+                // If `cluster restart` starts a cluster without running nodes, the earlier owner loses the cluster.
                 if state.running.isEmpty, state.launcher == nil, state.owner != .current { state.owner = nil }
                 if case .node(let node) = program { try requireUsableData(node, in: state) }
                 if let old = state[program] {

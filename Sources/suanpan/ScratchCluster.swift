@@ -105,7 +105,7 @@ struct ScratchCluster {
     }
 
     func remove() throws {
-        // The next run may have made its cluster in the same directory.
+        // All runs of demo or bench use the same directory. So the cluster there may belong to a newer run.
         try launcher.purge(onlyOwn: !maker.hasOwnDirectory)
         for file in [journal, maker.mark(directory)] { unlink(file) }
         rmdir(directory.root)
