@@ -133,7 +133,7 @@ await_alarms DiskFull DiskFillsUp ReplicaOut
 await_alarms NoLeader NodeSilent
 
 # In the second cluster, each shard has only one replica, so nobody can help it. Node 1 has the directory and shard 2,
-# and node 2 has shard 1. With so few open files, each node has room for 75 clients.
+# and node 2 has shard 1. With so few open files, each node has room for 59 clients.
 ulimit -n 620
 begin --nodes 2 --shards 2 --replicas 1
 data=$SUANPAN_DIR/node-2/data
@@ -144,7 +144,7 @@ await_alarms DiskSlow
 
 # 100 connections to each node.
 send --max --batch 8000 --per-shard 4 --connections 200
-await_alarms Overloaded
+await_alarms Overloaded LimitFull
 has_checkpoint() { compgen -G "$data/checkpoint-*.state" >/dev/null; }
 await "a checkpoint of node 2" has_checkpoint
 await "the second log file of node 2" [ -e "$data/segment-0000000002.log" ]

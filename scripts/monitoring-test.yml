@@ -16,6 +16,7 @@ tests:
       - {series: 'suanpan_shard_leader{node="2", shard="1"}', values: 0+0x250}
       - {series: 'suanpan_shard_leader{node="3", shard="2"}', values: 1 stale _x250}
       - {series: 'suanpan_refusals_total{node="1", reason="overloaded"}', values: 0+1x250}
+      - {series: 'suanpan_limit_fill_ratio{node="1", limit="query_ids"}', values: 0.81+0x250}
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="3"}', values: 0+0x250}
       - {series: 'suanpan_shard_out{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.3+0x250}
@@ -48,6 +49,7 @@ tests:
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="SuanpanOverloaded"}', value: 1}
+          - {labels: '{alertname="SuanpanLimitFull"}', value: 1}
           - {labels: '{alertname="SuanpanNodeSilent"}', value: 1}
           - {labels: '{alertname="SuanpanClockWrong"}', value: 2}
           - {labels: '{alertname="SuanpanDiskFull"}', value: 1}
@@ -77,6 +79,7 @@ tests:
       - {series: 'suanpan_shard_leader{node="2", shard="1"}', values: 0+0x41 1+0x440}
       - {series: 'suanpan_refusals_total{node="1", reason="overloaded"}', values: 0+0x40 500+0x440}
       - {series: 'suanpan_refusals_total{node="1", reason="notLeader"}', values: 0+1x480}
+      - {series: 'suanpan_limit_fill_ratio{node="1", limit="query_ids"}', values: 0.8+0x40 1 1 1 0.8+0x440}
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="3"}', values: 1+0x40 0 0 0 1+0x440}
       # Another program, whose cluster has a name.
       - {series: 'up{cluster="payments", node="3"}', values: 0+0x480}

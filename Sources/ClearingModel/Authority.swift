@@ -55,9 +55,13 @@ public struct Authority: Hashable, Sendable {
         self.participants = participants.sorted()
     }
 
-    /// Who a node's work for this holder is counted for. The first participant stands for all of the certificate. `nil`
-    /// stands for all operators and regulators together.
-    public var account: CertificateHolder? { node.map { .node($0) } ?? participants.first.map { .participant($0) } }
+    /// Who a node's work for this holder is counted for. The first participant stands for all of the certificate, and a
+    /// sponsor for its indirect participants. `nil` stands for all operators together.
+    public var account: CertificateHolder? {
+        if let node { return .node(node) }
+        if let first = participants.first { return .participant(first.direct) }
+        return operatorName == nil ? regulatorName.map { .regulator($0) } : nil
+    }
 
     /// Whether this holder may send instructions for `participant`. Operators move no money; regulators only read.
     ///

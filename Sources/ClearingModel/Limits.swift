@@ -21,16 +21,21 @@ public enum Limits {
     public static let largeAnswerBytes = 64 << 10
     /// A client's frame must arrive whole within this time.
     public static let frameTime = MonotonicTime.Span.seconds(30)
-    /// Ids that a node looks up for queries at the same time, over all connections. Further queries get `overloaded`. A
-    /// query for a position counts as one id.
-    public static let maximumReads = 32_768
+    /// Connections that only operators may use on a node.
+    public static let operatorConnections = 16
+    /// Ids that a node looks up for queries at the same time. A query for a position counts as one id. Operators always
+    /// have room for `maximumRecords` ids, also beyond this limit.
+    ///
+    /// Of this limit, `waitingRepeats` and `shardQueueRecords`, no participant gets more than stays free, so one alone
+    /// gets half. Further requests get `overloaded`.
+    public static let maximumReads = 65_536
     /// Reads of earlier payments that a node has under way at the same time, for queries and repeated payments.
     public static let originalReads = 16
-    /// When this many repeated payments wait on a node to be compared with their originals, a connection that sent some
-    /// of them gets `overloaded` for further payments.
-    public static let waitingRepeats = 32_768
-    /// When a shard has this many undecided records, new requests get `overloaded`.
-    public static let shardQueueRecords = 262_144
+    /// Repeated payments that wait on a node to be compared with their originals. A participant that has used its share
+    /// gets `overloaded` for all further payments.
+    public static let waitingRepeats = 65_536
+    /// Undecided records of a shard.
+    public static let shardQueueRecords = 524_288
 
     // Questions to banks
     /// Longest time that a payment may give the asked party, in units of 100 ms: ten minutes.
@@ -54,7 +59,7 @@ public enum Limits {
     // Subscriptions
     /// Subscriptions of one connection. Each is for one shard.
     public static let connectionSubscriptions = 512
-    /// Subscriptions to one shard on one node that are for the same participant, or for the same certificate.
+    /// Subscriptions of one account to one shard on one node that are for the same participant or certificate.
     public static let listenerSubscriptions = 16
     /// While this many bytes wait for a connection, its subscriptions get nothing. They go on from their cursors later.
     /// Reading the log again is expensive, so the lines of one full entry (1.3 MB) must not fill the window.
@@ -174,7 +179,8 @@ public enum Limits {
         precondition(maximumRecords * Instruction.size + maximumSectionBytes < maximumEntryBytes)
         precondition(maximumEntryBytes < maximumFrameBytes && maximumFrameBytes < segmentBytes / 16)
         precondition(maximumInflightBytes >= maximumEntryBytes && entryCacheBytes >= maximumInflightBytes)
-        precondition(maximumReads >= maximumRecords)
+        // Beside one participant that takes all it can, another one has room for the largest request.
+        precondition(min(maximumReads, shardQueueRecords) >= 4 * maximumRecords)
         precondition(connectionSubscriptions >= maximumShards)
         // A generated cluster has 3,000 participants. They fit even if one node has every shard.
         precondition(maximumAccounts >= maximumShards * 3_000)

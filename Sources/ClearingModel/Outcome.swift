@@ -233,11 +233,13 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
     /// A subscriber's cursor is beyond everything that the shard has decided.
     case cursorAhead = 14
     case tooManySubscriptions = 15
+    /// The node has no place for a connection, and closes it.
+    case tooManyConnections = 16
 
     /// Whether the same request, unchanged, may succeed later or on another node.
     public var isTransient: Bool {
         switch self {
-        case .notLeader, .overloaded, .diskFull, .unavailable, .shuttingDown: true
+        case .notLeader, .overloaded, .diskFull, .unavailable, .shuttingDown, .tooManyConnections: true
         default: false
         }
     }
@@ -251,6 +253,7 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
         case .notLeader, .unavailable, .shuttingDown: "no leader"
         case .overloaded: "too much load"
         case .diskFull: "disk full"
+        case .tooManyConnections: "too many connections"
         default: name
         }
     }

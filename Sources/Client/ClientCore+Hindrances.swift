@@ -5,17 +5,31 @@ extension ClientCore {
     public func hindrances(now: MonotonicTime) -> [String] {
         var leaderless: [ShardID] = []
         var full: Set<NodeID> = []
-        for (placement, route) in zip(topology.placements, routes) {
+        var crowded: Set<NodeID> = []
+        for (number, placement) in topology.placements.enumerated() {
+            let route = routes[number]
             if let disk = route.fullDisk, now - disk.at <= .seconds(1) {
                 full.insert(topology.nodes[disk.node].id)
             } else if route.leader == Route.unknown, route.waiting + route.inflight > 0 {
-                leaderless.append(placement.shard)
+                let nodes = (0..<identityCount).compactMap { fullNode(of: number, identity: $0) }
+                if nodes.isEmpty { leaderless.append(placement.shard) } else { crowded.formUnion(nodes) }
             }
         }
         var texts: [String] = []
         if !leaderless.isEmpty { texts.append("no leader for " + Self.names("shard", leaderless)) }
         if !full.isEmpty { texts.append("disk full on " + Self.names("node", full.sorted())) }
+        if !crowded.isEmpty { texts.append("too many connections to " + Self.names("node", crowded.sorted())) }
         return texts
+    }
+
+    /// A node that may lead this route, and that has no place for any connection of this identity.
+    func fullNode(of route: Int, identity: Int) -> NodeID? {
+        let leader = routes[route].leader
+        let found = (leader == Route.unknown ? routes[route].replicas : [leader]).first { node in
+            let own = connections[bundles[identity * nodes.count + node]]
+            return own.contains { $0.isTurnedAway } && !own.contains { $0.phase == .ready }
+        }
+        return found.map { topology.nodes[$0].id }
     }
 
     /// Names up to four, and counts more, so that the text stays short.

@@ -27,6 +27,9 @@ extension ClientCore {
             } else if let slot = slab.slot(of: header.request) {
                 refused(slot, refusal, on: connection, now, &out)
             } else if header.request == 0 {
+                if refusal.code == .tooManyConnections {
+                    connections[connection].turnedAwayAt = connections[connection].failures
+                }
                 out.actions.append(.connectionRefused(ConnectionID(UInt32(connection)), refusal))
             }
         case .goodbye:
@@ -65,6 +68,7 @@ extension ClientCore {
         }
         connections[connection].phase = .ready
         connections[connection].failures = 0
+        connections[connection].turnedAwayAt = nil
         pumpAll(now, &out)
     }
 

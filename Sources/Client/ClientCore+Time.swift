@@ -108,6 +108,10 @@ extension ClientCore {
         let entry = slab.entries[Int(slot)]
         if entry.state == .sent || entry.inDoubt || entry.mayBeLogged {
             end(slot, .unknown, &out)
+        } else if let node = fullNode(of: Int(entry.route), identity: Int(entry.identity)) {
+            guard entry.type != .submit else { return end(slot, .refused(.tooManyConnections), &out) }
+            let message = "too many connections to node \(node): close some that use this certificate"
+            end(slot, call: .refused(Refusal(.tooManyConnections, message: message)), &out)
         } else {
             end(slot, .refused(entry.lastRefusal ?? .unavailable), &out)
         }

@@ -76,9 +76,14 @@ struct Connection {
     /// The connection is silent although replies are due.
     var isSuspect = false
     var failures = 0
+    /// The value of `failures` when the node last had no place for this connection.
+    var turnedAwayAt: Int?
     /// The connection is not opened again before this time.
     var retryAt = MonotonicTime(0)
     var isDirty = false
     /// The client received bytes that it cannot read, so the connection must be closed.
     var isBroken = false
+
+    /// Whether the last attempt ended because the node had no place for this connection.
+    var isTurnedAway: Bool { turnedAwayAt.map { failures <= $0 + 1 } ?? false }
 }

@@ -136,16 +136,23 @@ public final class SuanpanClient: Sendable {
 
     /// Where each clearing shard stands with its windows, in the order of the shards. `nil` = no leader has answered
     /// within two seconds. All shards are asked at once.
-    public func standings() -> [(shard: ShardID, reply: ReportReply?)] {
+    ///
+    /// - Throws: `ClientError.refused` if a node has no place for this client.
+    public func standings() throws -> [(shard: ShardID, reply: ReportReply?)] {
         let shards = topology.placements.map(\.shard).filter { !$0.isDirectory }
         let answers = shards.map { shard in
             var writer = WireWriter()
             ReportRequest(shard: shard, window: .zero).encode(into: &writer)
             return start(.report, body: writer.bytes, to: .leader(shard), within: 2)
         }
-        return zip(shards, answers).map { shard, answer in
-            let reply = try? Self.read(try answer.wait()) { bytes in try ReportReply.decode(bytes) }
-            return (shard: shard, reply: reply)
+        return try zip(shards, answers).map { shard, answer -> (shard: ShardID, reply: ReportReply?) in
+            do {
+                return (shard, try Self.read(try answer.wait()) { bytes in try ReportReply.decode(bytes) })
+            } catch ClientError.refused(let refusal) where refusal.code == .tooManyConnections {
+                throw ClientError.refused(refusal)
+            } catch {
+                return (shard, nil)
+            }
         }
     }
 

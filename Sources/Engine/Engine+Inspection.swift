@@ -106,7 +106,7 @@ extension Engine {
     public func inspectResources() -> ResourceInspection {
         var found = ResourceInspection(
             unsyncedBytes: log.unsyncedBytes, recordInquiries: originals.inquiries.count,
-            originalReads: originals.readCount, reads: queries.outstanding, groups: groups.all.count)
+            originalReads: originals.readCount, reads: queries.ids.used, groups: groups.all.count)
         for group in groups.all {
             found.cachedBytes = max(found.cachedBytes, group.raft.cachedBytes)
             found.uncommittedEntries = max(found.uncommittedEntries, group.raft.inspectProposals())

@@ -71,6 +71,7 @@ public final class Engine {
 
     // Other nodes and clients.
     var connections = ConnectionTable()
+    var clientPlaces = ClientPlaces()
     let peers: [Peer]
     var leaders: LeaderTable
     var linkWatch = LinkWatch()

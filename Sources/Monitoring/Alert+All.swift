@@ -49,9 +49,15 @@ extension Alert {
             remedyElsewhere: startSilentNodes),
         Alert(
             name: "Overloaded", severity: .warning,
-            condition: "sum by (cluster) (rate(suanpan_refusals_total{reason='overloaded'}[1m])) > 0", lasts: "1m",
+            condition: "sum by (cluster) "
+                + "(rate(suanpan_refusals_total{reason=~'overloaded|tooManyConnections'}[1m])) > 0",
+            lasts: "1m",
             summary: "Too many requests arrive. The cluster refuses {{ $value | humanize }} of them a second.",
             remedy: "Send fewer payments, or find out how many the cluster carries: suanpan plan"),
+        Alert(
+            name: "LimitFull", severity: .warning, condition: "suanpan_limit_fill_ratio > 0.8", lasts: "1m",
+            summary: "Clients nearly fill the limit {{ $labels.limit }} of node {{ $labels.node }}.",
+            remedy: "Look the limit up in docs/OPERATIONS.md: What clients may use."),
     ]
 
     private static let nodes = [

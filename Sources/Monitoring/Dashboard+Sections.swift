@@ -51,6 +51,10 @@ extension Dashboard {
             title: "Refused requests a second", form: .areas,
             series: ["{{reason}}": "sum by (reason) (rate(suanpan_refusals_total\(here)[\(interval)])) > 0"],
             help: "Nothing was decided. docs/OPERATIONS.md explains the reasons: \"Payments are refused\"."),
+        Panel(
+            title: "Fill of shared limits", unit: "percentunit", alarm: .from(0.8),
+            series: ["{{limit}}": "max by (limit) (suanpan_limit_fill_ratio\(here))"],
+            help: "On the fullest node. At 100%, the client that holds most gets no more."),
     ]
 
     private static let speed = [

@@ -20,6 +20,8 @@ public final class AdminServer {
     private var hasAnswered = false
 
     public var port: Int { listener?.port ?? 0 }
+    /// The part of the places for connections that is taken.
+    var fill: Double { Double(connections.count) / Double(Self.maximumConnections) }
 
     private init(_ pages: [String: () -> AdminPage], patience: TimeAmount) {
         self.pages = pages

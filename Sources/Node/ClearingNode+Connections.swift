@@ -41,9 +41,9 @@ extension ClearingNode: SecureConnectionDelegate {
         if authority.node == nil {
             // Raft limits how much is sent to another node. For a client that never reads, only this limits the queue.
             connection.queueLimit = Limits.connectionWindowBytes * 2
-            clientCount += 1
-            if clientCount > places.clients + ConnectionPlaces.turnedAway { return connection.abort() }
-            if clientCount > places.clients { engine.turnAway(id, clients: places.clients) }
+            if let refused = engine.admit(id, places: places.clients).flatMap({ connections[$0] }) {
+                places.turnAway(refused)?.abort()
+            }
         }
         scheduleTurn()
     }
@@ -82,7 +82,6 @@ extension ClearingNode: SecureConnectionDelegate {
             connections[id] = nil
             engine.closed(id, now: clock.monotonic)
             removeGate(of: id)
-            if connection.account != TurnShares.Account.node.rawValue { clientCount -= 1 }
         }
         dial?.ended(refusal: connection.peer == nil ? reason : nil)
         scheduleTurn()

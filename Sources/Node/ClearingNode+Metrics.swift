@@ -40,6 +40,12 @@ extension ClearingNode {
         case .malformedFrames: text.add(counts.malformedFrames)
         case .truncatedFrames: text.add(counts.truncatedFrames)
         case .clientMemory: text.add(memory.bytes)
+        case .limitFill:
+            for (name, fill) in engine.limitFills { text.add(fill, name) }
+            text.add(Double(engine.clientCount) / Double(places.clients), "connections")
+            text.add(places.greetingFill, "handshakes")
+            text.add(Double(memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
+            text.add(pageServers.map(\.fill).max() ?? 0, "http_connections")
 
         case .submittedRecords: text.add(counts.submittedRecords)
         case .appliedRecords: text.add(counts.appliedRecords)

@@ -28,8 +28,6 @@ public final class ClearingNode {
     var addresses = NodeAddresses()
     var shares: TurnShares
     var memory = ClientMemory()
-    /// The number of clients in `connections`.
-    var clientCount = 0
     var refusedHandshakes: UInt64 = 0
     /// Times of the ends of turns.
     var turnTime = DurationHistogram()

@@ -1,8 +1,9 @@
+import ClearingModel
 import TLS
 
 /// Limits the number of connections by kind, so that one kind never takes the places of another:
 ///
-///     open files = reserved for the node + links to other nodes + greetings + clients
+///     open files = reserved for the node + links to other nodes + greetings + operators + clients
 ///
 /// A *greeting* is a connection whose TLS handshake is not complete, so the node does not know the caller yet. If there
 /// are too many greetings, the node closes the oldest one of the machines that have most. So callers that stay silent
@@ -18,13 +19,18 @@ public struct ConnectionPlaces {
     public let greetings: Int
     private var waiting: [ObjectIdentifier: Greeting] = [:]
     private var greeted: UInt64 = 0
+    /// Clients without a place that are being told so, the oldest first.
+    private var leaving: [SecureConnection] = []
+
+    /// The part of the places for greetings that is taken.
+    var greetingFill: Double { Double(waiting.count) / Double(greetings) }
 
     /// For log files, checkpoints, connections to other nodes, and for those who read metrics. A node that cannot open
     /// its next log file stops. Without this reserve, anybody could stop the node by opening many connections.
     private static let reserved = 512
     private static let fewest = 64
     /// So many clients above the limit hear why they are refused. This takes up to 2 seconds, and a place in the reserve.
-    static let turnedAway = 64
+    private static let turnedAway = 64
     /// If all callers hang up at the same time, the event loop closes this many connections in one pass. Each takes up
     /// to 0.1 ms, and payments wait for it.
     private static let mostGreetings = 128
@@ -35,7 +41,7 @@ public struct ConnectionPlaces {
     public init(descriptors: Int, nodes: Int) {
         let free = max(Self.fewest, descriptors - Self.reserved - Self.perNode * nodes)
         greetings = min(Self.mostGreetings, free / 4)
-        clients = free - greetings
+        clients = free - greetings - Limits.operatorConnections
     }
 
     /// Adds a connection whose handshake begins.
@@ -56,6 +62,15 @@ public struct ConnectionPlaces {
         for caller in callers { crowds[caller.connection.account, default: 0] += 1 }
         let largest = crowds.values.max()
         return callers.filter { crowds[$0.connection.account] == largest }.min { $0.order < $1.order }?.connection
+    }
+
+    /// Adds a client that has no place, and is being told so.
+    ///
+    /// - Returns: an earlier one that must be closed now, if there are too many.
+    mutating func turnAway(_ connection: SecureConnection) -> SecureConnection? {
+        leaving.removeAll { $0.isClosed }
+        leaving.append(connection)
+        return leaving.count > Self.turnedAway ? leaving.removeFirst() : nil
     }
 
     /// Call this when the handshake succeeds, and when the connection closes. Returns whether the handshake was open.

@@ -103,8 +103,8 @@ extension TurnShares {
         private static let greetingBit: UInt64 = 1 << 63
 
         static let node = Account(rawValue: 1)
-        /// All operators and regulators together.
-        private static let overseers = Account(rawValue: 2)
+        /// All operators together, and all regulators together.
+        private static let (operators, regulators) = (Account(rawValue: 2), Account(rawValue: 3))
 
         /// A connection whose TLS handshake is not complete, so only its address is known.
         ///
@@ -120,7 +120,8 @@ extension TurnShares {
             switch authority.account {
             case .node: self = .node
             case .participant(let id): self.init(rawValue: 16 + UInt64(id.rawValue))
-            default: self = .overseers
+            case .regulator: self = .regulators
+            default: self = .operators
             }
         }
 

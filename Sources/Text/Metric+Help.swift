@@ -24,6 +24,7 @@ extension Metric {
         case .malformedFrames: "Frames that do not follow the protocol."
         case .truncatedFrames: "Connections that ended inside a frame."
         case .clientMemory: "Requests that are not whole, and answers that no client reads."
+        case .limitFill: "How full a limit is that clients share. At 1, the client that holds most gets no more."
 
         case .submittedRecords: "Records taken into an entry."
         case .appliedRecords: "Records applied, as leader or follower."

@@ -32,6 +32,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case malformedFrames = "suanpan_malformed_frames_total"
     case truncatedFrames = "suanpan_truncated_frames_total"
     case clientMemory = "suanpan_client_memory_bytes"
+    case limitFill = "suanpan_limit_fill_ratio"
 
     // Payments
     case submittedRecords = "suanpan_submitted_records_total"
@@ -114,6 +115,7 @@ public enum Metric: String, CaseIterable, Sendable {
         case .decisions: ["outcome"]
         case .answers: ["answer"]
         case .refusals: ["reason"]
+        case .limitFill: ["limit"]
         case .moneyImbalance: ["currency"]
         case .shardCreditsInFlight: ["shard", "currency"]
         case .shardLeader, .shardTerm, .shardCommittedIndex, .shardAppliedIndex, .shardQueue, .shardFollowerLag,

@@ -137,7 +137,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
         guard !silent.isEmpty else { return }
         let client = try Access.asRegulator(directory)
         defer { client.close() }
-        let leaderless = client.standings().filter { $0.reply == nil && silent.contains($0.shard) }.map { $0.shard }
+        let leaderless = try client.standings().filter { $0.reply == nil && silent.contains($0.shard) }.map(\.shard)
         guard leaderless.isEmpty else { throw LaunchError.noAnswer("no leader in \(leaderless.named)", in: directory) }
     }
 

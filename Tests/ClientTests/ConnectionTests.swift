@@ -20,6 +20,31 @@ struct ConnectionTests {
         }
     }
 
+    @Test("a leader without a place for the client is not taken for a missing leader, until it fails otherwise")
+    func turnedAway() throws {
+        var world = World()
+        let leader = world.leader(of: 1)
+        world.cluster.nodes[leader].isFull = true
+        world.submit(1, within: .seconds(1))
+        let isTaken = world.core.call(
+            .cluster, body: [], to: .node(NodeID(UInt32(leader + 1))), deadline: world.now + .seconds(1), token: 9,
+            now: world.now, &world.out)
+        world.step(500)
+        #expect(isTaken && world.core.hindrances(now: world.now) == ["too many connections to node \(leader + 1)"])
+        world.step(600)
+        #expect(world.result(1) == .refused(.tooManyConnections))
+        guard case .refused(let refusal) = try #require(world.calls.first).result else {
+            Issue.record("the call was not refused")
+            return
+        }
+        #expect(refusal.message.hasPrefix("too many connections to node \(leader + 1)"))
+
+        world.kill(leader)
+        world.submit(2, within: .seconds(1))
+        world.step(1_100)
+        #expect(world.result(2) == .refused(.notLeader))
+    }
+
     @Test("requests use all connections to a leader")
     func spread() {
         var configuration = ClientConfiguration()

@@ -17,6 +17,8 @@ final class ScriptedCluster {
         var held: [(connection: UInt32, bytes: [UInt8])] = []
         /// Refuses every request with this.
         var refusal: Refusal?
+        /// Has no place for new connections.
+        var isFull = false
         var decoders: [UInt32: FrameDecoder] = [:]
         /// Bytes that came while it was frozen.
         var unread: [(UInt32, [UInt8])] = []
@@ -89,6 +91,8 @@ final class ScriptedCluster {
 
     private func serve(_ header: FrameHeader, _ body: UnsafeRawBufferPointer, at node: Int, on connection: UInt32) {
         switch header.type {
+        case .hello where nodes[node].isFull:
+            reply(connection, at: node) { Refusal(.tooManyConnections).encode(request: 0, into: &$0) }
         case .hello:
             let replica = ReplicaID(topology.nodes[node].id.rawValue)
             reply(connection, at: node) {
@@ -259,7 +263,11 @@ struct World {
                         core.connectionDown(connection, now: now, &out)
                     }
                 case .close(let connection): disconnect(connection.rawValue)
-                case .connectionRefused(_, let refusal): refusedConnections.append(refusal)
+                case .connectionRefused(let connection, let refusal):
+                    refusedConnections.append(refusal)
+                    guard refusal.code == .tooManyConnections else { continue }
+                    disconnect(connection.rawValue)
+                    core.connectionDown(connection, now: now, &out)
                 }
             }
         }

@@ -1,3 +1,4 @@
+import ClearingModel
 import Foundation
 import Testing
 
@@ -94,6 +95,31 @@ extension RealProcesses {
         }
         node.signal(SIGTERM)
         #expect(try node.wait().code == 0)
+    }
+
+    /// Idle clients of one participant locked out everybody else, and commands said "no leader in the directory".
+    @Test func idleClientsLockNobodyOut() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        defer { cluster.end() }
+        try cluster.down()
+        let up = "ulimit -n 620 && exec \"$0\" cluster up --detach --dir \"$1\""
+        #expect(try cluster.launch(["sh", "-c", up, LocalCluster.binary(), cluster.directory]).wait().code == 0)
+        let (target, hog) = (try cluster.node(1).listener, try cluster.credentials(of: 1))
+        let hello = cluster.hello(try #require(ClusterID(cluster.clusterID)))
+        // More than the node has places, and than it can tell so at the same time.
+        let idle = try (0..<150).map { _ in
+            let probe = try TLSProbe(target, hog)
+            _ = try probe.isAnswered(hello)
+            return probe
+        }
+        let own = try cluster.run(["submit", "--json", "--timeout", "2"] + Payment(sequence: 1).arguments)
+        #expect(own.code != 0 && own.out.contains("tooManyConnections"), "\(own)")
+        #expect(try cluster.metrics(of: 1)["suanpan_limit_fill_ratio{limit=\"connections\"}"] == 1)
+        try cluster.mustRun(["participants", "set", "3", "--limit", "5"])
+        try cluster.mustRun(["participants", "list"])
+        let other = try cluster.submit(Payment(debtor: 2, instructing: 2, sequence: 1, creditor: 3))
+        #expect(other.code == 0, "\(other)")
+        withExtendedLifetime(idle) {}
     }
 
     @Test func anAddressThatIsNotThereYetIsTriedAgain() throws {

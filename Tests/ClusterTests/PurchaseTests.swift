@@ -1,5 +1,6 @@
 import ClearingModel
 import Foundation
+import TLS
 import Testing
 import Wire
 
@@ -172,7 +173,7 @@ extension RealProcesses {
         #expect(try refund(3_200).code == 0)
     }
 
-    /// A node tells only 16 subscribers of a participant's payments. For a moment, others have all these places.
+    /// A node tells a regulator only 16 times of a participant's payments. For a moment, all these places are taken.
     @Test func aRefundWaitsForOtherCommands() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
@@ -217,10 +218,11 @@ extension LocalCluster {
             Subscribe(shard: ShardID(1), participant: ParticipantID(1), cluster: id)
                 .encode(request: UInt64(request), into: &requests)
         }
-        let institution = try TLSProbe(try node(1).listener, try credentials(of: 1))
-        #expect(try institution.isAnswered(hello(id)))
-        #expect(try institution.isAnswered(requests.bytes))
-        return institution
+        let credentials = TLSCredentials(authority: try CertificateAuthority(stored("ca")), issued: stored("regulator"))
+        let regulator = try TLSProbe(try node(1).listener, credentials)
+        #expect(try regulator.isAnswered(hello(id)))
+        #expect(try regulator.isAnswered(requests.bytes))
+        return regulator
     }
 
     /// Sends records to shard 1 as institution 1, without a command that looks after them.

@@ -16,6 +16,8 @@ final class ClearingShard {
     var proposed = Deque<(index: LogIndex, term: Term, entry: SealedEntry)>()
     /// Number of records that the leader has accepted and not applied yet.
     var queuedRecords = 0
+    /// Those of them that clients have sent, by account.
+    var queue = Shares(limit: Limits.shardQueueRecords)
     /// Ledger time, ordinal and windows for the next entry.
     var sequence = EntrySequence(ledgerTime: .zero, nextOrdinal: .zero, windows: .first)
     /// When the last entry was proposed, and how many records it had.
@@ -108,7 +110,10 @@ final class ClearingShard {
     func refuseAll(in engine: Engine) {
         let inDoubt = proposed.flatMap { $0.entry.requests }
         if !inDoubt.isEmpty { RareEvent.refusedInDoubt.happened() }
-        for request in inDoubt { engine.refuse(request, shard: shard, .notLeader, inDoubt: true) }
+        for request in inDoubt {
+            dequeue(request)
+            engine.refuse(request, shard: shard, .notLeader, inDoubt: true)
+        }
         proposed.removeAll()
         refuseUnproposed(in: engine)
     }
@@ -116,11 +121,18 @@ final class ClearingShard {
     /// Refuses the requests that are not proposed to Raft yet, and forgets the sections that were prepared with them.
     func refuseUnproposed(in engine: Engine) {
         let unproposed = closed.flatMap { $0.entry.requests } + open.requests
-        for request in unproposed { engine.refuse(request, shard: shard, .notLeader) }
+        for request in unproposed {
+            dequeue(request)
+            engine.refuse(request, shard: shard, .notLeader)
+        }
         closed.removeAll()
         open = OpenEntry()
         queuedRecords = proposed.reduce(0) { $0 + $1.entry.records }
         forgetStaged()
+    }
+
+    private func dequeue(_ request: PendingRequest) {
+        if let account = request.account { queue.add(-request.count, to: account) }
     }
 
     /// Resets the state of the credit streams and the stamps to what is applied and proposed.
@@ -171,6 +183,7 @@ final class ClearingShard {
             engine.commitTimes.append(engine.now - sealed.closedAt)
             var offset = 0
             for request in sealed.requests {
+                dequeue(request)
                 engine.answer(request, of: entry, shard: self, decisions: decisions[offset..<offset + request.count])
                 offset += request.count
             }

@@ -121,7 +121,9 @@ extension Engine {
         guard let directory, directory.group.isReady else { return refused(.notLeader) }
         if phase != .running { return refused(.shuttingDown) }
         if isDiskFull { return refused(.diskFull) }
-        guard directory.waiting.count < Limits.maximumUncommittedEntries,
+        // A settlement agent may repeat its orders without end. Half of the places stay for operators.
+        let isOperator = connections[reply.connection]?.authority.operatorName != nil
+        guard directory.waiting.count < Limits.maximumUncommittedEntries / (isOperator ? 1 : 2),
             directory.group.raft.mayPropose(now: now, wall: wall)
         else { return refused(.overloaded) }
         var builder = EntryBuilder()

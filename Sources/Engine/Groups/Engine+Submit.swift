@@ -26,9 +26,10 @@ extension Engine {
                 message: "shard \(submit.shard) has numbered the \(Ordinal.count) records that it can, and decides "
                     + "no more: go on in a new cluster with more shards; what was decided is told to queries")
         }
-        guard shard.queuedRecords + submit.count <= Limits.shardQueueRecords,
+        let account = connection.account
+        guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
-            connection.pendingBytes + bytes <= Limits.connectionWindowBytes, originals.hasRoom(for: connection)
+            connection.pendingBytes + bytes <= Limits.connectionWindowBytes, originals.hasRoom(for: account)
         else { return refuse(reply, shard: submit.shard, .overloaded) }
         if !shard.open.hasRoom(records: submit.count, atMost: configuration.entryRecords) {
             // Closing an entry stamps it with the time. A stamp from a wrong clock would make all later stamps wrong
@@ -39,7 +40,9 @@ extension Engine {
             shard.addWaitingSections(in: self)
             shard.close(in: self)
         }
-        shard.open.add(PendingRequest(reply: reply, count: submit.count, bytes: bytes), records: submit.records)
+        let request = PendingRequest(reply: reply, count: submit.count, bytes: bytes, account: account)
+        shard.open.add(request, records: submit.records)
+        shard.queue.add(submit.count, to: account)
         shard.queuedRecords += submit.count
         shard.isQuiet = false
         connection.pendingRequests += 1

@@ -9,6 +9,8 @@ struct PendingRequest {
     var count: Int
     /// The request's size. It counts towards the limit of the connection's unanswered bytes.
     var bytes: Int
+    /// Whose share of the limits the request uses; `nil` for records that a leader has written itself.
+    var account: Account?
 }
 
 /// The entry that a leader is filling. Records are copied into it directly from the received bytes. Sections (credit

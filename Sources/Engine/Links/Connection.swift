@@ -11,6 +11,9 @@ final class Connection {
 
     let id: ConnectionID
     let authority: Authority
+    let account: Account
+    /// Whether it counts in `ClientPlaces`.
+    var hasPlace = false
     /// The peer to which this node opened the connection; `nil` if the other side opened it.
     let dialled: NodeID?
     var kind = Kind.greeting
@@ -29,8 +32,6 @@ final class Connection {
     /// Number and total size of the requests that are not answered yet.
     var pendingRequests = 0
     var pendingBytes = 0
-    /// Number of repeated payments in these requests that are being compared with their originals.
-    var repeats = 0
     /// The subscriptions of this connection.
     var feeds: [Feed] = []
     /// Output that the other side has not taken yet. Known only for connections with subscriptions.
@@ -41,9 +42,10 @@ final class Connection {
     /// When the last bytes arrived.
     var heardAt: MonotonicTime
 
-    init(id: ConnectionID, authority: Authority, dialled: NodeID?, openedAt: MonotonicTime) {
+    init(id: ConnectionID, authority: Authority, account: Account, dialled: NodeID?, openedAt: MonotonicTime) {
         self.id = id
         self.authority = authority
+        self.account = account
         self.dialled = dialled
         self.openedAt = openedAt
         heardAt = openedAt

@@ -4,6 +4,8 @@ import ClearingModel
 struct ConnectionTable {
     private var slots: [(generation: UInt32, connection: Connection?)] = []
     private var free: [Int] = []
+    /// An account outlives its connections, as their requests do. Only certificates of the cluster add accounts.
+    private var accounts: [CertificateHolder?: Account] = [nil: .operators]
 
     subscript(id: ConnectionID) -> Connection? {
         guard id.slot < slots.count, let connection = slots[id.slot].connection, connection.id == id else { return nil }
@@ -17,9 +19,11 @@ struct ConnectionTable {
         let slot = free.popLast() ?? slots.count
         if slot == slots.count { slots.append((0, nil)) }
         slots[slot].generation += 1
+        let account = accounts[authority.account] ?? Account(number: accounts.count)
+        accounts[authority.account] = account
         let connection = Connection(
-            id: ConnectionID(slot: slot, generation: slots[slot].generation), authority: authority, dialled: dialled,
-            openedAt: now)
+            id: ConnectionID(slot: slot, generation: slots[slot].generation), authority: authority, account: account,
+            dialled: dialled, openedAt: now)
         slots[slot].connection = connection
         return connection
     }

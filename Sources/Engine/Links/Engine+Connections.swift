@@ -44,6 +44,7 @@ extension Engine {
         advance(to: now)
         guard phase != .failed, let connection = connections[id] else { return }
         connections.remove(connection)
+        vacatePlace(of: connection)
         metrics.connectionsClosed += 1
         if connection.decoder.pendingBytes > 0 { metrics.truncatedFrames += 1 }
         subscriptions.ended(connection)
@@ -126,15 +127,6 @@ extension Engine {
         guard let connection = connections[request.reply.connection] else { return }
         connection.pendingRequests -= 1
         connection.pendingBytes -= request.bytes
-    }
-
-    /// Refuses a client, because this node already has as many clients as it can serve.
-    public func turnAway(_ id: ConnectionID, clients: Int) {
-        guard let connection = connections[id] else { return }
-        refuseAndClose(
-            connection, .overloaded,
-            "\(clients) clients are connected, as many as this node may have: use fewer connections, or raise the "
-                + "limit of open files (ulimit -Hn, LimitNOFILE of the unit)")
     }
 
     /// Ends a connection whose certificate is not trusted any more.

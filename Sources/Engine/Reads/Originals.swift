@@ -28,35 +28,32 @@ final class Originals {
     }
 
     /// The comparisons that need another read.
-    private var waiting = FairLine<CertificateHolder?, Comparison>()
+    private var waiting = FairLine<Account?, Comparison>()
     /// The reads that are under way, here or on a peer. At most `Limits.originalReads`.
     private var reads: [UInt64: Read] = [:]
     var readCount: Int { reads.count }
-    /// Number of repeated payments whose requests are not answered yet.
-    private var repeats = 0
+    /// The repeated payments whose requests are not answered yet.
+    private(set) var repeats = Shares(limit: Limits.waitingRepeats)
     /// The peers for which this node's log is reading records. The reply returns the peer's token.
     private(set) var inquiries: [UInt64: (node: NodeID, token: UInt64)] = [:]
 
     // MARK: Comparisons
 
-    /// Whether the node takes more payments from a connection. If too many repeated payments wait, those who sent them
-    /// must wait too.
-    func hasRoom(for connection: Connection) -> Bool {
-        repeats < Limits.waitingRepeats || connection.repeats == 0
-    }
+    /// Whether the node takes more payments from an account. Nobody knows yet which of them are repeated. So only an
+    /// account whose repeated payments already fill its share must wait.
+    func hasRoom(for account: Account) -> Bool { repeats[account] == 0 || repeats.hasRoom(for: 1, of: account) }
 
     /// Reads the original record for each decision that needs a comparison. Answers at once if no decision needs one.
     func start(_ comparison: Comparison, in engine: Engine) {
         comparison.begin()
         engine.metrics.comparisons += UInt64(comparison.open.count)
-        count(comparison.repeats, of: comparison, in: engine)
+        count(comparison.repeats, of: comparison)
         goOn(comparison, in: engine)
     }
 
-    /// Changes the number of waiting repeated payments, for the node and for their connection.
-    private func count(_ change: Int, of comparison: Comparison, in engine: Engine) {
-        repeats += change
-        engine.connections[comparison.request.reply.connection]?.repeats += change
+    /// Changes the number of waiting repeated payments.
+    private func count(_ change: Int, of comparison: Comparison) {
+        if let account = comparison.request.account { repeats.add(change, to: account) }
     }
 
     /// Answers the request if all its records are compared. Otherwise it waits for its client's turn.
@@ -64,8 +61,7 @@ final class Originals {
         if comparison.open.isEmpty {
             finish(comparison, in: engine)
         } else {
-            let connection = engine.connections[comparison.request.reply.connection]
-            waiting.join(comparison, of: connection?.authority.account)
+            waiting.join(comparison, of: comparison.request.account)
         }
         beginReads(in: engine)
     }
@@ -129,7 +125,7 @@ final class Originals {
 
     private func finish(_ comparison: Comparison, isUnreadable: Bool = false, in engine: Engine) {
         let (request, shard) = (comparison.request, comparison.shard.shard)
-        count(-comparison.repeats, of: comparison, in: engine)
+        count(-comparison.repeats, of: comparison)
         if comparison.isQuery { engine.queries.end(request, in: engine) } else { engine.release(request) }
         if isUnreadable {
             return engine.refuse(

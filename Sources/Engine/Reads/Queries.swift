@@ -19,8 +19,8 @@ final class Queries {
         var index: LogIndex?
     }
 
-    /// Number of ids that are being looked up. At most `Limits.maximumReads`.
-    private(set) var outstanding = 0
+    /// The ids that are being looked up.
+    private(set) var ids = Shares(limit: Limits.maximumReads)
     /// The waiting reads of each shard, by their token.
     private var waiting: [[UInt64: Read]]
 
@@ -81,11 +81,15 @@ final class Queries {
         guard let group = engine.groups[shard], group.clearing != nil, group.isReady else {
             return engine.refuse(request.reply, shard: shard, .notLeader)
         }
-        guard outstanding + request.count <= Limits.maximumReads,
+        let account = connection.account
+        let hasOwnRoom = account == .operators && ids[account] + request.count <= Limits.maximumRecords
+        guard hasOwnRoom || ids.hasRoom(for: request.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
             connection.pendingBytes + request.bytes <= Limits.connectionWindowBytes
         else { return engine.refuse(request.reply, shard: shard, .overloaded) }
-        outstanding += request.count
+        var request = request
+        request.account = account
+        ids.add(request.count, to: account)
         connection.pendingRequests += 1
         connection.pendingBytes += request.bytes
         let token = engine.token()
@@ -142,7 +146,7 @@ final class Queries {
 
     /// The read no longer counts towards the limits of its connection and of this node.
     func end(_ request: PendingRequest, in engine: Engine) {
-        outstanding -= request.count
+        if let account = request.account { ids.add(-request.count, to: account) }
         engine.release(request)
     }
 

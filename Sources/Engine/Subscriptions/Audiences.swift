@@ -7,8 +7,9 @@ import Ledger
 /// A number stays as long as the process runs. So a client that comes and goes costs nothing.
 struct Audiences {
     static let everybody = 0
-    /// All participants by themselves, and as many certificates.
-    private static let maximumCount = 2 * Limits.maximumParticipants
+    /// Who has asked for an audience first. Regulators may listen for any numbers, and must not use up all audiences.
+    /// One regulator has room for all participants.
+    private(set) var shares = Shares(limit: 2 * Limits.maximumParticipants)
 
     /// A participant, and the first link of its list of audiences. Participant 0 = the cell is free.
     private struct Cell {
@@ -32,12 +33,13 @@ struct Audiences {
 
     init(_ secret: ClusterSecret) { factor = SipHash.factor(.audiences, of: secret) }
 
-    /// The number of the audience with these members. An empty list means everybody. `nil` = there are too many
-    /// audiences.
-    mutating func number(of members: [ParticipantID]) -> Int? {
+    /// The number of the audience with these members. An empty list means everybody. `nil` = the account has
+    /// added too many audiences.
+    mutating func number(of members: [ParticipantID], for account: Account) -> Int? {
         if members.isEmpty { return Self.everybody }
         if let known = numbers[members] { return known }
-        guard numbers.count < Self.maximumCount else { return nil }
+        guard shares.hasRoom(for: 1, of: account) else { return nil }
+        shares.add(1, to: account)
         let number = numbers.count + 1
         numbers[members] = number
         for member in members { add(member.rawValue, to: number) }

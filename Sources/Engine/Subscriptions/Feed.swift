@@ -23,6 +23,7 @@ final class Feed {
 
     let reply: ReplyAddress
     unowned let shard: ClearingShard
+    let account: Account
     /// Who it listens for: a number of `Audiences`.
     let audience: Int
     let filter: FeedFilter
@@ -36,9 +37,13 @@ final class Feed {
     /// Whether the next frame passes a payment of which nobody knows any more whether it was decided.
     private(set) var isExpired = false
 
-    init(_ reply: ReplyAddress, _ shard: ClearingShard, audience: Int, filter: FeedFilter, next: Ordinal) {
+    init(
+        _ reply: ReplyAddress, _ shard: ClearingShard, _ account: Account, audience: Int, filter: FeedFilter,
+        next: Ordinal
+    ) {
         self.reply = reply
         self.shard = shard
+        self.account = account
         self.audience = audience
         self.filter = filter
         self.next = next
@@ -94,7 +99,10 @@ final class ShardFeeds {
     var isEmpty: Bool { count == 0 }
     var all: [Feed] { listeners.flatMap { $0 } }
 
-    func count(of audience: Int) -> Int { audience < listeners.count ? listeners[audience].count : 0 }
+    /// The feeds of one account only. Otherwise a regulator could take the places that a bank needs for its questions.
+    func count(of audience: Int, for account: Account) -> Int {
+        audience < listeners.count ? listeners[audience].count { $0.account == account } : 0
+    }
 
     func add(_ feed: Feed) {
         while listeners.count <= feed.audience { listeners.append([]) }

@@ -64,7 +64,7 @@ extension Subscriptions {
         feed.state = .behind
         guard !feed.isInLine else { return }
         feed.isInLine = true
-        late.join(feed, of: engine.connections[feed.reply.connection]?.authority.account)
+        late.join(feed, of: feed.account)
     }
 
     /// A snapshot has replaced the ledger, so there are entries that this replica has not applied.

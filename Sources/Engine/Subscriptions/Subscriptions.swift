@@ -33,7 +33,7 @@ final class Subscriptions {
     private(set) var slow: [Connection] = []
 
     /// The feeds that need payments of the past. The holders of their certificates take turns.
-    var late = FairLine<CertificateHolder?, Feed>()
+    var late = FairLine<Account, Feed>()
     /// Whether the log reads payments of the past now.
     var isReading = false
     /// The entries that the log has read, until all their records are looked at.
@@ -68,15 +68,17 @@ final class Subscriptions {
             guard isConfirmed else { return engine.queries.confirm(wish, reply, connection, in: engine) }
             return refuse(.cursorAhead, "the next payment of shard \(wish.shard) is \(end), not \(wish.next)")
         }
-        guard connection.feeds.count < Limits.connectionSubscriptions, let audience = audiences.number(of: members),
-            shard.feeds.count(of: audience) < Limits.listenerSubscriptions
+        let account = connection.account
+        guard connection.feeds.count < Limits.connectionSubscriptions,
+            let audience = audiences.number(of: members, for: account),
+            shard.feeds.count(of: audience, for: account) < Limits.listenerSubscriptions
         else {
             return refuse(
                 .tooManySubscriptions,
                 "a connection may have \(Limits.connectionSubscriptions) subscriptions, and a participant or "
                     + "certificate \(Limits.listenerSubscriptions) to a shard on one node")
         }
-        let feed = Feed(reply, shard, audience: audience, filter: wish.filter, next: min(wish.next, end))
+        let feed = Feed(reply, shard, account, audience: audience, filter: wish.filter, next: min(wish.next, end))
         connection.feeds.append(feed)
         shard.feeds.add(feed)
         if feed.next == end { feed.state = .live } else { fallBehind(feed, in: engine) }

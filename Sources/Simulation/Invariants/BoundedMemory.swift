@@ -30,7 +30,7 @@ struct BoundedMemory: Invariant {
             ("output bytes of a connection", found.outputBytes, Limits.connectionWindowBytes * 8),
             ("record inquiries", found.recordInquiries, Limits.connectionWindowRequests),
             ("reads of originals", found.originalReads, Limits.originalReads),
-            ("ids that queries look up", found.reads, Limits.maximumReads),
+            ("ids that queries look up", found.reads, Limits.maximumReads + Limits.maximumRecords),
         ]
         for row in bounds where row.found > row.bound {
             return "\(replica): \(row.found) \(row.name), the bound is \(row.bound)"

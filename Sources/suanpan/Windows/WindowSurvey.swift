@@ -22,7 +22,7 @@ struct WindowSurvey {
     /// - Parameter known: what the directory has just said. Otherwise it is asked.
     init(_ client: SuanpanClient, _ known: WindowReply? = nil) throws {
         directory = try known ?? client.windows()
-        standings = client.standings()
+        standings = try client.standings()
     }
 
     func state(of window: WindowID) -> State {

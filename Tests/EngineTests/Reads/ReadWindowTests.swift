@@ -42,9 +42,9 @@ struct ReadWindowTests {
         for request in UInt64(1)...10_000 { Query.encode(request: request, shard: ShardID(1), ids, into: &writer) }
         cluster.send(writer.bytes, from: client)
         cluster.settle()
-        let taken = Limits.maximumReads / ids.count
+        let taken = Limits.maximumReads / 2 / ids.count
         var found = engine.inspectResources()
-        #expect(found.reads == Limits.maximumReads && found.connectionRequests == taken)
+        #expect(found.reads == Limits.maximumReads / 2 && found.connectionRequests == taken)
         #expect(found.connectionBytes == taken * (FrameHeader.size + 8 + ids.count * Query.idSize))
         let reads = machine.heldOperations.filter { if case .read = $0.kind { true } else { false } }
         #expect(reads.count <= Limits.originalReads)
