@@ -1,4 +1,5 @@
 import ClearingModel
+import Glibc
 import LogStore
 import Wire
 
@@ -190,8 +191,16 @@ public final class MemoryDisk {
 extension MemoryDisk.File {
     fileprivate func grow(to count: Int) {
         guard bytes.count < count else { return }
-        bytes.append(contentsOf: repeatElement(0, count: count - bytes.count))
-        durable.append(contentsOf: repeatElement(0, count: count - durable.count))
+        bytes += Self.zeros(count - bytes.count)
+        durable += Self.zeros(count - durable.count)
+    }
+
+    /// `repeatElement` takes seconds for a segment in a debug build.
+    private static func zeros(_ count: Int) -> [UInt8] {
+        Array(unsafeUninitializedCapacity: count) { buffer, initialized in
+            if let start = buffer.baseAddress { memset(start, 0, count) }
+            initialized = count
+        }
     }
 
     fileprivate func write(_ new: UnsafeRawBufferPointer, at offset: Int) {
