@@ -8,7 +8,7 @@ extension ClientCore {
         guard connections[index].phase == .connecting else { return }
         connections[index].phase = .greeting
         connections[index].lastProgress = now
-        Hello(cluster: topology.cluster, side: .client, name: configuration.name)
+        Hello(cluster: topology.cluster, side: .client, name: configuration.name, digest: topologyDigest)
             .encode(request: 0, into: &outputs[index])
         markDirty(index)
     }

@@ -49,11 +49,13 @@ extension ClientCore {
     }
 
     private mutating func askReplica(_ at: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
-        let replicas = routes[Int(streams[at].wish.shard.rawValue)].replicas
+        let route = Int(streams[at].wish.shard.rawValue)
+        let replicas = routes[route].replicas
         let node = replicas[streams[at].replica % replicas.count]
         let bundle = bundles[streams[at].identity * nodes.count + node]
         guard let index = bundle.first(where: { connections[$0].phase == .ready && !connections[$0].isSuspect }) else {
             for index in bundle { want(index, now, &out) }
+            if let refusal = mismatch(of: route) { return feedRefused(at, refusal, now, &out) }
             let isFailing = bundle.contains { connections[$0].failures > 0 || connections[$0].phase == .draining }
             if isFailing { leaveReplica(at, now) }
             return

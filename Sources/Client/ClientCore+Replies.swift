@@ -30,6 +30,7 @@ extension ClientCore {
                 if refusal.code == .tooManyConnections {
                     connections[connection].turnedAwayAt = connections[connection].failures
                 }
+                if refusal.code == .wrongCluster { nodes[connections[connection].node].mismatch = refusal }
                 out.actions.append(.connectionRefused(ConnectionID(UInt32(connection)), refusal))
             }
         case .goodbye:
@@ -69,6 +70,7 @@ extension ClientCore {
         connections[connection].phase = .ready
         connections[connection].failures = 0
         connections[connection].turnedAwayAt = nil
+        nodes[connections[connection].node].mismatch = nil
         pumpAll(now, &out)
     }
 
@@ -177,6 +179,14 @@ extension ClientCore {
             if connection.failures > 0 || connection.phase == .draining { failing = true }
         }
         return failing
+    }
+
+    /// The refusal of a route's replicas, if a quorum of them has another topology. Then no leader takes requests of
+    /// this client. Fewer replicas may be wrong themselves.
+    func mismatch(of route: Int) -> Refusal? {
+        let replicas = routes[route].replicas
+        guard replicas.count(where: { nodes[$0].mismatch != nil }) > replicas.count / 2 else { return nil }
+        return replicas.compactMap { nodes[$0].mismatch }.first
     }
 
     private mutating func refusedForGood(

@@ -15,6 +15,10 @@ extension ClientCore {
 
     private mutating func timerFired(_ slot: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let index = Int(slot)
+        if slab.entries[index].state == .waiting, let refusal = mismatch(of: Int(slab.entries[index].route)) {
+            slab.entries[index].lastRefusal = refusal.code
+            return expire(slot, &out)
+        }
         guard now < slab.entries[index].deadline else { return expire(slot, &out) }
         if slab.entries[index].state == .parked { enqueue(slot, front: true) }
         if slab.entries[index].state == .sent {
@@ -123,6 +127,7 @@ extension ClientCore {
         guard slab.entries[index].type == .submit else {
             if case .refused(let code) = result {
                 let route = Int(slab.entries[index].route)
+                if let refusal = mismatch(of: route) { return end(slot, call: .refused(refusal), &out) }
                 let shard = ShardID(UInt16(truncatingIfNeeded: route))
                 let message =
                     routes[route].isFixed

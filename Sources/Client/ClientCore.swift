@@ -21,6 +21,7 @@ public struct ClientCore {
     public let configuration: ClientConfiguration
     public let identityCount: Int
 
+    let topologyDigest: TopologyDigest
     var slab: PendingSlab
     var wheel: TimerWheel
     var routes: [Route]
@@ -57,6 +58,7 @@ public struct ClientCore {
         let width = configuration.connections ?? topology.nodes.count
         precondition(identities >= 1 && width >= topology.nodes.count, "an identity has a connection to every node")
         self.topology = topology
+        topologyDigest = TopologyDigest(topology)
         self.configuration = configuration
         identityCount = identities
         slab = PendingSlab(capacity: configuration.maximumPending)
@@ -92,6 +94,8 @@ public struct ClientCore {
     public func node(of connection: ConnectionID) -> TopologyNode {
         topology.nodes[connections[Int(connection.rawValue)].node]
     }
+    /// Why nodes refuse this client's topology; `nil` = none does.
+    public var topologyMismatch: Refusal? { nodes.compactMap(\.mismatch).first }
     /// Number of connections on which requests can be sent.
     public var readyConnections: Int { connections.reduce(0) { $0 + ($1.phase == .ready ? 1 : 0) } }
 

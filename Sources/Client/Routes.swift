@@ -1,4 +1,5 @@
 import ClearingModel
+import Wire
 
 /// What the client knows about one group: its leader, or which replica to ask next.
 ///
@@ -52,6 +53,8 @@ struct NodeSigns {
     var distance = MonotonicTime.Span.seconds(1)
     /// The node is silent on every connection although replies are due. It may be frozen or cut off.
     var isSuspect = false
+    /// The node has refused the last handshake, because it has another topology.
+    var mismatch: Refusal?
 }
 
 struct Connection {

@@ -26,6 +26,11 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     }
 }
 
+/// The nodes refuse the client, because its topology is not the cluster's. Unlike a `ClientError`, this never passes.
+public struct TopologyMismatch: Error, Sendable, CustomStringConvertible {
+    public let description: String
+}
+
 /// A client for commands, with its own event loop. Each call blocks until its result arrives.
 public final class SuanpanClient: Sendable {
     private let group: MultiThreadedEventLoopGroup
@@ -331,7 +336,11 @@ private final class Worker: ClientDriverOwner {
             guard var submit = submits.removeValue(forKey: completion.token) else { continue }
             submit.completions.append(completion)
             submit.left -= 1
-            if submit.left == 0 {
+            if submit.left == 0, submit.completions.allSatisfy({ $0.result == .refused(.wrongCluster) }),
+                let refusal = driver.core.topologyMismatch
+            {
+                submit.promise.fail(TopologyMismatch(description: refusal.message))
+            } else if submit.left == 0 {
                 submit.promise.succeed(submit.completions.sorted { $0.position < $1.position })
             } else {
                 submits[completion.token] = submit
@@ -341,6 +350,8 @@ private final class Worker: ClientDriverOwner {
             guard let promise = calls.removeValue(forKey: call.token) else { continue }
             switch call.result {
             case .reply(_, let body): promise.succeed(body)
+            case .refused(let refusal) where refusal.code == .wrongCluster:
+                promise.fail(TopologyMismatch(description: refusal.message))
             case .refused(let refusal): promise.fail(ClientError.refused(refusal))
             case .unknown: promise.fail(ClientError.noReply(driver.troubles))
             }

@@ -1,3 +1,4 @@
+import ClearingModel
 import Text
 
 /// Why nobody can pay with a text. The description also says what the payer or the cashier can do.

@@ -2,6 +2,7 @@ import ClearingModel
 import Ledger
 import LogStore
 import Raft
+import Wire
 
 /// All replicas of one node. One event loop calls the engine. The engine itself never reads a clock, socket or file:
 /// bytes, times and finished disk operations come in as arguments, and the work for others goes out as effects.
@@ -72,6 +73,7 @@ public final class Engine {
     // Other nodes and clients.
     var connections = ConnectionTable()
     var clientPlaces = ClientPlaces()
+    let topologyDigest: TopologyDigest
     let peers: [Peer]
     var leaders: LeaderTable
     var linkWatch = LinkWatch()
@@ -109,7 +111,9 @@ public final class Engine {
         housekeeping = Housekeeping(now: now)
         clock = SteadyClock(now: now, wall: wall)
         random = SeededRandom(seed: configuration.seed)
-        let topology = configuration.topology
+        var topology = configuration.topology
+        topology.retainedDays = configuration.ledgerOptions.retainedClosedDays
+        topologyDigest = TopologyDigest(topology)
         groups = GroupTable(shards: topology.placements.count)
         queries = Queries(shards: topology.placements.count)
         subscriptions = Subscriptions(secret: configuration.secret)

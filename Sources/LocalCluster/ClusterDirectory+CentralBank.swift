@@ -8,16 +8,40 @@ import Settlement
 extension ClusterDirectory {
     public var centralBankFile: String { "\(root)/central-bank.json" }
 
-    /// New books if there is no file yet.
-    public func centralBank() throws(LaunchError) -> CentralBank {
-        guard hasCluster else { throw .noCluster(directory: root) }
-        guard FileStore.exists(centralBankFile) else { return CentralBank() }
+    /// The content of the file.
+    private struct Stored: Codable {
+        var cluster: String
+        /// Grows with each change of money. `ClusterState` has the number too, so a lost or older file is noticed.
+        var revision = 0
+        var books = CentralBank()
+    }
+
+    /// New books if no money has moved yet. Throws an error if the file is lost, older, or of another cluster.
+    public func centralBank() throws(LaunchError) -> CentralBank { try stored(try state()).books }
+
+    /// - Parameter state: must be read before the file, which is written first.
+    private func stored(_ state: ClusterState) throws(LaunchError) -> Stored {
+        let expected = state.centralBankRevision ?? 0
+        guard FileStore.exists(centralBankFile) else {
+            if expected == 0 { return Stored(cluster: state.cluster) }
+            throw .configuration("\(centralBankFile) is missing, but the central bank has booked money: restore it")
+        }
         let bytes = try FileStore.bytes(centralBankFile)
+        let stored: Stored
         do {
-            return try JSONDecoder().decode(CentralBank.self, from: Data(bytes))
+            stored = try JSONDecoder().decode(Stored.self, from: Data(bytes))
         } catch {
             throw .configuration("\(centralBankFile) is damaged (\(error)): restore it")
         }
+        guard stored.cluster == state.cluster else {
+            throw .configuration("\(centralBankFile) belongs to cluster \(stored.cluster): restore the right file")
+        }
+        guard stored.revision >= expected else {
+            throw .configuration(
+                "\(centralBankFile) is an older copy (revision \(stored.revision), not \(expected)), so it lacks "
+                    + "bookings: restore the newest one")
+        }
+        return stored
     }
 
     /// Reads, changes and writes the books in one step. If the central bank refuses, nothing is changed.
@@ -27,22 +51,31 @@ extension ClusterDirectory {
         guard hasCluster else { throw .noCluster(directory: root) }
         let lock = try lock(lockFile)
         defer { close(lock) }
-        var books = try centralBank()
-        let before = books
+        var state = try state()
+        var stored = try stored(state)
+        let before = stored.books
+        var books = before
         let answer: Answer
         do throws(CentralBank.Refusal) {
             answer = try order(&books)
         } catch {
             throw .failed("the central bank refuses: \(error)")
         }
-        if books != before { try write(books) }
+        guard books != before else { return answer }
+        let hasMovedMoney = books.transfers != before.transfers || books.bookings != before.bookings
+        stored.books = books
+        if hasMovedMoney { stored.revision += 1 }
+        try write(stored)
+        state.centralBankRevision = stored.revision
+        // The order is booked, so it must not fail any more. If the disk is full, the next order saves the number.
+        try? write(state)
         return answer
     }
 
-    private func write(_ books: CentralBank) throws(LaunchError) {
+    private func write(_ stored: Stored) throws(LaunchError) {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
-        guard let data = try? encoder.encode(books) else { preconditionFailure("numbers and texts always encode") }
+        guard let data = try? encoder.encode(stored) else { preconditionFailure("numbers and texts always encode") }
         try FileStore.replace(centralBankFile, with: String(decoding: data, as: UTF8.self) + "\n", mode: 0o600)
     }
 }

@@ -84,6 +84,8 @@ public struct ClusterState: Codable, Hashable, Sendable {
     public var participants: Int
     /// The version of the directory after the import of the generated participants; `nil` before the import.
     public var importedVersion: UInt64?
+    /// The revision of `central-bank.json` that was written last; `nil` = none.
+    var centralBankRevision: Int?
     /// `nil` for a cluster without simulated banks (`--unasked`).
     public var banks: Banks?
     /// The command that has made the cluster, or has claimed it in order to start it. `nil` after another command has

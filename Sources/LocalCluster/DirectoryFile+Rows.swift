@@ -67,6 +67,9 @@ struct RowReader {
         let kind: ParticipantKind? = name("kind")
         let status: ParticipantStatus? = field("status") == nil ? .active : name("status")
         let currency = number("currency", atLeast: 1, atMost: 999)
+        if let currency, CurrencyCode(number: UInt16(currency)) == nil {
+            fault("currency", DirectoryFault.invalidCurrency.message)
+        }
         let limit = number("limit", atLeast: 0, atMost: Limits.maximumParticipantLimit)
         let answerTime = answerTime()
         if let id, let kind, (id.sponsor != nil) != (kind == .indirect) {

@@ -93,8 +93,14 @@ extension Launcher {
     /// the caller starts the node, replaces its replicas in every group, and calls `endRejoin`.
     public func beginRejoin(_ node: NodeID) throws(LaunchError) -> ReplicaID {
         let state = try directory.state()
-        guard let entry = state.node(node), let cluster = ClusterID(state.cluster) else {
-            throw .configuration("\(directory.stateFile) has no cluster id: restore it")
+        guard let entry = state.node(node) else {
+            throw .configuration("\(directory.stateFile) has no node \(node): restore it")
+        }
+        // The new disk would keep a changed topology for good.
+        let topology = try directory.topology()
+        for other in state.nodes where other.nodeID != node {
+            try OriginalTopology(in: directory.dataDirectory(other.nodeID))
+                .checkIfReadable(topology, from: directory.topologyFile)
         }
         let data = directory.dataDirectory(node)
         if entry.rejoin == .formatted, directory.hasIdentity(node) {
@@ -109,7 +115,7 @@ extension Launcher {
         // Save the new incarnation before the disk is prepared, so that no incarnation is ever used twice.
         let replica = ReplicaID(node: node, incarnation: Incarnation(newestIncarnation(of: entry, in: state) + 1))
         try note(.begun, of: replica)
-        try formatData(node, cluster: cluster, incarnation: replica.incarnation)
+        try formatData(node, topology: topology, incarnation: replica.incarnation)
         try note(.formatted, of: replica)
         return replica
     }

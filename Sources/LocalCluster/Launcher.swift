@@ -4,9 +4,9 @@ import Glibc
 /// Makes and starts a local cluster of real processes. Call it only from the main thread, because processes in the
 /// foreground end together with the thread that started them.
 public struct Launcher {
-    /// Writes the cluster, the node and its incarnation into an empty data directory. Without this identity a node does
-    /// not start, so it never mistakes an erased disk for its own.
-    public typealias Format = (_ directory: String, _ cluster: ClusterID, _ replica: ReplicaID) throws -> Void
+    /// Writes the topology, the node and its incarnation into an empty data directory. Without this identity a node
+    /// does not start, so it never mistakes an erased disk for its own.
+    public typealias Format = (_ directory: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws -> Void
 
     public let directory: ClusterDirectory
     public var binary = ChildProcess.ownBinary
@@ -95,7 +95,7 @@ public struct Launcher {
                 with: NodeFile.text(
                     node.id, allowFaults: request.allowFaults, logLevel: request.logLevel,
                     metrics: isForHere ? nil : topology.metricsAddress(of: node)))
-            try formatData(node.id, cluster: topology.cluster, incarnation: Incarnation(1))
+            try formatData(node.id, topology: topology, incarnation: Incarnation(1))
         }
         // Do this last. It marks the cluster as complete.
         guard rename(directory.unfinishedFile, directory.stateFile) == 0 else {
@@ -104,11 +104,11 @@ public struct Launcher {
         KnownClusters.add(directory, topology.cluster)
     }
 
-    func formatData(_ node: NodeID, cluster: ClusterID, incarnation: Incarnation) throws(LaunchError) {
+    func formatData(_ node: NodeID, topology: ClusterTopology, incarnation: Incarnation) throws(LaunchError) {
         let path = directory.dataDirectory(node)
         try FileStore.makeDirectory(path, mode: 0o700)
         do {
-            try format(path, cluster, ReplicaID(node: node, incarnation: incarnation))
+            try format(path, topology, ReplicaID(node: node, incarnation: incarnation))
         } catch {
             throw .failed("the data directory \(path) cannot be prepared: \(error)")
         }
@@ -214,6 +214,19 @@ public struct Launcher {
         } report: { status in
             let behind = status.groups.filter { $0.directoryVersion < version.rawValue }
             return behind.map { "shard \($0.id) has version \($0.directoryVersion)" }.joined(separator: ", ")
+        }
+    }
+
+    /// Waits until every shard has applied a version of the directory, for 10 s at most. Nodes may be down meanwhile.
+    /// Names the shards that have not, as in `shard 2`; `nil` = all have.
+    public func shards(behind version: DirectoryVersion) throws(LaunchError) -> String? {
+        let (topology, deadline) = (try directory.topology(), Deadline(seconds: 10))
+        while true {
+            let groups = ClusterStatus.take(state: try directory.state(), topology: topology).groups
+            let behind = groups.filter { $0.leader == nil || $0.directoryVersion < version.rawValue }
+            if behind.isEmpty { return nil }
+            if deadline.hasPassed { return ShardList(behind.map(\.id)).named }
+            Deadline.pause(milliseconds: 50)
         }
     }
 

@@ -84,7 +84,7 @@ extension TopologyFile {
     public static func text(_ topology: ClusterTopology) -> String {
         var text = """
             # Nodes and clients of one cluster read this file.
-            # Cluster id, retainedDays, placements, pins and slots never change.
+            # Only the places of the nodes and the latencies may ever change.
             version: 1
             cluster: "\(topology.cluster)"
             shards: \(topology.shardCount)

@@ -1,4 +1,5 @@
 import ClearingModel
+import Dispatch
 import Engine
 import Glibc
 import NIOCore
@@ -16,6 +17,8 @@ extension ClearingNode {
     /// How many connections end in one turn. Each takes up to 0.1 ms. Thousands at once would keep the node from its
     /// payments, and other nodes would take over its shards.
     private static let endsAtOnce = 64
+    /// Writes the copies of the revocation lists, in their order.
+    static let keeper = DispatchQueue(label: "revocations")
 
     /// After an error, the old certificates stay in use.
     func reload(server: TLSContext, client: TLSContext) {
@@ -25,6 +28,8 @@ extension ClearingNode {
             let isRenewed = try server.reload(credentials)
             try client.reload(credentials)
             certificateReloads.fault = nil
+            // The event loop must not wait for the disk.
+            Self.keeper.async { [configuration, log] in configuration.keepRevocations(of: credentials, log) }
             log.write(.notice, "certificates reloaded")
             renewLinks(all: isRenewed)
             endDistrusted(links: false)
@@ -97,7 +102,37 @@ extension NodeConfiguration {
             let names = files.joined(separator: ", ")
             throw NodeFailure(isConfiguration: !error.mayPass, description: "\(names): \(error)")
         }
+        if access(keptRevocations, F_OK) == 0 {
+            let kept = try Self.bytes(keptRevocations)
+            do {
+                try Trust(credentials).requireRevocations(of: kept)
+            } catch {
+                let file = certificates.revoked ?? "node.yaml has no 'revoked'"
+                throw NodeFailure(
+                    isConfiguration: true, description: "\(file): \(error). The node last used \(keptRevocations)")
+            }
+        }
         return credentials
+    }
+
+    /// A copy of the revocation lists that the node has used last. So a restart refuses older lists too.
+    private var keptRevocations: String { "\(dataDirectory)/last-revoked.pem" }
+
+    /// Replaces that copy. An error is only logged: a full disk must not keep a node from starting or from revoking.
+    func keepRevocations(of credentials: TLSCredentials, _ log: EventLog) {
+        guard let lists = credentials.revokedPEM, (try? Trust(credentials))?.revokesAny == true,
+            (try? Self.bytes(keptRevocations)) != lists
+        else { return }
+        let temporary = keptRevocations + ".new"
+        let file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+        let folder = open(dataDirectory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        defer { for descriptor in [file, folder] where descriptor >= 0 { Glibc.close(descriptor) } }
+        guard file >= 0, Glibc.write(file, lists, lists.count) == lists.count, fsync(file) == 0,
+            rename(temporary, keptRevocations) == 0, fsync(folder) == 0
+        else {
+            return log.write(
+                .error, "revocation list not saved", ["file": "\(keptRevocations)", "error": "\(errorText(errno))"])
+        }
     }
 
     private static func bytes(_ path: String) throws(NodeFailure) -> [UInt8] {

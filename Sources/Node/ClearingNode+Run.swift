@@ -67,6 +67,7 @@ extension ClearingNode {
             server = try TLSContext(role: .server, credentials: credentials)
             client = try TLSContext(role: .client, credentials: credentials)
             directory = try DataDirectory(path: configuration.dataDirectory)
+            configuration.keepRevocations(of: credentials, log)
         } catch {
             throw logged(NodeFailure(error))
         }
@@ -104,6 +105,7 @@ extension ClearingNode {
         }
         let end = try outcome.futureResult.wait()
         try? loop.submit { made.value.close() }.wait()
+        keeper.sync {}
         if case .failed(let failure) = end {
             throw logged(NodeFailure(isConfiguration: failure.isConfiguration, description: failure.text))
         }

@@ -102,9 +102,11 @@ public final class TLSContext {
     /// Uses these credentials for new sessions. Running sessions keep the old ones. After an error nothing has changed.
     ///
     /// - Returns: whether the own certificate is another one now.
+    /// - Throws: as `init`, or `outdatedRevocationList`.
     @discardableResult
     public func reload(_ credentials: TLSCredentials) throws(TLSError) -> Bool {
         let trust = try Trust(credentials)
+        try trust.requireRevocations(of: self.trust.lists)
         let next = try Self.make(role, trust, credentials.identity())
         let before = SSL_CTX_get0_certificate(current)
         let isAnother = before == nil || X509_cmp(before, SSL_CTX_get0_certificate(next)) != 0

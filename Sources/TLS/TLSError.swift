@@ -27,6 +27,8 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     case keyMismatch
     /// The revocation list belongs to none of the authorities, or somebody has changed it.
     case foreignRevocationList
+    /// So many certificates that were revoked would be valid again.
+    case outdatedRevocationList(missing: Int)
     /// This side's certificate can be read, but every peer would refuse it. `mayPass` means that only the time is
     /// wrong: either the certificate's, or this machine's clock, which may be corrected soon after the start.
     case unusable(detail: String, mayPass: Bool = false)
@@ -54,6 +56,9 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
         case .keyMismatch: "the private key does not belong to the certificate: check both files"
         case .foreignRevocationList:
             "a revocation list was signed by no authority in the CA file: check that both files belong together"
+        case .outdatedRevocationList(let missing):
+            "the revocation list is older than the one in use, and lacks \(missing) of its certificates: "
+                + "restore the newest revoked.pem"
         case .unusable(let detail, _): "every peer would refuse this side's certificate: \(detail)"
         case .library(let detail): "OpenSSL failed: \(detail)"
         }

@@ -3,7 +3,7 @@ import COpenSSL
 /// Whom one side trusts: the holders of certificates that one of the cluster's authorities has issued and not revoked.
 public struct Trust {
     let authorities: [Certificate]
-    private let lists: [RevocationList]
+    let lists: [RevocationList]
     /// The digests of the authorities' keys.
     private let keys: Set<[UInt8]>
     private let revoked: Set<CertificateMark>
@@ -25,8 +25,27 @@ public struct Trust {
         keys = Set(authorities.map(\.keyDigest))
     }
 
-    init(_ credentials: TLSCredentials) throws(TLSError) {
+    public init(_ credentials: TLSCredentials) throws(TLSError) {
         try self.init(authorityPEM: credentials.authorityPEM, revokedPEM: credentials.revokedPEM)
+    }
+
+    /// Whether any certificate is revoked.
+    public var revokesAny: Bool { !revoked.isEmpty }
+
+    /// Throws `outdatedRevocationList` if a certificate that earlier lists have revoked would be valid again.
+    ///
+    /// This compares contents and no dates. So it also finds a new list that was made from an old one, and no clock
+    /// matters. Lists of authorities that are no longer trusted do not count.
+    public func requireRevocations(of earlierPEM: [UInt8]) throws(TLSError) {
+        try requireRevocations(of: RevocationList.read(pem: earlierPEM))
+    }
+
+    func requireRevocations(of earlier: [RevocationList]) throws(TLSError) {
+        for list in earlier {
+            guard let key = authorities.first(where: { list.isSigned(by: $0) })?.keyDigest else { continue }
+            let missing = list.serials.count { !revoked.contains(CertificateMark(issuer: key, serial: $0)) }
+            if missing > 0 { throw .outdatedRevocationList(missing: missing) }
+        }
     }
 
     /// Tells OpenSSL whom to trust. Returns whether it has understood.

@@ -19,8 +19,8 @@ extension ClientMessage {
     }
 }
 
-/// The first frame from each side of a connection. Other frames are accepted only after this frame. Its layout never
-/// changes.
+/// The first frame from each side of a connection. Other frames are accepted only after this frame. Up to the name, its
+/// layout is the same in all versions.
 public struct Hello: ClientMessage, Hashable {
     public static let frameType = FrameType.hello
 
@@ -42,8 +42,13 @@ public struct Hello: ClientMessage, Hashable {
     public var replica: ReplicaID?
     /// Name and version of the program, for logs. Any text is allowed.
     public var name: String
+    /// Of the sender's topology. A node must send it to a peer. A client that has a topology file should send it.
+    public var digest: TopologyDigest?
 
-    public init(cluster: ClusterID, side: Side, replica: ReplicaID? = nil, name: String) {
+    public init(
+        cluster: ClusterID, side: Side, replica: ReplicaID? = nil, name: String, digest: TopologyDigest? = nil
+    ) {
+        self.digest = digest
         self.cluster = cluster
         self.side = side
         self.replica = replica
@@ -80,5 +85,17 @@ public struct Hello: ClientMessage, Hashable {
             try coder.check(replica != nil, "hello incarnation", incarnation?.rawValue ?? 0)
         }
         try coder.field(&name)
+        if var digest { try coder.field(&digest) }
+    }
+
+    public init(decoding reader: inout WireReader) throws(WireError) {
+        self = .blank
+        try fields(&reader)
+        if versionFault != nil {
+            // Another version may have other fields here, and must still hear why it is refused.
+            _ = try reader.raw(reader.left)
+        } else if reader.left > 0 {
+            digest = try TopologyDigest(decoding: &reader)
+        }
     }
 }

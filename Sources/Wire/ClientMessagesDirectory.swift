@@ -17,7 +17,7 @@ public enum DirectoryChange: Hashable, Sendable {
 public enum DirectoryFault: UInt8, Error, Sendable, CaseIterable {
     /// The id is 0, or it is not an id for this kind of participant: see `ParticipantID`.
     case invalidID = 1
-    /// The currency is not an ISO 4217 number from 1 to 999.
+    /// No currency of ISO 4217 has this number.
     case invalidCurrency = 2
     /// The participant's limit, or the permission's daily cap, is larger than
     /// `Limits.maximumParticipantLimit`. Or another amount of the permission is larger than `Limits.maximumAmount`.
@@ -45,7 +45,7 @@ public enum DirectoryFault: UInt8, Error, Sendable, CaseIterable {
         case .invalidID:
             "ids go from 1 to 1048575; an indirect participant has the id of its sponsor + 1048576 × N, with N from 1 "
                 + "to 4095"
-        case .invalidCurrency: "the currency must be an ISO 4217 numeric code from 1 to 999"
+        case .invalidCurrency: "no currency has this number in ISO 4217; CNY has 156, for example"
         case .amountTooLarge: "the amount is above what the cluster can hold"
         case .unknownSponsor:
             "the sponsor (the remainder of the id divided by 1048576) is not in the directory, or has another "

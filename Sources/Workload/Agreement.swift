@@ -26,9 +26,9 @@ public struct Agreement: Hashable, Sendable {
     public let validUntil: BusinessDay
     public var status = Status.signing
 
-    /// Numbers from here on belong to agreements that payers have signed before the banks were simulated. The banks do
-    /// not know these agreements, and take them as valid. The payments of a load have such numbers.
-    static let firstEarlierNumber: UInt64 = 1 << 62
+    /// The number of the agreement that a payer has signed for this account before the banks were simulated. The banks
+    /// do not keep such agreements, and take them as valid. The payments of a load name them.
+    @inlinable public static func earlierNumber(account: UInt64) -> UInt64 { account >> 2 | 1 << 62 }
 
     /// The agreement that a bank makes when it says yes to a signing.
     ///
@@ -82,9 +82,9 @@ public struct Agreement: Hashable, Sendable {
 }
 
 extension Instruction {
-    /// Whether this is a debit that asks the payer's bank, and names an agreement that the bank has to look up.
+    /// Whether this is a debit that asks the payer's bank, and whose agreement the bank has to look up.
     var needsAgreement: Bool {
-        kind == .agreementDebit && flags == Self.asksDebtor && agreement != 0
-            && agreement < Agreement.firstEarlierNumber
+        kind == .agreementDebit && flags == Self.asksDebtor
+            && (debtorAccount == 0 || agreement != Agreement.earlierNumber(account: debtorAccount))
     }
 }

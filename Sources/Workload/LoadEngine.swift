@@ -207,7 +207,6 @@ final class LoadEngine: ClientDriverOwner {
                 configuration.phase(.draining)
                 return
             }
-            schedule.taken()
             make(intended, elapsed, now)
             made += 1
         }
@@ -222,7 +221,10 @@ final class LoadEngine: ClientDriverOwner {
     @inline(__always)
     private func make(_ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime) {
         switch generator.next() {
-        case .payment(let identity): pay(generator.instruction, identity: identity, intended, elapsed, now)
+        case .payment(let identity):
+            schedule.taken()
+            pay(generator.instruction, identity: identity, intended, elapsed, now)
+        // The rate counts payments. Queries come on top of it.
         case .query(let id, let identity): query(id, identity: identity, now)
         }
     }

@@ -11,9 +11,6 @@ public enum LoadMix: String, Sendable, CaseIterable {
     /// `LoadConfiguration.payers` adds the purchases that go on after a failure. Payments from abroad are gateway
     /// payments here, because a generated cluster has one currency.
     case clearing
-
-    /// The part of a load's rate that are payments. The rest asks for earlier outcomes.
-    public var paymentPart: Double { self == .clearing ? 0.95 : 1 }
 }
 
 /// Which payments ask the debtor's bank before money moves.
@@ -189,7 +186,7 @@ public struct PaymentGenerator {
         instruction.creditorAccount = bits &* 0x9E37_79B9_7F4A_7C15 | 1
         instruction.merchant = kind == .payout ? 0 : bits >> 20 | 1
         instruction.reference = sequence
-        instruction.agreement = kind == .agreementDebit ? bits >> 2 | Agreement.firstEarlierNumber : 0
+        instruction.agreement = kind == .agreementDebit ? Agreement.earlierNumber(account: bits | 1) : 0
         instruction.digest = (bits, bits &* 0xBF58_476D_1CE4_E5B9, ~bits, bits &* 0x94D0_49BB_1331_11EB)
         return identities[position]
     }
@@ -215,6 +212,10 @@ public struct PaymentGenerator {
             if isPossible { debtor = bankIDs[position] }
         }
         var payment = failed.resumed(as: newID(debtor: debtor, instructing: failed.id.instructing))
+        // The payer has an agreement at the other bank too.
+        if payment.kind == .agreementDebit, payment.agreement == 0 {
+            payment.agreement = Agreement.earlierNumber(account: payment.debtorAccount)
+        }
         if payment.flags != 0 { payment.timeoutOrReason = questionTimeout }
         return payment
     }

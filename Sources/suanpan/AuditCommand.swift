@@ -43,7 +43,12 @@ enum AuditSetup {
     ) throws -> AuditReport {
         let topology = try directory.topology()
         var directories: [NodeID: String] = [:]
-        for node in topology.nodes { directories[node.id] = directory.dataDirectory(node.id) }
+        for node in topology.nodes {
+            let data = directory.dataDirectory(node.id)
+            // Under another topology, a correct log would look invalid.
+            try OriginalTopology(in: data).checkIfReadable(topology, from: directory.topologyFile)
+            directories[node.id] = data
+        }
         return Auditor.run(
             AuditInput(
                 topology: topology, directories: directories, journal: journal, heard: heard, progress: progress))

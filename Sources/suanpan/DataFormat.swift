@@ -3,16 +3,18 @@ import Glibc
 import LocalCluster
 import LogStore
 
-/// Reads and writes the identity file of a node's data directory. The file is written once for each new disk. The node
-/// checks it at every start.
+/// Reads and writes the identity file of a node's data directory, and its `OriginalTopology`. Both are written once for
+/// each new disk. The node checks them at every start.
 enum DataFormat {
     private static func path(_ directory: String) -> String { "\(directory)/\(FileName.identity)" }
 
     /// Writes the identity into a directory that has no identity yet.
-    static func write(_ directory: String, _ cluster: ClusterID, _ replica: ReplicaID) throws {
+    static func write(_ directory: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws {
         mkdir(directory, 0o700)
         let path = path(directory)
-        let bytes = NodeIdentity(cluster: cluster, replica: replica).encoded
+        // The identity comes last, because it marks the directory as complete.
+        if access(path, F_OK) != 0 { try OriginalTopology(in: directory).keep(topology, from: "the topology") }
+        let bytes = NodeIdentity(cluster: topology.cluster, replica: replica).encoded
         // With O_EXCL an existing identity is never overwritten.
         let file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard file >= 0 else {

@@ -85,6 +85,8 @@ struct DemoPayment {
         var payment = Instruction(
             id: id, kind: .agreementDebit, amount: 5_200, currency: Population.currency, creditor: creditor)
         payment.reference = 42
+        payment.debtorAccount = 9_001
+        payment.agreement = Agreement.earlierNumber(account: payment.debtorAccount)
         return payment
     }
 

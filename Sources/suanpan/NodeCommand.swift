@@ -32,13 +32,14 @@ struct NodeCommand: ParsableCommand {
         let file = try NodeFile(path: config)
         if let incarnation {
             let replica = ReplicaID(node: file.node, incarnation: Incarnation(incarnation))
-            try DataFormat.write(file.data, try Self.topology(of: file, config).cluster, replica)
+            try DataFormat.write(file.data, try Self.topology(of: file, config), replica)
             Console.out("\(file.data) now belongs to node \(replica.node), incarnation \(replica.incarnation)")
             return
         }
         try ClearingNode.run(file.node, logLevel: Logger.Level(rawValue: file.logLevel) ?? .info) {
             let topology = try Self.topology(of: file, config)
             let identity = try DataFormat.read(file.data, cluster: topology.cluster, node: file.node)
+            try OriginalTopology(in: file.data).check(topology, from: file.topology)
             let directory = config.lastIndex(of: "/").map { config[..<$0] } ?? "."
             return NodeConfiguration(
                 node: file.node, incarnation: identity.incarnation, topology: topology, dataDirectory: file.data,

@@ -29,14 +29,19 @@ struct DirectoryContents {
 }
 
 extension Launcher {
-    /// Sends changes, and waits until every shard uses them.
+    /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
     func apply(_ changes: [DirectoryChange]) throws {
         let version = try DirectoryImport.send(changes, to: directory)
         if try directory.isElsewhere() {
             return Console.out("changed; every shard uses it within a second (directory version \(version))")
         }
-        try awaitDirectory(version)
-        Console.out("changed; every shard uses it now (directory version \(version))")
+        guard let behind = try shards(behind: version) else {
+            return Console.out("changed; every shard uses it now (directory version \(version))")
+        }
+        Console.out("changed (directory version \(version))")
+        Console.note(
+            "not yet in use in \(behind): a shard fetches the change once it has a leader. "
+                + "See 'suanpan cluster status\(directory.flag)'")
     }
 }
 

@@ -40,7 +40,7 @@ enum Program {
         // The node has written it to its log, which is standard error.
         case let error as NodeFailure: return error.isConfiguration ? ExitStatus.configuration : ExitStatus.failed
         case let error as LaunchError: code = error.exitCode
-        case is ConfigurationError: code = ExitStatus.configuration
+        case is ConfigurationError, is TopologyMismatch: code = ExitStatus.configuration
         case is FlagError: code = ExitStatus.usage
         case is LoadError, is ClientError, is SettlementError, is DirectoryFile.Faults, is CodeFault:
             code = ExitStatus.failed

@@ -37,9 +37,12 @@ struct SubmitCommand: ParsableCommand {
     @Option(help: "A whole number of minor units: 5200 is 52.00.") var amount: UInt64?
     @Option(help: "The currency's ISO 4217 number.") var currency: UInt16 = 156
     @Option(
-        help: "agreementDebit, gatewayPayment, payout, qrMerchantPresented or qrConsumerPresented.",
+        help: """
+            agreementDebit, gatewayPayment, payout, qrMerchantPresented or qrConsumerPresented (default: \
+            agreementDebit with --agreement, otherwise gatewayPayment).
+            """,
         completion: .list(SubmitCommand.kinds))
-    var kind = "agreementDebit"
+    var kind: String?
     @Option(help: "For an agreementDebit: the number of the agreement. The bank checks it if it is asked.")
     var agreement: UInt64?
     @Option(help: "Instead of --debtor and --instructing, the whole id: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE.")
@@ -90,6 +93,8 @@ struct SubmitCommand: ParsableCommand {
     }
 
     private func checkedKind() throws(FlagError) -> InstructionKind {
+        // A bank refuses an agreement debit that names no agreement.
+        guard let kind else { return agreement == nil ? .gatewayPayment : .agreementDebit }
         guard let known = InstructionKind.allCases.first(where: { "\($0)" == kind && $0.isPlain }) else {
             throw FlagError("--kind '\(kind)': choose one of \(Self.kinds.joined(separator: ", "))")
         }

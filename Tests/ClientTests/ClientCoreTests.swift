@@ -307,6 +307,17 @@ struct ClientCoreTests {
         #expect(world.refusedConnections.contains { $0.code == .wrongCluster })
     }
 
+    @Test("a client gives up early if a quorum refuses its topology, but not for one node", arguments: [1, 2])
+    func otherTopology(nodes: Int) {
+        var world = World()
+        for node in 0..<nodes { world.cluster.nodes[node].hasOtherTopology = true }
+        for group in world.cluster.leaders.indices { world.cluster.leaders[group] = nodes == 1 ? 2 : nil }
+        world.submit(1, within: .seconds(60))
+        world.step(3_100)
+        #expect(world.core.pendingRequests == 0 && world.core.topologyMismatch?.message == "'pins'")
+        #expect((world.result(1) == .refused(.wrongCluster)) == (nodes == 2))
+    }
+
     @Test("the in-flight window bounds what a connection carries")
     func window() {
         var configuration = ClientConfiguration()

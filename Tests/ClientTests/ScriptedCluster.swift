@@ -8,6 +8,7 @@ import Wire
 final class ScriptedCluster {
     struct Node {
         var isUp = true
+        var hasOtherTopology = false
         /// Reads and answers nothing; its connections stay open.
         var isFrozen = false
         /// Decides, but its replies vanish.
@@ -93,6 +94,8 @@ final class ScriptedCluster {
         switch header.type {
         case .hello where nodes[node].isFull:
             reply(connection, at: node) { Refusal(.tooManyConnections).encode(request: 0, into: &$0) }
+        case .hello where nodes[node].hasOtherTopology:
+            reply(connection, at: node) { Refusal(.wrongCluster, message: "'pins'").encode(request: 0, into: &$0) }
         case .hello:
             let replica = ReplicaID(topology.nodes[node].id.rawValue)
             reply(connection, at: node) {

@@ -32,7 +32,9 @@ extension RealProcesses {
         }
         #expect(try debit(5_000, by: number) == "accepted")
         #expect(try debit(5_001, by: number) == "accountLimitExceeded")
-        #expect(try debit(1, by: number + 1) == "agreementMissing")
+        for unknown in [number + 1, 0, 1 << 62, 1 << 62 + 5] {
+            #expect(try debit(1, by: unknown) == "agreementMissing", "\(unknown)")
+        }
         try cluster.mustRun(["agreement", "suspend", "\(number)"])
         #expect(try debit(1, by: number) == "debitRefused")
         try cluster.mustRun(["agreement", "suspend", "\(number)", "--end"])

@@ -12,7 +12,7 @@ extension RealProcesses {
 
         let payments = (1...1_000).map { number in
             var payment = Instruction(
-                id: Payment(sequence: UInt64(number)).id, kind: .agreementDebit, amount: 5_200, currency: 156,
+                id: Payment(sequence: UInt64(number)).id, kind: .gatewayPayment, amount: 5_200, currency: 156,
                 creditor: ParticipantID(2))
             payment.flags = Instruction.asksDebtor
             payment.timeoutOrReason = 50

@@ -42,7 +42,11 @@ extension RealProcesses {
         #expect(try cluster.submit(Payment(debtor: 17, sequence: 1)).json["isoReason"] as? String == "AG10")
         #expect(try cluster.run("participants", "set", "99", "--limit", "1").code == 1)
 
+        // A dead node does not make a change fail.
+        try cluster.kill(.node(3))
         try cluster.mustRun(["participants", "set", "17", "--answer-time", "2s"])
+        try cluster.mustRun(["participants", "import", good])
+        try cluster.mustRun(["calendar", "hold"])
         let rows = try cluster.mustRun(["participants", "list", "--csv"]).out.split(separator: "\n")
         #expect(rows.contains { $0.hasPrefix("17,") && $0.hasSuffix(",2000") }, "\(rows)")
     }

@@ -53,8 +53,8 @@ struct RetainedDaysTests {
         cluster.run(milliseconds: 1_000)
         #expect(machine.fatal == nil)
         for other in cluster.machines where other.node != machine.node {
-            let reasons = other.log.filter { $0.kind == .connectionRefused }.flatMap { $0.fields.map(\.value) }
-            #expect(reasons.contains { $0.hasPrefix("node \(machine.node) keeps 5 closed days") })
+            let reasons = other.log.flatMap { $0.fields.map(\.value) }
+            #expect(reasons.contains { $0.contains("node \(machine.node)") && $0.contains("in 'retainedDays'") })
         }
         #expect(scenario.decide(scenario.payment(11, from: 0, to: 1))?.outcome == .accepted)
         cluster.kill(machine.node)

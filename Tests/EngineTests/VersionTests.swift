@@ -28,10 +28,8 @@ struct VersionTests {
         let peer = TestPeer(ReplicaID(3), of: cluster.machine(NodeID(1)), cluster)
         var notice = WireWriter()
         notice.u8(0)
-        // Schema, closed days that are kept, version of the directory, windows, two times, and no leaderships or state
-        // hashes.
+        // Schema, version of the directory, windows, two times, and no leaderships or state hashes.
         notice.u16(6)
-        notice.u16(2)
         notice.u64(0)
         notice.u32(1)
         notice.u32(0)

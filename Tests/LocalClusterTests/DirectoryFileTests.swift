@@ -65,6 +65,7 @@ struct DirectoryFileTests {
         ("1001,bank", "x1,bank", "line 2, column 1 (id): 'x1' is no whole number"),
         ("1001,bank", "0,bank", "line 2, column 1 (id): 0 is not within 1 to 4294967295"),
         ("7,paymentInstitution", "7,wallet", "line 3, column 3 (kind): 'wallet' is none of bank, paymentInstitution"),
+        ("active,156", "active,157", "line 2, column 18 (currency): no currency has this number"),
         ("active,156", "active,1560", "line 2, column 18 (currency): 1560 is not within 1 to 999"),
         ("5000000", "50.00", "line 2, column 22 (limit): '50.00' is no whole number; money is in minor units"),
         ("1049577,indirect", "9001,indirect", "line 4, column 1 (id): ids go from 1 to 1048575; an indirect"),

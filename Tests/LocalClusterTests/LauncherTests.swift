@@ -15,8 +15,8 @@ import Testing
     }
 
     private func launcher(script: String = "exec sleep 60") -> Launcher {
-        var launcher = Launcher(directory: directory) { path, cluster, replica in
-            try Data("\(cluster) \(replica)".utf8).write(to: URL(fileURLWithPath: path + "/identity"))
+        var launcher = Launcher(directory: directory) { path, topology, replica in
+            try Data("\(topology.cluster) \(replica)".utf8).write(to: URL(fileURLWithPath: path + "/identity"))
         } progress: { _ in
         }
         launcher.binary = temporary.program("node.sh", "#!/bin/sh\n\(script)\n")

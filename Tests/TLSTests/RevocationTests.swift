@@ -50,6 +50,26 @@ struct RevocationTests {
         }
     }
 
+    @Test(arguments: [TLSRole.server, .client])
+    func noReloadTakesARevocationBack(role: TLSRole) throws {
+        let authority = try makeAuthority()
+        let (stolen, other) = (try credentials(authority, participant), try credentials(authority, participant))
+        var material = try credentials(authority, node)
+        let (empty, current) = (try revoke(authority), try revoke(authority, stolen))
+        material.revokedPEM = current
+        let running = try context(role, material)
+        // The third list has a later date, but was made from the old one.
+        let forked = try authority.revoke([other.certificatePEM], after: empty, at: future.notBefore)
+        for lists in [empty, nil, forked] {
+            material.revokedPEM = lists
+            #expect(throws: TLSError.outdatedRevocationList(missing: 1)) { try running.reload(material) }
+        }
+        material.revokedPEM = try authority.revoke([other.certificatePEM], after: current, at: time)
+        try running.reload(material)
+        // The lists of an authority end with the authority.
+        try running.reload(credentials(makeAuthority(), node))
+    }
+
     @Test func aListOfAnotherTimeStillCounts() throws {
         let authority = try makeAuthority()
         let (revoked, other) = (try credentials(authority, participant), try credentials(authority, participant))
@@ -129,9 +149,11 @@ struct RevocationTests {
         material.revokedPEM = try revoke(new, clients[1])
         #expect(try !server.reload(material), "the own certificate is the same")
         #expect(peers.map { server.distrust(of: $0) } == [nil, .revoked])
+        let lists = material.revokedPEM
         material = try credentials(new, node)
+        material.revokedPEM = lists
         #expect(try server.reload(material))
-        #expect(peers.map { server.distrust(of: $0) } == [.authorityRemoved, nil])
+        #expect(peers.map { server.distrust(of: $0) } == [.authorityRemoved, .revoked])
     }
 
     @Test func whatACertificateSays() throws {

@@ -110,7 +110,8 @@ struct AgreementTests {
         func reason(_ kind: InstructionKind) -> Outcome? {
             var behaviour = BankBehaviour()
             behaviour.rejections = [.init(.agreementMissing, share: 1)]
-            let question = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).asking()
+            var question = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).asking()
+            (question.debtorAccount, question.agreement) = (9, Agreement.earlierNumber(account: 9))
             return behaviour.answers(to: question, at: 0).first?.reason
         }
         #expect(reason(.agreementDebit) == .agreementMissing && reason(.qrMerchantPresented) == nil)

@@ -9,6 +9,7 @@ struct BankTests {
         var question = payment(17, 2, 5_200, sequence: sequence, instructing: 1)
         question.flags = Instruction.asksDebtor
         question.timeoutOrReason = time
+        (question.debtorAccount, question.agreement) = (9, Agreement.earlierNumber(account: 9))
         return question
     }
 

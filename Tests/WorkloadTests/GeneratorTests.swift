@@ -185,7 +185,6 @@ struct GeneratorTests {
             }
         }
         #expect((4_700...5_300).contains(queries))
-        #expect(LoadMix.clearing.paymentPart == 0.95 && LoadMix.transfers.paymentPart == 1)
         #expect((230...380).contains(duplicates))
         #expect(invalid.contains(declines))
     }

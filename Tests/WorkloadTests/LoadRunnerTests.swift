@@ -80,6 +80,7 @@ struct LoadRunnerTests {
         #expect(result.accepted + declined == result.sent && result.unknown == 0)
         #expect(result.rejected.contains { $0.reason == "amountZero" })
         #expect(cluster.refunds > 50)
+        #expect(result.sent == 10_000, "queries take nothing from the rate")
         #expect(result.json.hasPrefix("{\"offeredRate\": ") && result.json.contains("\"amountZero\": "))
     }
 

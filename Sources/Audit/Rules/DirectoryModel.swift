@@ -123,7 +123,8 @@ final class DirectoryModel {
         case .calendar(let orders):
             return max(orders.heldFrom, orders.openedThrough) <= calendar.usualDays(at: time).upperBound.next
         case .participant(let one):
-            guard one.id != .none, (1...999).contains(one.currency), one.limit <= 1 << 60, one.answerTime <= 6_000
+            guard one.id != .none, CurrencyCode(number: one.currency) != nil, one.limit <= 1 << 60,
+                one.answerTime <= 6_000
             else { return false }
             if let before = participant(one.id, pending) {
                 guard before.kind == one.kind, before.currency == one.currency else { return false }

@@ -199,8 +199,21 @@ extension Engine {
 
     private func greet(_ connection: Connection, as side: Hello.Side) {
         let cluster = configuration.topology.cluster
-        let hello = Hello(cluster: cluster, side: side, replica: me, name: "suanpan node \(me)")
+        let digest = side == .peer ? topologyDigest : nil
+        let hello = Hello(cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", digest: digest)
         send(hello, to: ReplyAddress(connection: connection.id, request: 0))
+    }
+
+    /// Why the sender's topology does not fit this node's; `nil` = it does.
+    private func topologyFault(_ hello: Hello) -> String? {
+        let sender = hello.replica.map { "node \($0.node)" } ?? "the client"
+        let isClient = hello.side == .client
+        guard let digest = hello.digest else { return isClient ? nil : "\(sender) sent no digest of its topology" }
+        // A client does not use this number, and a `clusterReply` does not tell it.
+        return digest.difference(from: topologyDigest, ignoring: isClient ? .retainedDays : nil).map { keys in
+            "the topology of \(sender) differs from that of node \(me.node) in \(keys): "
+                + "use the topology.yaml with which the cluster was made"
+        }
     }
 
     private func greeted(_ connection: Connection, _ hello: Hello) {
@@ -209,6 +222,7 @@ extension Engine {
             return refuseAndClose(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
         if let fault = hello.versionFault { return refuseAndClose(connection, .unsupportedVersion, fault) }
+        if let fault = topologyFault(hello) { return refuseAndClose(connection, .wrongCluster, fault) }
         switch hello.side {
         case .client:
             guard connection.dialled == nil else {

@@ -185,13 +185,11 @@ extension Engine {
 
     private var notice: NodeNotice {
         NodeNotice(
-            isDiskFull: isDiskFull, schema: EntryHeader.schema, retainedDays: retainedDays,
+            isDiskFull: isDiskFull, schema: EntryHeader.schema,
             directoryVersion: directory?.ledger.version ?? .zero, windows: windows, sentAt: now,
             leads: groups.all.filter { $0.isLeader }.map { .init(shard: $0.shard, term: $0.raft.term) },
             hashes: groups.all.flatMap(\.stateHashes))
     }
-
-    private var retainedDays: UInt16 { UInt16(clamping: configuration.ledgerOptions.retainedClosedDays) }
 
     private func send(_ notice: NodeNotice, to peer: Peer) {
         var notice = notice
@@ -206,13 +204,6 @@ extension Engine {
                 connection, .unsupportedVersion,
                 "node \(node) writes entries of schema \(notice.schema), and node \(me.node) of schema "
                     + "\(EntryHeader.schema): use the same version of the program on all nodes")
-        }
-        guard notice.retainedDays == retainedDays else {
-            // The ledgers of the two nodes would become different.
-            return refuseAndClose(
-                connection, .unauthorised,
-                "node \(node) keeps \(notice.retainedDays) closed days, and node \(me.node) keeps \(retainedDays): "
-                    + "'retainedDays' in topology.yaml must be the same on all nodes")
         }
         learn(notice.windows)
         for lead in notice.leads {

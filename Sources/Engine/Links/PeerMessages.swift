@@ -37,8 +37,6 @@ struct NodeNotice: WireStruct, Equatable {
     var isDiskFull = false
     /// The schema of the entries that the node writes and reads. All nodes of a cluster must have the same one.
     var schema: UInt16
-    /// The number of closed days that the node keeps. All nodes of a cluster must keep the same number.
-    var retainedDays: UInt16
     /// The directory version that this node has applied. Zero if the node has no replica of the directory.
     var directoryVersion: DirectoryVersion
     /// As the directory has committed them.
@@ -51,11 +49,10 @@ struct NodeNotice: WireStruct, Equatable {
     var hashes: [StateHash]
 
     static let blank = NodeNotice(
-        schema: 0, retainedDays: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
+        schema: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&isDiskFull, "notice of a full disk")
         try coder.field(&schema)
-        try coder.field(&retainedDays)
         try coder.field(&directoryVersion)
         try coder.field(&windows.open)
         try coder.field(&windows.settled)

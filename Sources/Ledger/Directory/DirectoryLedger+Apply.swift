@@ -147,7 +147,7 @@ extension DirectoryLedger {
     private func fault(in participant: Participant, _ new: Additions) -> DirectoryFault? {
         let sponsor = participant.id.sponsor
         if participant.id == .none || (sponsor != nil) != (participant.kind == .indirect) { return .invalidID }
-        if !(1...999).contains(participant.currency) { return .invalidCurrency }
+        if CurrencyCode(number: participant.currency) == nil { return .invalidCurrency }
         if participant.limit > Limits.maximumParticipantLimit { return .amountTooLarge }
         if let before = known(participant.id, new) {
             // The participant's position is in this currency, and permissions may be for all participants of this kind.

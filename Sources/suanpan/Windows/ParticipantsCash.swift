@@ -47,6 +47,7 @@ struct CashOptions: ParsableArguments {
         defer { reader.close() }
         let participants = try DirectoryContents(reader).participants
         let owner = try owner(among: participants)
+        try requireCurrentBooks(reader)
         let known = try earlier(isWithdrawal: isWithdrawal)
         let agent =
             if let known {
@@ -90,6 +91,14 @@ struct CashOptions: ParsableArguments {
                 "participant \(participant) has no money at the settlement agent, because its kind is \(owner.kind)")
         }
         return owner
+    }
+
+    /// The whole directory may be an older copy. Then only the ledger can tell that the books lack windows.
+    private func requireCurrentBooks(_ reader: SuanpanClient) throws {
+        let settled = try reader.windows().windows.settled
+        guard try (location.directory.centralBank().bookings.last?.window ?? 0) < settled.rawValue else { return }
+        throw LaunchError.configuration(
+            "\(location.directory.centralBankFile) lacks window \(settled), which is settled: restore the newest file")
     }
 
     /// The transfer that the user wants to continue; `nil` = a new one.

@@ -319,7 +319,9 @@ final class TestPeer {
         self.machine = machine
         cluster.connect(
             client, to: machine.node,
-            hello: Hello(cluster: cluster.topology.cluster, side: .peer, replica: replica, name: "test"))
+            hello: Hello(
+                cluster: cluster.topology.cluster, side: .peer, replica: replica, name: "test",
+                digest: TopologyDigest(cluster.topology)))
     }
 
     func send(_ type: FrameType, _ body: [UInt8]) {

@@ -74,6 +74,7 @@ struct DirectoryLedgerTests {
             (.participant(bank(1 << 20 | 1)), .invalidID),
             (.participant(Participant(id: ParticipantID(9), kind: .indirect, currency: 156, limit: 1)), .invalidID),
             (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 0, limit: 1)), .invalidCurrency),
+            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 157, limit: 1)), .invalidCurrency),
             (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 1_000, limit: 1)), .invalidCurrency),
             (.participant(bank(9, limit: Limits.maximumParticipantLimit + 1)), .amountTooLarge),
             (

@@ -1,4 +1,6 @@
 /// What ISO 4217 says about a currency. The ledger knows only the number.
+///
+/// The directory takes only these currencies. So the list is a rule of the ledger: a change needs a new entry schema.
 public struct CurrencyCode: Hashable, Sendable {
     public let letters: String
     public let number: UInt16
@@ -7,7 +9,7 @@ public struct CurrencyCode: Hashable, Sendable {
 
     /// `nil` if no currency has this number.
     public init?(number: UInt16) {
-        guard let known = Self.all.first(where: { $0.number == number }) else { return nil }
+        guard let known = Self.byNumber[number] else { return nil }
         self = known
     }
 
@@ -24,6 +26,8 @@ public struct CurrencyCode: Hashable, Sendable {
 
     private static let all =
         read(withoutCents, places: 0) + read(withCents, places: 2) + read(withThreePlaces, places: 3)
+
+    private static let byNumber = Dictionary(uniqueKeysWithValues: all.map { ($0.number, $0) })
 
     private static func read(_ codes: String, places: Int) -> [CurrencyCode] {
         codes.split(whereSeparator: { $0.isWhitespace }).map { code in
@@ -50,28 +54,4 @@ public struct CurrencyCode: Hashable, Sendable {
         SYP760 SZL748 THB764 TJS972 TMT934 TOP776 TRY949 TTD780 TWD901 TZS834 UAH980 USD840 UYU858 UZS860 VED926
         VES928 WST882 XCD951 XCG532 YER886 ZAR710 ZMW967 ZWG924
         """
-}
-
-/// Amounts with a decimal point, as in `52.00`.
-public enum DecimalAmount {
-    /// - Parameter units: the amount in the smallest unit, for example in cents.
-    public static func text(_ units: UInt128, places: Int) -> String {
-        if places == 0 { return "\(units)" }
-        let (whole, rest) = units.quotientAndRemainder(dividingBy: scale(places))
-        return "\(whole).\(rest.zeroPadded(places))"
-    }
-
-    /// `nil` if the text is no such amount, or has more decimal places.
-    public static func units(_ text: String, places: Int) -> UInt128? {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        // No sum of money has more digits.
-        guard parts.count <= 2, !parts[0].isEmpty, text.utf8.count <= 24,
-            text.utf8.allSatisfy({ $0 == 46 || (48...57).contains($0) })
-        else { return nil }
-        let rest = parts.count == 2 ? String(parts[1]) : ""
-        guard rest.count <= places else { return nil }
-        return UInt128(String(parts[0]) + rest + String(repeating: "0", count: places - rest.count))
-    }
-
-    public static func scale(_ places: Int) -> UInt128 { (0..<places).reduce(1) { scale, _ in scale * 10 } }
 }
