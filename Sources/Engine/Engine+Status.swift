@@ -23,6 +23,10 @@ extension Engine {
         if fence.contains(.quarantined) {
             return NodeStatus.Out("its disk has lost entries that it had confirmed", do: anew)
         }
+        if peers.count(where: \.hasOtherTopology) * 2 > peers.count {
+            return NodeStatus.Out(
+                "most nodes have another topology; its log names the key", do: "correct topology.yaml; then \(anew)")
+        }
         let awaited = group.raft.awaitedForBeginning
         if !awaited.isEmpty {
             let nodes = Set(awaited.map(\.node)).sorted().map(\.description).joined(separator: ", ")

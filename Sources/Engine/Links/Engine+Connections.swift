@@ -137,6 +137,7 @@ extension Engine {
 
     /// Another node ends its connection to this one, and says why.
     func heardRefusal(_ refusal: Refusal, of peer: NodeID, _ connection: Connection) {
+        if refusal.code == .wrongCluster { self.peer(peer)?.hasOtherTopology = true }
         noteAbsence(connection, "refuses this node: \(refusal.message)")
         tell(.refusedByPeer, ["peer": "\(peer)", "reason": refusal.code.name, "what": refusal.message])
         effects.close.append(connection.id)
@@ -222,7 +223,10 @@ extension Engine {
             return refuseAndClose(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
         if let fault = hello.versionFault { return refuseAndClose(connection, .unsupportedVersion, fault) }
-        if let fault = topologyFault(hello) { return refuseAndClose(connection, .wrongCluster, fault) }
+        if let fault = topologyFault(hello) {
+            if let node = connection.authority.node { peer(node)?.hasOtherTopology = true }
+            return refuseAndClose(connection, .wrongCluster, fault)
+        }
         switch hello.side {
         case .client:
             guard connection.dialled == nil else {

@@ -9,6 +9,8 @@ final class Peer {
     private(set) var connection: Connection?
     /// Why there is no connection, or why the present one is about to end.
     var absence: String? = "has not connected to this node"
+    /// The last handshake with this peer has failed, because the two topologies differ.
+    var hasOtherTopology = false
     /// The peer's replica id, while the peer is connected.
     private(set) var replica: ReplicaID?
     /// Small messages, such as heartbeats and acknowledgements. One frame carries them for all shards.
@@ -30,6 +32,7 @@ final class Peer {
         self.connection = connection
         self.replica = replica
         absence = nil
+        hasOtherTopology = false
         silence = PeerSilence()
         roundTrip = RoundTrip()
     }
