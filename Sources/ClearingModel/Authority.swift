@@ -78,5 +78,13 @@ public struct Authority: Hashable, Sendable {
         operatorName != nil || regulatorName != nil || mayInstruct(id.instructing) || mayInstruct(id.debtor)
     }
 
+    /// Whether this holder may learn what became of a record: if it may see the id, or as the creditor.
+    public func maySee(_ record: Instruction) -> Bool {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .tellStrangers { return true }
+        #endif
+        return maySee(record.id) || mayInstruct(record.creditor)
+    }
+
     public var isEmpty: Bool { node == nil && participants.isEmpty && operatorName == nil && regulatorName == nil }
 }

@@ -43,6 +43,8 @@ public enum Act: UInt8, Sendable {
     case note = 1
     /// The asked party says yes to a reserved payment.
     case accept = 2
+    /// The debtor or an operator cancels a reserved payment that asks the creditor's side.
+    case cancel = 3
     /// The asked party says no.
     case reject = 4
     /// Nobody has answered in time. Only the shard itself logs this.
@@ -138,6 +140,9 @@ public struct Instruction: Hashable, Sendable {
         return answer
     }
 
+    /// The record with which the debtor or an operator cancels this reserved payment.
+    public var cancelling: Instruction { with(.cancel) }
+
     /// The record with which a shard ends this payment because nobody has answered.
     public var expiring: Instruction { with(.expire) }
 
@@ -187,6 +192,8 @@ extension Instruction {
             if flags == 0 { return timeoutOrReason == 0 ? nil : .malformed }
             return timeoutOrReason > 0 && timeoutOrReason <= Limits.longestTimeout ? nil : .malformed
         case .accept, .expire: return flags != 0 ? nil : .malformed
+        // A debtor that is asked says no instead.
+        case .cancel: return flags == Self.asksCreditor ? nil : .malformed
         case .reject: return flags != 0 && reason != nil ? nil : .malformed
         // No payment has this act.
         case .note: return .notSupported

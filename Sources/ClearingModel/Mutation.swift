@@ -44,6 +44,14 @@
         /// Another payment can take the place of one that still waits for its bank. The model of the audit has the same
         /// bug, as if the rule itself was wrong. So comparing the two finds nothing.
         case resumeReserved
+        /// A yes is accepted although a party was suspended or the permission blocked. The audit's model agrees.
+        case acceptBlocked
+        /// The reply to an answer has the outcome of the stored record, whoever has sent the answer.
+        case tellStrangers
+        /// A permission does not bound what its holder keeps reserved.
+        case reserveWithoutCap
+        /// A change that replaces a participant ends its default.
+        case importEndsDefault
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

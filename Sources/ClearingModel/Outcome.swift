@@ -3,7 +3,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     /// Irrevocable: the debtor owes the amount, and the creditor will be credited exactly once.
     case accepted = 1
     /// The instructing participant has made this id void, before any payment used it or while the payment was reserved.
-    /// Nothing can be paid under this id any more.
+    /// Or the debtor or an operator has cancelled the reservation. Nothing can be paid under this id any more.
     case voided = 2
     /// The debtor's money is reserved until the asked party answers. Not final.
     case reserved = 3
@@ -30,7 +30,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     case confirmationRequired = 26
     /// The payment's business day is over. It never opens again, and nothing was decided under this id.
     case dayClosed = 27
-    /// An answer to a payment that is not reserved. It changes nothing.
+    /// An answer to a payment that is not reserved, or of which the sender is no party. It changes nothing.
     case notReserved = 28
     /// A note about a payment that has not failed for ever. It changes nothing.
     case notFailed = 29

@@ -24,10 +24,13 @@ public struct Participant: Hashable, Sendable {
     public var limit: UInt64
     /// How long the participant may take to answer a question, in units of 100 ms. Nobody may give it less time.
     public var answerTime: UInt16
+    /// It could not pay what was due at a settlement. Whatever its status, it can neither pay nor withdraw money.
+    /// Only `DirectoryChange.defaulted` changes this. A change that replaces the participant leaves it as it is.
+    public var isInDefault: Bool
 
     public init(
         id: ParticipantID, kind: ParticipantKind, status: ParticipantStatus = .active, currency: UInt16,
-        limit: UInt64, answerTime: UInt16 = Participant.usualAnswerTime
+        limit: UInt64, answerTime: UInt16 = Participant.usualAnswerTime, isInDefault: Bool = false
     ) {
         self.id = id
         self.kind = kind
@@ -35,6 +38,7 @@ public struct Participant: Hashable, Sendable {
         self.currency = currency
         self.limit = limit
         self.answerTime = answerTime
+        self.isInDefault = isInDefault
     }
 
     /// One second.
@@ -68,12 +72,17 @@ public struct Permission: Hashable, Sendable {
     public var unaskedUpTo: UInt64
     /// Largest sum that is accepted for one debtor and business day, in minor units; 0 = no limit.
     public var dailyCap: UInt64
+    /// Largest sum of one debtor's money that the instructing participant may keep reserved at a time, in minor units.
+    public var reservedCap: UInt64
     public var status: PermissionStatus
 
-    /// - Parameter unaskedUpTo: `nil` = the maximum amount, so the bank is never asked.
+    /// - Parameters:
+    ///   - unaskedUpTo: `nil` = the maximum amount, so the bank is never asked.
+    ///   - reservedCap: `nil` = ten times the maximum amount.
     public init(
         instructing: ParticipantID, debtors: Debtors, kinds: InstructionKinds = .payments, maximumAmount: UInt64,
-        unaskedUpTo: UInt64? = nil, dailyCap: UInt64 = 0, status: PermissionStatus = .active
+        unaskedUpTo: UInt64? = nil, dailyCap: UInt64 = 0, reservedCap: UInt64? = nil,
+        status: PermissionStatus = .active
     ) {
         self.instructing = instructing
         self.debtors = debtors
@@ -81,6 +90,7 @@ public struct Permission: Hashable, Sendable {
         self.maximumAmount = maximumAmount
         self.unaskedUpTo = unaskedUpTo ?? maximumAmount
         self.dailyCap = dailyCap
+        self.reservedCap = reservedCap ?? 10 * min(maximumAmount, Limits.maximumAmount)
         self.status = status
     }
 }

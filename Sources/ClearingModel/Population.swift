@@ -31,7 +31,8 @@ public struct Population: Hashable, Sendable {
 
     /// In ascending order of ids.
     public var participants: [Participant]
-    /// One permission for each institution: it may debit every bank, with every payment kind.
+    /// One permission for each institution: it may debit every bank, with every payment kind. It may keep a tenth of
+    /// the smallest limit reserved.
     public var permissions: [Permission]
     /// Institutions with their shares of all instructions, largest first.
     public var instructing: [Share]
@@ -71,7 +72,7 @@ public struct Population: Hashable, Sendable {
             permissions: institutions.map {
                 Permission(
                     instructing: $0.participant, debtors: .every(.bank), maximumAmount: Limits.maximumAmount,
-                    unaskedUpTo: asksBanks ? smallAmount : nil)
+                    unaskedUpTo: asksBanks ? smallAmount : nil, reservedCap: Limits.maximumAmount)
             },
             instructing: institutions, banks: banks)
     }

@@ -85,6 +85,12 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case cancelledWhileReserved
     /// An answer did not fit the payment that waits, for example because it names another amount.
     case answerConflicts
+    /// The debtor or an operator cancelled a payment that waited for the creditor's side.
+    case cancelledByDebtor
+    /// A yes came in time, but a party was suspended or the permission blocked before.
+    case yesWithoutRights
+    /// Somebody answered a payment of which it is no party.
+    case strangerAnswered
     // Windows
     /// A window could not be cut off, because too many wait for their settlement.
     case settlementBacklog

@@ -7,6 +7,7 @@ struct RowReader {
     let names: [String]
     let fields: [CSVTable.Field]
     private(set) var faults: [CSVTable.Fault] = []
+    var hasStatus: Bool { field("status") != nil }
     /// Names the participant, permission or merchant of the row, also if other fields are wrong.
     private(set) var key: String?
 
@@ -98,12 +99,15 @@ struct RowReader {
         let maximumAmount = number("maximumAmount", atLeast: 1, atMost: Limits.maximumAmount)
         let unaskedUpTo = optional("unaskedUpTo", atMost: Limits.maximumAmount)
         let dailyCap = optional("dailyCap", atMost: Limits.maximumParticipantLimit)
+        let reservedCap =
+            field("reservedCap") == nil
+            ? nil : number("reservedCap", atLeast: 0, atMost: Limits.maximumParticipantLimit)
         let status: PermissionStatus? = field("status") == nil ? .active : name("status")
         guard faults.isEmpty, let instructing, let debtors, let maximumAmount, let unaskedUpTo, let dailyCap, let status
         else { return nil }
         return Permission(
             instructing: instructing, debtors: debtors, kinds: kinds, maximumAmount: maximumAmount,
-            unaskedUpTo: unaskedUpTo, dailyCap: dailyCap, status: status)
+            unaskedUpTo: unaskedUpTo, dailyCap: dailyCap, reservedCap: reservedCap, status: status)
     }
 
     private mutating func debtors() -> Permission.Debtors? {
@@ -188,7 +192,7 @@ extension DirectoryFile {
             let names = InstructionKind.allCases.filter { one.kinds.contains(InstructionKinds($0)) }.map { "\($0)" }
             let kinds = one.kinds == .payments ? "payments" : names.joined(separator: "+")
             text += "\(one.instructing),\(RowReader.text(one.debtors)),\(kinds),\(one.maximumAmount)"
-            text += ",\(one.unaskedUpTo),\(one.dailyCap),\(one.status)\n"
+            text += ",\(one.unaskedUpTo),\(one.dailyCap),\(one.reservedCap),\(one.status)\n"
         }
     }
 

@@ -8,20 +8,22 @@ import Wire
 ///
 /// ```
 /// id,kind,status,currency,limit,answerMs
-/// instructing,debtors,kinds,maximumAmount,unaskedUpTo,dailyCap,status
+/// instructing,debtors,kinds,maximumAmount,unaskedUpTo,dailyCap,reservedCap,status
 /// merchant,acquirer,account,category,name,city,status
 /// ```
-/// Money is in minor units. The columns `status`, `answerMs`, `unaskedUpTo` and `dailyCap` are optional. `debtors` is a
+/// Money is in minor units. The columns `status`, `answerMs`, `unaskedUpTo` and both caps are optional. `debtors` is a
 /// participant, or `every` and a kind, such as `every bank`. `kinds` is `payments`, or names joined by `+`. Without
 /// `unaskedUpTo`, every payment must ask the debtor's bank.
 public struct DirectoryFile: Sendable {
     public var changes: [DirectoryChange]
     /// For each change, its line in the file.
     public var lines: [Int]
+    /// The positions of the changes whose rows name no status.
+    var withoutStatus: [Int] = []
 
     static let participantColumns = ["id", "kind", "status", "currency", "limit", "answerMs"]
     static let permissionColumns = [
-        "instructing", "debtors", "kinds", "maximumAmount", "unaskedUpTo", "dailyCap", "status",
+        "instructing", "debtors", "kinds", "maximumAmount", "unaskedUpTo", "dailyCap", "reservedCap", "status",
     ]
     static let merchantColumns = ["merchant", "acquirer", "account", "category", "name", "city", "status"]
 
@@ -104,6 +106,7 @@ public struct DirectoryFile: Sendable {
                 }
             }
             if let change {
+                if !reader.hasStatus { withoutStatus.append(changes.count) }
                 changes.append(change)
                 lines.append(row[0].line)
             }
@@ -144,6 +147,7 @@ public struct DirectoryFile: Sendable {
         case .participant(let participant): "participant \(participant.id)"
         case .permission(let permission): RowReader.key(permission.instructing, permission.debtors)
         case .merchant(let merchant): "merchant \(merchant.id)"
+        case .defaulted(let id, _): "default of \(id)"
         case .calendar: "calendar"
         }
     }
@@ -187,7 +191,7 @@ public struct DirectoryFile: Sendable {
             case .merchant(let merchant):
                 if known[merchant.acquirer] == nil { fault("acquirer", .unknownAcquirer) }
                 allMerchants.insert(merchant.id)
-            case .calendar: break
+            case .calendar, .defaulted: break
             }
         }
         do throws(TooManyParticipants) { try topology.check(participants: known.count) } catch {

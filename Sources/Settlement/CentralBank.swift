@@ -83,8 +83,6 @@ public struct CentralBank: Codable, Hashable, Sendable {
     public private(set) var bookings: [Booking] = []
     /// Ascending by number.
     public internal(set) var transfers: [Transfer] = []
-    /// Those in default that no operator has allowed to go on. `nil` = nobody: older books do not have it.
-    private var defaulters: [UInt32]?
     private var answers = 0
 
     public init() {}
@@ -112,19 +110,8 @@ public struct CentralBank: Codable, Hashable, Sendable {
         let (window, digest) = (settlement.window.rawValue, settlement.digestText)
         let booking = Booking(window: window, digest: digest, time: time.rawValue, inDefault: inDefault)
         changed.bookings = changed.bookings.suffix(Self.keptBookings - 1) + [booking]
-        if !inDefault.isEmpty { changed.defaulters = Set((defaulters ?? []) + inDefault).sorted() }
         self = changed
         return booking
-    }
-
-    /// Whether the participant's collateral has paid for it, so that it gets no money back.
-    public func isInDefault(_ participant: ParticipantID) -> Bool {
-        defaulters?.contains(participant.rawValue) ?? false
-    }
-
-    /// An operator allows the participant to go on.
-    public mutating func endDefault(of participant: ParticipantID) {
-        defaulters?.removeAll { $0 == participant.rawValue }
     }
 
     /// Whether the next answer gets lost. The lost ones are spread evenly, beginning with the first.

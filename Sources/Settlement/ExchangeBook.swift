@@ -67,13 +67,13 @@ public struct ExchangeBook: Sendable {
         for line in lines {
             let payment = line.payment
             // A newer version may have outcomes that this one does not know. And `dayNotOpen` is not final, because the
-            // day may still open.
-            guard let outcome = line.decision.outcome, outcome.isKept || outcome == .dayClosed else { continue }
+            // day may still open. `notReserved` is the reply to an answer if the sender has made the price void.
+            guard let outcome = line.decision.outcome, outcome != .dayNotOpen else { continue }
             if let order = payment.order, currencies[payment.creditor] != nil, currencies[order.provider] != nil {
                 hear(line, outcome, of: payment.id, as: \.price)
             } else if let price = payment.priceID, currencies[payment.id.debtor] != nil {
                 hear(line, outcome, of: price, as: \.delivery)
-            } else if outcome == .reserved {
+            } else if outcome == .reserved, let asked = payment.askedParty, currencies[asked] != nil {
                 // A provider that leaves a question unanswered counts as silent.
                 refusals.append(payment.rejecting(.debitRefused))
             } else if payment.kind == .refund, outcome == .accepted {

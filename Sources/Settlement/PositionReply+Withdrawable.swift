@@ -7,6 +7,7 @@ extension PositionReply {
     /// `nil` = the reply does not tell it. The participant is indirect, or it sponsors others. Their payments count
     /// too, and are in other replies.
     public var withdrawable: Int128? {
+        if isInDefault { return 0 }
         let free = available - Int128(limit)
         var money = prefunded + settled
         var most = min(free, money)

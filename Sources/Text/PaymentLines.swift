@@ -115,12 +115,12 @@ public struct PaymentLines: Sendable {
     private static func answer(_ payment: Instruction, _ outcome: Outcome?) -> String? {
         if outcome == .reserved { return " is asked" }
         // A payment that was refused at once has asked nobody.
-        guard let outcome, payment.act?.isEnd == true else { return nil }
-        return switch outcome {
-        case .accepted: ": yes"
-        // The outcome says already who has not answered in time.
-        case .debtorTimeout, .creditorTimeout: nil
-        default: ": no"
+        // After a time-out, the outcome says already who has not answered.
+        guard outcome != .debtorTimeout, outcome != .creditorTimeout else { return nil }
+        return switch payment.act {
+        case .accept: ": yes"
+        case .reject: ": no"
+        default: nil
         }
     }
 }

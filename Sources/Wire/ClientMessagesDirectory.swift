@@ -3,7 +3,7 @@ import ClearingModel
 /// One change of the directory. The case contains the new participant, permission, merchant or orders about business
 /// days.
 public enum DirectoryChange: Hashable, Sendable {
-    /// Adds the participant, or replaces the participant with the same id.
+    /// Adds the participant, or replaces the participant with the same id. It neither begins nor ends a default.
     case participant(Participant)
     /// Adds the permission, or replaces the permission with the same instructing participant and the same debtors.
     case permission(Permission)
@@ -11,6 +11,8 @@ public enum DirectoryChange: Hashable, Sendable {
     case calendar(CalendarOrders)
     /// Adds the merchant, or replaces the merchant with the same id. The shards do not hear of it.
     case merchant(Merchant)
+    /// Declares the default of a participant (`true`), or ends it.
+    case defaulted(ParticipantID, Bool)
 }
 
 /// Why the directory refused a change. The directory then refuses the whole request.
@@ -19,12 +21,13 @@ public enum DirectoryFault: UInt8, Error, Sendable, CaseIterable {
     case invalidID = 1
     /// No currency of ISO 4217 has this number.
     case invalidCurrency = 2
-    /// The participant's limit, or the permission's daily cap, is larger than
+    /// The participant's limit, or a cap of the permission, is larger than
     /// `Limits.maximumParticipantLimit`. Or another amount of the permission is larger than `Limits.maximumAmount`.
     case amountTooLarge = 3
     /// The directory does not have the sponsor, or the sponsor has another currency.
     case unknownSponsor = 4
     case unknownInstructing = 5
+    /// The debtor of a permission, or the participant in default, is not in the directory.
     case unknownDebtor = 6
     /// The change has another kind or currency than the participant. These fields never change.
     case immutableField = 7

@@ -44,6 +44,7 @@ public struct PositionReply: ClientMessage, Hashable {
     public var shard: ShardID
     /// `nil` = the shard does not know the participant. Then all amounts are 0.
     public var status: ParticipantStatus?
+    public var isInDefault = false
     public var currency: UInt16
     public var applied: LogIndex
     public var directoryVersion: DirectoryVersion
@@ -87,7 +88,7 @@ public struct PositionReply: ClientMessage, Hashable {
         try coder.field(&code)
         status = ParticipantStatus(rawValue: code)
         try coder.check(status != nil || code == 0, "participant status", code)
-        try coder.zeros(1, "position padding")
+        try coder.field(&isInDefault, "participant default")
         try coder.field(&currency)
         try coder.zeros(2, "position padding")
         try coder.field(&applied)

@@ -3,7 +3,7 @@ import ClearingModel
 // The bytes of participants, permissions, merchants, the calendar and the secret. Messages and log entries use the same
 // bytes.
 
-/// A participant has 18 bytes.
+/// A participant has 19 bytes.
 extension Participant: WireStruct {
     public static let blank = Participant(id: .none, kind: .bank, currency: 0, limit: 0)
 
@@ -16,10 +16,11 @@ extension Participant: WireStruct {
         try coder.field(&limit)
         try coder.field(&answerTime)
         try coder.check(answerTime <= Limits.longestTimeout, "participant answer time", answerTime)
+        try coder.field(&isInDefault, "participant default")
     }
 }
 
-/// A permission has 44 bytes.
+/// A permission has 52 bytes.
 extension Permission: WireStruct {
     public static let blank = Permission(instructing: .none, debtors: .one(.none), maximumAmount: 0)
 
@@ -48,6 +49,7 @@ extension Permission: WireStruct {
         try coder.field(&maximumAmount)
         try coder.field(&unaskedUpTo)
         try coder.field(&dailyCap)
+        try coder.field(&reservedCap)
     }
 }
 
@@ -102,7 +104,7 @@ extension ClusterSecret: WireStruct {
     }
 }
 
-/// A tag (1 participant, 2 permission, 3 orders about business days, 4 merchant), and then the item.
+/// A tag (1 participant, 2 permission, 3 orders about business days, 4 merchant, 5 default), and then the item.
 extension DirectoryChange: WireValue {
     public func encode(into writer: inout WireWriter) {
         switch self {
@@ -118,6 +120,10 @@ extension DirectoryChange: WireValue {
         case .merchant(let merchant):
             writer.u8(4)
             merchant.encode(into: &writer)
+        case .defaulted(let participant, let isInDefault):
+            writer.u8(5)
+            writer.id(participant)
+            writer.u8(isInDefault ? 1 : 0)
         }
     }
 
@@ -128,6 +134,10 @@ extension DirectoryChange: WireValue {
         case 2: self = .permission(try Permission(decoding: &reader))
         case 3: self = .calendar(try CalendarOrders(decoding: &reader))
         case 4: self = .merchant(try Merchant(decoding: &reader))
+        case 5:
+            let (participant, flag): (ParticipantID, UInt8) = (try reader.id(), try reader.u8())
+            guard flag <= 1 else { throw .invalid(field: "participant default", value: UInt64(flag)) }
+            self = .defaulted(participant, flag == 1)
         default: throw .invalid(field: "directory item", value: UInt64(tag))
         }
     }

@@ -12,7 +12,7 @@ struct ParticipantsCommand: ParsableCommand {
         commandName: "participants", abstract: "The directory of participants, permissions and merchants.",
         subcommands: [
             ParticipantsImport.self, ParticipantsList.self, ParticipantsSet.self, ParticipantsFund.self,
-            ParticipantsWithdraw.self,
+            ParticipantsWithdraw.self, ParticipantsReservations.self,
         ])
 }
 
@@ -53,27 +53,38 @@ struct ParticipantsImport: ParsableCommand {
             The first line names the columns. Participants:
               id,kind,status,currency,limit,answerMs
             Permissions:
-              instructing,debtors,kinds,maximumAmount,unaskedUpTo,dailyCap,status
+              instructing,debtors,kinds,maximumAmount,unaskedUpTo,dailyCap,reservedCap,status
             Merchants:
               merchant,acquirer,account,category,name,city,status
 
             Money is in minor units. Above the amount in 'unaskedUpTo', a payment must ask the debtor's bank. Without \
-            this column, every payment must ask it.
+            this column, every payment must ask it. 'reservedCap' is the most that the participant may keep reserved \
+            of one debtor (default: ten times 'maximumAmount').
+
+            The command shows what it changes. A row without a status keeps the present one, and no import ends a \
+            default.
             """)
     @OptionGroup var location: DirectoryOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
+    @Flag(help: "Only show what would change.") var dryRun = false
 
     func run() throws {
-        let contents = try DirectoryFile(path: file)
+        var contents = try DirectoryFile(path: file)
         let directory = location.directory
         let client = try Access.asOperator(directory)
         defer { client.close() }
         let existing = try DirectoryContents(client)
-        let merchants: Set<MerchantID> = try contents.hasMerchants ? Set(client.merchants().map(\.id)) : []
+        let merchants = try contents.hasMerchants ? client.merchants() : []
         let faults = contents.faults(
-            existing: existing.participants, permissions: existing.permissions, merchants: merchants,
+            existing: existing.participants, permissions: existing.permissions, merchants: Set(merchants.map(\.id)),
             in: try directory.topology())
         guard faults.isEmpty else { throw DirectoryFile.Faults(file: file, faults: faults) }
+        let present: [DirectoryChange] =
+            existing.participants.map { .participant($0) } + existing.permissions.map { .permission($0) }
+            + merchants.map { .merchant($0) }
+        contents.keepStatuses(of: present)
+        Console.out(contents.differences(from: present).joined(separator: "\n"))
+        if dryRun { return Console.note("nothing was imported, because of --dry-run") }
         // No shard has to hear of merchants.
         guard contents.hasMerchants else { return try Launcher.local(directory).apply(contents.changes) }
         try DirectoryImport.send(contents.changes, to: directory)
@@ -96,20 +107,25 @@ struct ParticipantsList: ParsableCommand {
         if permissions, merchants { throw FlagError("give --permissions or --merchants, not both") }
         let client = try Access.asRegulator(location.directory)
         defer { client.close() }
-        let text = try text(client)
+        let (text, inDefault) = try contents(client)
         if csv { return Console.out(text) }
-        // The table and the JSON have the same columns as the CSV.
+        // The table and the JSON have the columns of the CSV. They also show defaults, which no import can change.
         var faults: [CSVTable.Fault] = []
         let table = CSVTable(text, faults: &faults)
-        let header = table.header.map(\.text)
-        let rows = table.rows.map { $0.map(\.text) }
+        var header = table.header.map(\.text)
+        var rows = table.rows.map { $0.map(\.text) }
+        if let inDefault {
+            header.append("inDefault")
+            rows = zip(rows, inDefault).map { $0 + ["\($1)"] }
+        }
         Console.out(json ? Self.json(header, rows) : Table(header, rows: rows).text)
     }
 
-    private func text(_ client: SuanpanClient) throws -> String {
-        if merchants { return DirectoryFile.csv(try client.merchants()) }
+    private func contents(_ client: SuanpanClient) throws -> (csv: String, inDefault: [Bool]?) {
+        if merchants { return (DirectoryFile.csv(try client.merchants()), nil) }
         let contents = try DirectoryContents(client)
-        return permissions ? DirectoryFile.csv(contents.permissions) : DirectoryFile.csv(contents.participants)
+        if permissions { return (DirectoryFile.csv(contents.permissions), nil) }
+        return (DirectoryFile.csv(contents.participants), contents.participants.map(\.isInDefault))
     }
 
     private static func json(_ header: [String], _ rows: [[String]]) -> String {
@@ -118,6 +134,7 @@ struct ParticipantsList: ParsableCommand {
     }
 
     private static func value(_ text: String, of column: String) -> any JSONValue {
+        if column == "inDefault" { return text == "true" }
         // A shop may be called "7".
         if column != "name", column != "city", let number = UInt64(text) { return number }
         return text.isEmpty ? String?.none : text
@@ -137,12 +154,13 @@ struct ParticipantsSet: ParsableCommand {
     @Option(help: "How long it may take to answer a question about a payment, as in 2s.") var answerTime: String?
     @Flag(help: "Also issue a certificate in the cluster's directory, so that it can instruct from here.")
     var certificate = false
+    @Flag(help: "It has paid what its collateral paid for it: it may pay and withdraw again.") var endDefault = false
 
     func run() throws {
         let answerTime = try self.answerTime.map { try parseAnswerTime($0) }
         let isChange = status != nil || limit != nil || answerTime != nil
-        guard isChange || certificate else {
-            throw FlagError("nothing to set: give --status, --limit, --answer-time or --certificate")
+        guard isChange || endDefault || certificate else {
+            throw FlagError("nothing to set: give --status, --limit, --answer-time, --end-default or --certificate")
         }
         let directory = location.directory
         let client = try Access.asOperator(directory)
@@ -153,7 +171,6 @@ struct ParticipantsSet: ParsableCommand {
             throw LaunchError.failed(
                 "there is no participant \(id): 'suanpan participants import FILE\(directory.flag)' adds one")
         }
-        let before = changed.status
         if let status {
             guard let known = ParticipantStatus.allCases.first(where: { "\($0)" == status }) else {
                 let names = ParticipantStatus.allCases.map { "\($0)" }.joined(separator: ", ")
@@ -167,14 +184,15 @@ struct ParticipantsSet: ParsableCommand {
         if certificate {
             try directory.certificates.issue(participant: id, cluster: try directory.topology().cluster)
             Console.out("issued \(directory.certificates.certificate(Certificates.name(of: id)))")
-            guard isChange else { return }
+            guard isChange || endDefault else { return }
         }
         changed.limit = limit ?? changed.limit
         changed.answerTime = answerTime ?? changed.answerTime
-        // Whoever closes a participant in default does not give its money back yet.
-        if status != nil, changed.status == .active || (changed.status == .closing && before == .closing) {
-            try directory.atCentralBank { $0.endDefault(of: id) }
+        let changes: [DirectoryChange] =
+            (isChange ? [.participant(changed)] : []) + (endDefault ? [.defaulted(id, false)] : [])
+        try Launcher.local(directory).apply(changes)
+        if changed.isInDefault, !endDefault {
+            Console.note("participant \(id) stays in default until \(id.release(in: directory))")
         }
-        try Launcher.local(directory).apply([.participant(changed)])
     }
 }

@@ -29,6 +29,7 @@ struct PositionCommand: ParsableCommand {
             }
             let fields: JSONObject = [
                 "participant": participant, "shard": reply.shard.rawValue, "status": "\(status)",
+                "inDefault": reply.isInDefault,
                 "currency": reply.currency, "applied": reply.applied.rawValue, "limit": reply.limit,
                 "prefunded": reply.prefunded, "settled": reply.settled, "reserved": reply.reserved,
                 "available": reply.available, "withdrawable": reply.withdrawable, "windows": windows,
@@ -37,7 +38,8 @@ struct PositionCommand: ParsableCommand {
             return
         }
         var rows = [
-            ["participant", "\(participant)"], ["shard", "\(reply.shard)"], ["status", "\(status)"],
+            ["participant", "\(participant)"], ["shard", "\(reply.shard)"],
+            ["status", "\(status)" + (reply.isInDefault ? ", in default" : "")],
             ["currency", "\(reply.currency)"], ["limit", "\(reply.limit)"], ["prefunded", "\(reply.prefunded)"],
             ["settled", "\(reply.settled)"], ["reserved", "\(reply.reserved)"], ["available", "\(reply.available)"],
         ]

@@ -14,8 +14,8 @@ struct SubscribeCommand: ParsableCommand {
         commandName: "subscribe", abstract: "Show a participant's payments as they are decided, until Ctrl-C.",
         discussion: """
             These are the payments that it pays, receives or has instructed. With --questions, the command also shows \
-            what a bank hears: the payments that wait for its answer, and those that ended with a no or a time-out. If \
-            the sender cancels a payment, the bank does not hear of it.
+            what a bank hears: the payments that wait for its answer, every reservation of its money, and how they \
+            ended.
 
             At the end, the command says how to continue from the same place. With --json, each payment has a \
             'cursor' that --from takes.
@@ -26,7 +26,7 @@ struct SubscribeCommand: ParsableCommand {
     @Argument(help: "The participant's number, or 'all'.") var participant: String
     @Option(help: "Begin with the payments after this cursor, or with 'start'. Default: only new payments.")
     var from: String?
-    @Flag(help: "Also show the payments that wait for the participant's answer. Not for 'audit --heard'.")
+    @Flag(help: "Also show questions to the participant, and reservations of its money. Not for 'audit --heard'.")
     var questions = false
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 

@@ -33,6 +33,26 @@ extension RealProcesses {
         try cluster.expectValidAudit()
     }
 
+    @Test func anOperatorFreesMoneyThatAnInstitutionKeepsReserved() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        defer { cluster.end() }
+        let header = "instructing,debtors,kinds,maximumAmount,unaskedUpTo,reservedCap\n"
+        try cluster.mustRun([
+            "participants", "import", cluster.file("m.csv", header + "1,17,payments,9000,9000,16000\n"),
+        ])
+        let outcomes = try zip(UInt64(1)..., ["--ask", "--ask-creditor", "--ask-creditor", "--ask-creditor"]).map {
+            let options = ["submit", "--json", $1, "--answer-time", "10m"]
+            return try cluster.run(options + Payment(sequence: $0).arguments).json["outcome"] as? String
+        }
+        #expect(outcomes == ["reserved", "reserved", "reserved", "permissionLimitExceeded"])
+        let listed = try cluster.mustRun(["participants", "reservations", "17"])
+        #expect(listed.error.contains("3 payments reserved, 15600 in all"), "\(listed)")
+        let cancelled = try cluster.mustRun(["participants", "reservations", "17", "--instructing", "1", "--cancel"])
+        #expect(cancelled.error.contains("2 payments cancelled, 10400 in all"), "\(cancelled)")
+        #expect(try cluster.mustRun(["position", "17", "--json"]).json["reserved"] as? Int == 5_200)
+        try cluster.expectValidAudit()
+    }
+
     @Test func aPaymentAsksItsBank() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
@@ -110,7 +130,7 @@ extension RealProcesses {
         #expect(status.out.contains("\nbanks  30 participants answer questions\n"), "\(status)")
         // Up to 200.00, no bank has to be asked.
         let permissions = try cluster.run("participants", "list", "--permissions", "--csv")
-        #expect(permissions.out.contains(",20000,0,active\n"), "\(permissions)")
+        #expect(permissions.out.contains(",20000,0,1000000000000,active\n"), "\(permissions)")
 
         let load = try cluster.run("load", "--rate", "500", "--duration", "2s", "--json")
         #expect(Load.ends.contains(load.code) && load.error.contains("mix: clearing, because"), "\(load)")

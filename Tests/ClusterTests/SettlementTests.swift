@@ -161,6 +161,11 @@ extension RealProcesses {
         defer { cluster.end() }
         let nobody = try cluster.run("central-bank", "--short", "17,99")
         #expect(nobody.code == 64 && nobody.error.contains("there is no participant 99"), "\(nobody)")
+        let exported = "\(cluster.path)/exported.csv"
+        try cluster.mustRun(["participants", "list", "--csv"]).out.replacing(
+            "\n18,bank,active", with: "\n18,bank,closing"
+        )
+        .write(toFile: exported, atomically: true, encoding: .utf8)
         try cluster.mustRun(["central-bank", "--short", "17"])
         let refused = try cluster.run("participants", "fund", "17", "5")
         #expect(refused.code == 1 && refused.error.contains("participant 17 has no money of its own"), "\(refused)")
@@ -171,12 +176,22 @@ extension RealProcesses {
         #expect(settled.error.contains(inDefault), "\(settled)")
         // The payment stands, and 2 gets its money.
         try eventually("2 has its money") { try cluster.money(of: 2) == 5_200 }
-        try eventually("17 is suspended") {
-            try cluster.submit(Payment(debtor: 17, sequence: UInt64.random(in: 9...99_999))).json["outcome"] as? String
-                == "debtorSuspended"
+        func outcome(_ sequence: UInt64) throws -> String? {
+            try cluster.submit(Payment(debtor: 17, sequence: sequence)).json["outcome"] as? String
         }
+        #expect(try outcome(2) == "debtorSuspended")
+        // A file from before the default does not end it.
+        let imported = try cluster.mustRun(["participants", "import", exported]).out
+        for line in ["participant 17: stays in default", "participant 18: status active → closing", "0 new, 1 changed"]
+        {
+            #expect(imported.contains(line), "\(imported)")
+        }
+        try cluster.mustRun(["participants", "set", "17", "--status", "active"])
+        #expect(try outcome(3) == "debtorSuspended")
         let withdrawal = try cluster.run("participants", "withdraw", "17", "1")
         #expect(withdrawal.code == 1 && withdrawal.error.contains("gets no money back"), "\(withdrawal)")
+        try cluster.mustRun(["participants", "set", "17", "--end-default"])
+        #expect(try outcome(4) == "accepted")
     }
 
     /// Whoever is closing may withdraw its money, but not while it is in default.
@@ -196,18 +211,15 @@ extension RealProcesses {
         try cluster.mustRun(["central-bank", "--short", "17"])
         try cluster.mustRun(["window", "cut-off"])
         let settled = try cluster.mustRun(["settle"])
-        #expect(settled.error.contains("until 'suanpan participants set 17 --status closing"), "\(settled)")
+        #expect(settled.error.contains("until 'suanpan participants set 17 --end-default"), "\(settled)")
         try cluster.mustRun(["central-bank", "--short", "none"])
         try cluster.mustRun(["participants", "fund", "17", "70"])
-        func withdrawable() throws -> Int? {
-            try cluster.mustRun(["position", "17", "--json"]).json["withdrawable"] as? Int
-        }
-        try eventually("17 has money again") { try withdrawable() == 70 }
+        try eventually("17 has money again") { try cluster.money(of: 17) == 70 }
         let refused = try cluster.run(["participants", "withdraw", "17", "70"])
         #expect(refused.code == 1 && refused.error.contains("because it is in default"), "\(refused)")
         // The ledger had allowed this one before the default.
         try cluster.mustRun(["participants", "withdraw", "17", "100", "--transfer", "\(number)"])
-        try cluster.mustRun(["participants", "set", "17", "--status", "closing"])
+        try cluster.mustRun(["participants", "set", "17", "--end-default"])
         try cluster.mustRun(["participants", "withdraw", "17", "70"])
     }
 

@@ -16,7 +16,7 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && client.connection == nil)
-        #expect(refusal.message.contains("protocol version 2, and the other one version 1"), "\(refusal)")
+        #expect(refusal.message.contains("protocol version 3, and the other one version 1"), "\(refusal)")
     }
 
     @Test("a node that writes other entries is refused, and told why")
@@ -29,7 +29,7 @@ struct VersionTests {
         var notice = WireWriter()
         notice.u8(0)
         // Schema, version of the directory, windows, two times, and no leaderships or state hashes.
-        notice.u16(6)
+        notice.u16(7)
         notice.u64(0)
         notice.u32(1)
         notice.u32(0)
@@ -40,6 +40,6 @@ struct VersionTests {
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])
         #expect(refusal.code == .unsupportedVersion && peer.client.connection == nil)
-        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 6, and node 1 of schema 5"), "\(refusal)")
+        #expect(refusal.message.hasPrefix("node 3 writes entries of schema 7, and node 1 of schema 6"), "\(refusal)")
     }
 }

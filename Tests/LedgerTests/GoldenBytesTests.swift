@@ -14,13 +14,13 @@ struct GoldenBytesTests {
     }
 
     @Test("an entry with every section of a clearing shard")
-    func entry() { expect(EntryFormatTests.full(), 0xB3E9_242F) }
+    func entry() { expect(EntryFormatTests.full(), 0xB140_5DF9) }
 
     @Test("the state of a clearing shard")
     func shard() {
         var world = RandomWorld(seed: 11)
         for _ in 0..<400 { world.step() }
-        expect(world.driver.ledger.encodeState(), 0xF50A_316C)
+        expect(world.driver.ledger.encodeState(), 0x54FA_6618)
     }
 
     @Test("the state of the directory, and a page of it")
@@ -37,10 +37,10 @@ struct GoldenBytesTests {
         #expect(replies.allSatisfy { $0.failures.isEmpty })
         let reply = driver.apply(.schedule(seconds: 7_200))
         #expect(reply?.result == .done)
-        expect(driver.ledger.encodeState(), 0x7C8E_C376)
+        expect(driver.ledger.encodeState(), 0x5F9B_DBCF)
         let page = try #require(driver.ledger.update(after: .zero, maxBytes: 1_000))
         var writer = WireWriter()
         page.encode(into: &writer)
-        expect(Slab(writer.bytes), 0x4464_4159)
+        expect(Slab(writer.bytes), 0x9875_D4B2)
     }
 }

@@ -44,13 +44,28 @@ struct DirectoryFileTests {
         #expect(try DirectoryFile(text: other, file: "p.csv").changes.count == 1)
     }
 
+    @Test func anImportSaysWhatItChangesAndKeepsStatusesThatItDoesNotName() throws {
+        var suspended = Participant(id: ParticipantID(1), kind: .bank, status: .suspended, currency: 156, limit: 5)
+        suspended.isInDefault = true
+        let other = Participant(id: ParticipantID(2), kind: .bank, status: .suspended, currency: 156, limit: 5)
+        let present = [DirectoryChange.participant(suspended), .participant(other)]
+        let text = "id,kind,status,currency,limit\n1,bank,,156,5\n2,bank,active,156,6\n3,bank,,156,0\n"
+        var file = try DirectoryFile(text: text, file: "p.csv")
+        file.keepStatuses(of: present)
+        #expect(
+            file.differences(from: present) == [
+                "participant 1: stays in default", "participant 2: status suspended → active",
+                "participant 2: limit 5 → 6", "participant 3: new", "3 rows: 1 new, 1 changed, 1 unchanged",
+            ])
+    }
+
     @Test func permissions() throws {
         let permissions = [
             Permission(instructing: ParticipantID(7), debtors: .every(.bank), maximumAmount: 1_000_000),
             Permission(
                 instructing: ParticipantID(7), debtors: .one(ParticipantID(1_001)),
                 kinds: [InstructionKinds(.payout), InstructionKinds(.gatewayPayment)], maximumAmount: 5, unaskedUpTo: 0,
-                dailyCap: 50, status: .blocked),
+                dailyCap: 50, reservedCap: 0, status: .blocked),
         ]
         let file = try DirectoryFile(text: DirectoryFile.csv(permissions), file: "m.csv")
         #expect(file.changes == permissions.map { .permission($0) })

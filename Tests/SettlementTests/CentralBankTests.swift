@@ -39,17 +39,6 @@ struct CentralBankTests {
         #expect(booking.inDefault == [104] && money(bank, 9) == 5_300)
     }
 
-    @Test func aDefaultLastsUntilAnOperatorEndsIt() throws {
-        var bank = CentralBank()
-        bank.behaviour.short = [104]
-        _ = try bank.settle(try sample(window: 1), at: Self.time)
-        bank.behaviour.short = []
-        _ = try bank.settle(try sample(window: 2), at: Self.time)
-        #expect(bank.isInDefault(ParticipantID(104)) && !bank.isInDefault(ParticipantID(9)))
-        bank.endDefault(of: ParticipantID(104))
-        #expect(!bank.isInDefault(ParticipantID(104)))
-    }
-
     @Test func aDueThatIsTooSmall() throws {
         let rows = [row(104, debits: 50, due: 49), row(9, credits: 50)]
         let settlement = try Settlement(WindowID(1), reports: [report(1, rows, window: 1)], cluster: testCluster)

@@ -152,6 +152,13 @@ public final class Scenario {
     /// Gives an order about settlement windows, and repeats it until there is a reply.
     public func order(_ order: WindowOrder) -> WindowReply? { reply(to: WindowRequest(order), from: .directory) }
 
+    /// Cuts off the first window and settles it. The days of its payments may be forgotten then.
+    public func settleFirstWindow() throws {
+        try #require(order(.cutOff(WindowID(2)))?.result == .done)
+        try #require(order(.settled(WindowID(1), digest: 1))?.result == .done)
+        cluster.run(milliseconds: 500)
+    }
+
     /// What a shard reports of a window.
     public func report(
         of shard: ShardID, _ window: WindowID, as holder: CertificateHolder = .operator("test")

@@ -61,7 +61,7 @@ struct PaymentLinesTests {
     }
 
     @Test func linesAreTheSameAsThoseMadeOfStrings() {
-        // The codes 0, 99 and 255 stand for no outcome. 0, 63, 97 and 255 are no kinds, or have no act.
+        // The codes 0, 99 and 255 stand for no outcome. 0, 63 and 255 are no kinds, or have no act.
         let outcomes = Outcome.allCases.map(\.rawValue) + [0, 99, 255]
         let kinds: [UInt8] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 32, 33, 63, 65, 72, 97, 129, 193, 255]
         var lines = PaymentLines()
@@ -100,12 +100,8 @@ struct PaymentLinesTests {
     private func answer(_ payment: Instruction, _ decision: Decision) -> String {
         guard let asked = payment.askedParty else { return "" }
         if decision.outcome == .reserved { return "; \(asked) is asked" }
-        guard payment.act?.isEnd == true else { return "" }
-        return switch decision.outcome {
-        case .accepted: "; \(asked): yes"
-        case .debtorTimeout, .creditorTimeout, nil: ""
-        default: "; \(asked): no"
-        }
+        if [.debtorTimeout, .creditorTimeout].contains(decision.outcome) { return "" }
+        return [Act.accept: "; \(asked): yes", .reject: "; \(asked): no"][payment.act ?? .payment] ?? ""
     }
 
     private func json(_ payment: Instruction, _ decision: Decision, cursor: String) -> String {

@@ -89,7 +89,7 @@ struct ClientMessageTests {
         #expect(error(Samples.hello) { $0[0] = 9 } == .invalid(field: "hello versions", value: 9))
         #expect(error(Samples.hello) { $0[20] = 7 } == .invalid(field: "hello side", value: 7))
         #expect(error(Samples.refusal) { $0[0] = 99 } == .invalid(field: "refusal code", value: 99))
-        #expect(error(Samples.subscribe) { $0[2] = 16 } == .invalid(field: "subscription filter", value: 16))
+        #expect(error(Samples.subscribe) { $0[2] = 32 } == .invalid(field: "subscription filter", value: 32))
         #expect(
             error(Samples.subscribe) { $0[31] = 1 }
                 == .invalid(field: "subscription cursor", value: 1 << 56 | 1_000_000))

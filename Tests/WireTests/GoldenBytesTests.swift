@@ -6,13 +6,13 @@ import Wire
 @Suite("Bytes that never change")
 struct GoldenBytesTests {
     static let checksums: [UInt32] = [
-        0x095D_3851, 0x307F_65C2, 0xCC8D_4C9F, 0xB2C2_02A5, 0x4386_50F8, 0xC2A0_634D, 0x0F5A_4829, 0x0000_0000,
-        0x2B76_4E2A, 0xAB19_44D7, 0x022F_4A9C, 0xC42D_9C7C, 0xA5B7_A537, 0x7B53_5BF7, 0xC195_A9E5, 0x527D_5351,
+        0x9ADB_9AFE, 0xBF03_CE6A, 0xCC8D_4C9F, 0xB2C2_02A5, 0x4386_50F8, 0xC2A0_634D, 0x0F5A_4829, 0x0000_0000,
+        0x2B76_4E2A, 0x5D9C_CD03, 0x022F_4A9C, 0xC42D_9C7C, 0xA350_4C90, 0x7B53_5BF7, 0xC195_A9E5, 0x527D_5351,
         0x2497_0E18, 0xEF86_D072, 0xEC67_B8F8, 0x0B6F_373D, 0x604D_1BC9, 0x8AEB_F297, 0x3AC4_27C7, 0xE781_8D7F,
         0xBAD2_2759, 0x1571_F4C2, 0x5E95_9CC5, 0x1F97_275C,
     ]
 
-    @Test("each message has the bytes of protocol version 2")
+    @Test("each message has the bytes of protocol version 3")
     func messages() {
         let messages = Samples.all
         #expect(messages.count == Self.checksums.count)

@@ -1,11 +1,13 @@
 import ClearingModel
 
-/// One change of the directory: a participant, a permission, a merchant, or the orders about business days.
+/// One change of the directory: a participant, a permission, a merchant, a default, or the orders about business
+/// days.
 enum DirectoryItem: Hashable {
     case participant(Participant)
     case permission(Permission)
     case calendar(CalendarOrders)
     case merchant(Merchant)
+    case defaulted(ParticipantID, Bool)
 
     /// Identifies the record that a change replaces.
     enum Key: Hashable {
@@ -19,6 +21,7 @@ enum DirectoryItem: Hashable {
         switch self {
         case .participant(let one): .participant(one.id)
         case .permission(let one): .permission(instructing: one.instructing, debtors: one.debtors)
+        case .defaulted(let id, _): .participant(id)
         case .calendar: .calendar
         case .merchant(let one): .merchant(one.id)
         }
@@ -26,7 +29,13 @@ enum DirectoryItem: Hashable {
 }
 
 extension ByteReader {
-    /// Reads 18 bytes.
+    private mutating func flag(_ what: StaticString) throws(DecodeError) -> Bool {
+        let value: UInt8 = try take(what)
+        guard value <= 1 else { throw DecodeError("\(what) is \(value)") }
+        return value == 1
+    }
+
+    /// Reads 19 bytes.
     mutating func participant() throws(DecodeError) -> Participant {
         let id: UInt32 = try take("a participant")
         let kind: UInt8 = try take("a participant's kind")
@@ -36,10 +45,11 @@ extension ByteReader {
         }
         return Participant(
             id: ParticipantID(id), kind: kind, status: status, currency: try take("a participant's currency"),
-            limit: try take("a participant's limit"), answerTime: try take("a participant's answer time"))
+            limit: try take("a participant's limit"), answerTime: try take("a participant's answer time"),
+            isInDefault: try flag("a participant's default"))
     }
 
-    /// Reads 44 bytes.
+    /// Reads 52 bytes.
     mutating func permission() throws(DecodeError) -> Permission {
         let instructing: UInt32 = try take("a permission")
         let scope: UInt8 = try take("a permission's scope")
@@ -59,7 +69,7 @@ extension ByteReader {
             instructing: ParticipantID(instructing), debtors: debtors,
             kinds: InstructionKinds(rawValue: try take("a permission's kinds")),
             maximumAmount: try take("a permission's maximum"), unaskedUpTo: try take("a permission's amount"),
-            dailyCap: try take("a permission's cap"), status: status)
+            dailyCap: try take("a permission's cap"), reservedCap: try take("a permission's cap"), status: status)
     }
 
     /// Reads 23 bytes and two texts.
@@ -123,6 +133,7 @@ extension ByteReader {
         case 2: return .permission(try permission())
         case 3: return .calendar(try calendarOrders())
         case 4: return .merchant(try merchant())
+        case 5: return .defaulted(ParticipantID(try take("a default")), try flag("a default"))
         default: throw DecodeError("a directory change with tag \(tag)")
         }
     }

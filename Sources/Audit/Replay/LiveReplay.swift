@@ -140,6 +140,11 @@ public final class LiveReplay {
         return (instruction, ReplayedDecision(index: LogIndex(place.index), slot: place.slot, outcome: outcome))
     }
 
+    /// Why the directory, as a shard knows it now, does not allow a payment of known participants; `nil` if it does.
+    public func missingRight(of payment: Instruction, in shard: ShardID) -> Outcome? {
+        model(shard).missingRight(of: payment)
+    }
+
     /// The business days that are open in a shard, in ascending order.
     public func openDays(of shard: ShardID) -> [BusinessDay] { model(shard).openDays.map { BusinessDay($0.day) } }
 

@@ -89,6 +89,7 @@ final class DirectoryModel {
                 guard known.count <= Limits.maximumMerchants else { return }
                 continue
             }
+            if case .defaulted = item { continue }
             if pending.updateValue(item, forKey: item.key) == nil, current[item.key] == nil {
                 if case .participant = item { participants += 1 } else { permissions += 1 }
             }
@@ -104,9 +105,18 @@ final class DirectoryModel {
                 calendars.append((version, next))
                 continue
             }
-            changes[version] = item
+            changes[version] = record(after: item)
             if let before = current.updateValue(version, forKey: item.key) { replaced[before] = version }
         }
+    }
+
+    /// The record that a change leaves. A default begins and ends only by a change of its own.
+    private func record(after item: DirectoryItem) -> DirectoryItem {
+        guard case .participant(let id) = item.key else { return item }
+        let before = participant(id, [:])
+        var after = if case .participant(let one) = item { one } else { before! }
+        after.isInDefault = if case .defaulted(_, let flag) = item { flag } else { before?.isInDefault ?? false }
+        return .participant(after)
     }
 
     private func participant(_ id: ParticipantID, _ pending: [DirectoryItem.Key: DirectoryItem]) -> Participant? {
@@ -120,6 +130,7 @@ final class DirectoryModel {
         _ item: DirectoryItem, _ pending: [DirectoryItem.Key: DirectoryItem], at time: WallTime
     ) -> Bool {
         switch item {
+        case .defaulted(let id, _): return participant(id, pending) != nil
         case .calendar(let orders):
             return max(orders.heldFrom, orders.openedThrough) <= calendar.usualDays(at: time).upperBound.next
         case .participant(let one):
@@ -140,7 +151,8 @@ final class DirectoryModel {
                 guard kind != .regulator else { return false }
             }
             return !one.kinds.isEmpty && one.kinds.isSubset(of: .payments)
-                && max(one.maximumAmount, one.unaskedUpTo) <= 1_000_000_000_000 && one.dailyCap <= 1 << 60
+                && max(one.maximumAmount, one.unaskedUpTo) <= 1_000_000_000_000
+                && max(one.dailyCap, one.reservedCap) <= 1 << 60
         case .merchant(let one):
             return one.id != .zero && one.category <= 9_999 && Self.isLine(one.name, atMost: 60)
                 && Self.isLine(one.city, atMost: 30) && participant(one.acquirer, pending) != nil
@@ -204,7 +216,7 @@ final class DirectoryModel {
             let item = try reader.directoryItem()
             switch item {
             case .participant, .permission: restored[version] = item
-            case .calendar, .merchant: throw DecodeError("a calendar or a merchant among the directory's records")
+            default: throw DecodeError("a record of the directory that is neither a participant nor a permission")
             }
         }
         merchants = []

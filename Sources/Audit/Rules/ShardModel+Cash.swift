@@ -15,6 +15,7 @@ extension ShardModel {
         if others.contains(where: { $0.rawValue == accounts[row].kind }) { return .unsupported }
         if accounts[row].currency != record.currency { return .currencyNotAccepted }
         let isDeposit = record.kind == 6
+        if !isDeposit, !accounts[row].mayWithdraw { return .debtorSuspended }
         if !isDeposit, Int128(record.amount) > withdrawable(row) { return .insufficientFunds }
 
         accounts[row].prefunded += isDeposit ? Int128(record.amount) : -Int128(record.amount)

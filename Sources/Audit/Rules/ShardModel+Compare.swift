@@ -27,7 +27,7 @@ extension ShardModel {
     private func differenceOfReports(_ reader: inout ByteReader) throws(DecodeError) -> String? {
         _ = try reader.take(52, "a state's directory")
         // Participants and permissions.
-        for size in [58, 52] {
+        for size in [59, 60] {
             let count = try reader.count("directory records", atMost: Limits.maximumPermissions)
             _ = try reader.take(count * size, "a state's directory")
         }

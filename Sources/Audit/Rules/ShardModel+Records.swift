@@ -62,6 +62,38 @@ extension ShardModel {
         }
     }
 
+    /// The permission that decides whether one account may debit another; `nil` if there is none.
+    /// - Returns: its row, and its scope as in `Reservation.cap`.
+    @inline(__always)
+    func permission(of instructing: Int, over debtor: Int) -> (row: Int, scope: UInt8)? {
+        let holder = UInt64(accounts.base[instructing].id)
+        let one = onePermissions.find(holder | UInt64(accounts.base[debtor].id) << 32)
+        if one >= 0, !permissions.base[one].isWithdrawn { return (one, 1) }
+        let every = classPermissions.find(holder | UInt64(accounts.base[debtor].kind) << 32)
+        return every >= 0 ? (every, 2) : nil
+    }
+
+    /// Rule 8: why the accounts in these rows may not take part in a payment now; `nil` if they may.
+    @inline(__always)
+    func missingRight(_ debtor: Int, _ creditor: Int, _ instructing: Int, kind: UInt64) -> Outcome? {
+        if instructing != debtor {
+            guard let row = permission(of: instructing, over: debtor)?.row, permissions.base[row].isActive,
+                permissions.base[row].kinds >> kind & 1 == 1
+            else { return .noPermission }
+        }
+        let accounts = accounts.base
+        if !accounts[debtor].maySend || !accounts[group(of: debtor)].maySend { return .debtorSuspended }
+        if !accounts[creditor].mayReceive { return .creditorSuspended }
+        return accounts[instructing].maySend ? nil : .instructingSuspended
+    }
+
+    /// Why a payment of known participants lacks a right now; `nil` if it lacks none.
+    func missingRight(of payment: Instruction) -> Outcome? {
+        missingRight(
+            row(payment.id.debtor), row(payment.creditor), row(payment.id.instructing),
+            kind: UInt64(payment.kindCode & 31))
+    }
+
     /// Moves the money of an accepted payment, in the open window.
     @inline(__always)
     func post(_ amount: UInt64, from debtor: Int, to creditor: Int) {
@@ -144,6 +176,7 @@ struct RecordRule {
         switch record.act {
         case 0: return (1...6_000).contains(record.timeoutOrReason)
         case 2, 6: return true
+        case 3: return record.flags == 2
         case 4: return ShardModel.bankReason(record) != nil
         default: return false
         }
@@ -164,24 +197,13 @@ struct RecordRule {
         if debtor < 0 { return .debtorUnknown }
         if creditor < 0 { return .creditorUnknown }
         if instructing < 0 { return .instructingUnknown }
-        if !accounts[debtor].maySend { return .debtorSuspended }
-        if !accounts[creditor].mayReceive { return .creditorSuspended }
-        if !accounts[instructing].maySend { return .instructingSuspended }
+        if let refusal = model.missingRight(debtor, creditor, instructing, kind: record.kind) { return refusal }
         if debtor == creditor { return .sameParticipant }
         if accounts[debtor].currency != record.currency || accounts[creditor].currency != record.currency {
             return .currencyNotAccepted
         }
         var cap: Cap?
-        if instructing != debtor {
-            var scope: UInt8 = 1
-            var row = model.onePermissions.find(record.instructing | record.debtor << 32)
-            if row < 0 || model.permissions.base[row].isWithdrawn {
-                scope = 2
-                row = model.classPermissions.find(record.instructing | UInt64(accounts[debtor].kind) << 32)
-            }
-            guard row >= 0, model.permissions.base[row].isActive,
-                model.permissions.base[row].kinds >> record.kind & 1 == 1
-            else { return .noPermission }
+        if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
             let (permission, amount) = (model.permissions.base[row], record.amount)
             if amount > permission.maximum { return .permissionLimitExceeded }
             if amount > permission.unaskedUpTo, record.flags != 1 { return .confirmationRequired }
@@ -205,10 +227,7 @@ struct RecordRule {
         let money = Int128(record.amount)
         let sponsor = Int(accounts[debtor].sponsorRow)
         if accounts[debtor].available < money { return .insufficientFunds }
-        if sponsor >= 0 {
-            if !accounts[sponsor].maySend { return .debtorSuspended }
-            if accounts[sponsor].available < money { return .insufficientFunds }
-        }
+        if sponsor >= 0, accounts[sponsor].available < money { return .insufficientFunds }
         if record.kind == 8 {
             let refusal = model.refunds.refusal(of: record.instruction, newestDay: model.newestDay)
             if let refusal { return refusal }

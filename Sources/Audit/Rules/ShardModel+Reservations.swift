@@ -58,9 +58,15 @@ extension ShardModel {
         let questions = accounts[asked].questions
         let latest = record.acceptBy == 0 ? UInt64.max : acceptBy(record, day: day)
         if latest < ledgerTime &+ UInt64(questions.answerTime) * 100_000 { return .acceptByPassed }
+        let (debtor, instructing) = (accountRows.find(record.debtor), accountRows.find(record.instructing))
+        if instructing != debtor, let row = permission(of: instructing, over: debtor)?.row,
+            reservedSums[record.id.parties, default: 0] + Int128(record.amount) > Int128(permissions[row].reservedCap)
+        {
+            return .permissionLimitExceeded
+        }
         let waiting = accounts[group(of: asked)].questions.waiting
-        let asking = accounts[group(of: accountRows.find(record.instructing))].questions.asking
-        guard questions.next <= ledgerTime, max(waiting, asking) < Self.room - reservations.count else {
+        let asking = accounts[group(of: instructing)].questions.asking
+        guard questions.next <= ledgerTime, waiting + asking < Self.room - reservations.count else {
             return record.flags == 1 ? .debtorOffline : .creditorOffline
         }
         if questions.next != 0 { accounts.base[asked].questions.next = ledgerTime &+ Self.pause }
@@ -81,6 +87,7 @@ extension ShardModel {
         let money = Int128(reservation.payment.amount) * Int128(sign)
         let debtor = row(reservation.payment.id.debtor)
         accounts.base[debtor].reserved += money
+        reservedSums[IDWords(reservation.payment.id).parties, default: 0] += money
         let sponsor = Int(accounts.base[debtor].sponsorRow)
         if sponsor >= 0 { accounts.base[sponsor].sponsored -= money }
         accounts.base[group(of: row(reservation.asked))].questions.waiting += sign
@@ -94,7 +101,8 @@ extension ShardModel {
     func end(_ record: RecordBytes, ordinal: UInt64) -> (outcome: Outcome, reserved: UInt64)? {
         guard let reservation = reservations[record.id] else { return nil }
         let isLate = ledgerTime > reservation.deadline
-        guard let outcome = Self.end(of: reservation, by: record, isLate: isLate) else { return nil }
+        guard var outcome = Self.end(of: reservation, by: record, isLate: isLate) else { return nil }
+        if outcome == .accepted { outcome = outcomeOfYes(to: reservation.payment) }
         reservations[record.id] = nil
         count(reservation, -1)
         let payment = reservation.payment
@@ -112,11 +120,18 @@ extension ShardModel {
             if reservation.ordinal > questions.lastAnswer, questions.next == 0 {
                 accounts.base[asked].questions.next = ledgerTime &+ Self.pause
             }
-        } else if record.act != 1, !isLate {
+        } else if record.act == 2 || record.act == 4, !isLate {
             accounts.base[asked].questions.lastAnswer = ordinal
             accounts.base[asked].questions.next = 0
         }
         return (outcome, reservation.ordinal)
+    }
+
+    private func outcomeOfYes(to payment: Instruction) -> Outcome {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .acceptBlocked { return .accepted }
+        #endif
+        return missingRight(of: payment) ?? .accepted
     }
 
     /// Somebody answers a payment that was made void. Nothing changes but what the shard knows of the asked party.
@@ -135,6 +150,7 @@ extension ShardModel {
         guard record.hasRightOwnFields, record.hasBody(of: reservation.payment) else { return nil }
         switch record.act {
         case 2: return isLate ? timeout : .accepted
+        case 3 where !reservation.asksDebtor: return isLate ? timeout : .voided
         case 4: return bankReason(record).map { isLate ? timeout : $0 }
         case 6: return isLate ? timeout : nil
         default: return nil

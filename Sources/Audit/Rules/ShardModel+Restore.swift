@@ -145,7 +145,7 @@ extension ShardModel {
             let day: UInt16 = try reader.take("a day")
             try reader.zero(UInt16.self, "a day's reserved field")
             let sums = Int(try reader.take("sums of a day", UInt32.self))
-            _ = try reader.take(24, "a day")
+            _ = try reader.take(28, "a day")
             guard day > 0 else { throw DecodeError("day 0") }
             if at >= closed { openDays.append(Day(day: day, start: start(of: day))) }
             for _ in 0..<sums {

@@ -56,8 +56,8 @@ extension ShardModel {
             switch item {
             case .participant(let one): if upsert(one) { added = true }
             case .permission(let one): upsert(one)
-            // Every page contains the whole calendar, and none contains a merchant.
-            case .calendar, .merchant: break
+            // Every page contains the whole calendar, and none contains a merchant. A default is in its participant.
+            case .calendar, .merchant, .defaulted: break
             }
         }
         if added { placeCells() }
@@ -73,7 +73,8 @@ extension ShardModel {
         account.currency = one.currency
         account.kind = one.kind.rawValue
         let isRegulator = one.kind == .regulator
-        account.isPayer = !isRegulator && one.status == .active
+        account.isPayer = !isRegulator && one.status == .active && !one.isInDefault
+        account.mayWithdraw = [.active, .closing].contains(one.status) && !one.isInDefault
         account.isPayee = !isRegulator && [.active, .sendSuspended, .closing].contains(one.status)
         account.decidesHere = Int(topology.slots.route(one.id, sequence: 0).rawValue) == shard
         if one.limit < account.limit { account.wasLowered = true }
@@ -91,7 +92,7 @@ extension ShardModel {
     func upsert(_ one: Permission) {
         let row = PermissionRow(
             kinds: one.kinds.rawValue, maximum: one.maximumAmount, unaskedUpTo: one.unaskedUpTo, cap: one.dailyCap,
-            isActive: one.status == .active, isWithdrawn: one.status == .withdrawn)
+            reservedCap: one.reservedCap, isActive: one.status == .active, isWithdrawn: one.status == .withdrawn)
         switch one.debtors {
         case .one(let debtor): Self.put(row, UInt64(debtor.rawValue), one.instructing, &onePermissions, permissions)
         case .every(let kind): Self.put(row, UInt64(kind.rawValue), one.instructing, &classPermissions, permissions)

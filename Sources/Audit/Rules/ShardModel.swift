@@ -18,6 +18,7 @@ final class ShardModel {
         /// Whether its kind and its status allow it to pay, and to be paid.
         var isPayer = false
         var isPayee = false
+        var mayWithdraw = false
         /// It is indirect, and the shard does not know its sponsor yet.
         var lacksSponsor = false
         var decidesHere = false
@@ -53,6 +54,7 @@ final class ShardModel {
         var maximum: UInt64
         var unaskedUpTo: UInt64
         var cap: UInt64
+        var reservedCap: UInt64
         var isActive: Bool
         var isWithdrawn: Bool
     }
@@ -164,6 +166,8 @@ final class ShardModel {
 
     /// Payments that wait for an answer, by id.
     var reservations: [IDWords: Reservation] = [:]
+    /// Their sums, by the first eight bytes of their ids: debtor and instructing participant.
+    var reservedSums: [UInt64: Int128] = [:]
     /// What participants of this shard have refunded.
     var refunds: RefundBook
 

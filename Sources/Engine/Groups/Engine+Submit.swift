@@ -64,12 +64,14 @@ extension Engine {
             case nil: break
             }
             let isAnswer = instruction.act == .accept || instruction.act == .reject
-            let sender = isAnswer ? instruction.askedParty ?? .none : instruction.id.instructing
-            guard authority.mayInstruct(sender) else {
+            let cancels = instruction.act == .cancel
+            let id = instruction.id
+            let sender = isAnswer ? instruction.askedParty ?? .none : cancels ? id.debtor : id.instructing
+            guard authority.mayInstruct(sender) || cancels && authority.operatorName != nil else {
                 return (
                     .unauthorised, slot,
                     "the certificate (\(authority.summary)) does not name participant \(sender), who "
-                        + (isAnswer ? "was asked" : "instructs this payment")
+                        + (isAnswer ? "was asked" : cancels ? "is the debtor" : "instructs this payment")
                 )
             }
             guard slots.route(instruction.id) == submit.shard else {
@@ -114,7 +116,7 @@ extension Instruction {
         guard let kind else {
             return "there is no kind \(kindCode): payments have the kinds 1 to 5, 6 is a deposit, 7 a withdrawal, 8 a "
                 + "refund, 9 a signing, 32 makes an id void, 33 is a note, and an answer to a payment has the "
-                + "payment's kind + 64 (yes) or + 128 (no)"
+                + "payment's kind + 64 (yes), + 96 (cancel) or + 128 (no)"
         }
         if id.isNote, kind != .note { return "only a note has the highest bit of the sequence" }
         return "the flags must be 0, 1 or 2, and this kind of record has no related id"
@@ -132,6 +134,7 @@ extension Instruction {
                 ? "the payment asks nobody, so its time-out must be 0"
                 : "the time-out must be 1 to \(Limits.longestTimeout), in units of 100 ms"
         case .note: return "a request to make an id void has only its id and its kind"
+        case .cancel: return "only a payment that asks the creditor's side is cancelled; an asked debtor says no"
         default:
             return flags == 0
                 ? "the payment asks nobody, so nobody can answer it"

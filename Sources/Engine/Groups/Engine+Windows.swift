@@ -75,13 +75,14 @@ extension ClearingShard {
             page.result = request.window > ledger.closedThrough ? .notClosed : .forgotten
             return page
         }
-        page.hash = report.hash
         // The work is as large as the report, also for a participant that gets only one row.
         connection.largeAnswers.bytes += report.rows.count * MemoryLayout<SettlementRow>.size
         let authority = connection.authority
         let seesAll =
             authority.operatorName != nil || authority.regulatorName != nil
             || authority.isSettlementAgent(ledger.participant)
+        // With the hash, a participant could test guesses of the other rows.
+        if seesAll { page.hash = report.hash }
         let first = report.rows.partitionPoint { $0.participant <= request.after }
         for row in report.rows[first...]
         where seesAll || authority.mayInstruct(row.participant) || authority.mayInstruct(row.participant.direct) {

@@ -21,6 +21,10 @@ final class Comparison {
     var needsVerified = false
     /// Number of repeated payments in the request. 0 for a query.
     private(set) var repeats = 0
+    /// The entry that has the submitted records.
+    private var entry = LogIndex.zero
+    /// The positions of the records that came after their business day had closed.
+    private var late: Set<Int> = []
 
     init(_ request: PendingRequest, shard: ClearingShard, isQuery: Bool, decisions: [Decision] = []) {
         self.request = request
@@ -31,11 +35,13 @@ final class Comparison {
 
     /// Takes the submitted records from their entry, which was just applied.
     func takeRecords(of entry: RaftEntry) {
+        self.entry = entry.index
         for (position, decision) in decisions.enumerated() {
             guard decision.answer == .needsComparison || decision.outcome == .dayClosed else { continue }
             let offset = EntryHeader.recordOffset(Int(decision.slot))
             let record = entry.payload.bytes.loadUnaligned(fromByteOffset: offset, as: Instruction.self)
             if decision.outcome == .dayClosed, decision.answer == .decided {
+                late.insert(position)
                 resolveClosedDay(record.id, &decisions[position])
             }
             if decisions[position].answer == .needsComparison { open.append((position, record)) }
@@ -63,18 +69,28 @@ final class Comparison {
     }
 
     /// Completes the decision of the first open record with the data of its original.
-    func resolve(_ answer: Answer, _ original: StoredRecord) {
+    ///
+    /// Anybody can send an answer with any id, and name itself as the creditor. So a sender that is no party of the
+    /// original gets what it would get for an unknown id.
+    func resolve(_ answer: Answer, _ original: StoredRecord, for sender: Authority?) {
         guard let slot = open.popFirst()?.position, ordinals.popFirst() != nil else { return }
         var decision = decisions[slot]
-        decision.answerCode = (isQuery && answer == .duplicate ? .decided : answer).rawValue
-        if isQuery, answer == .chooseAnotherSequence {
+        if answer == .chooseAnotherSequence {
             // Another id has the same fingerprint. The requested id itself was never decided.
-            decision.answerCode = Answer.notFound.rawValue
+            decision.answerCode = (isQuery ? .notFound : answer).rawValue
+            (decision.outcomeCode, decision.index) = (Outcome.unsupported.rawValue, entry.rawValue)
+        } else if sender?.maySee(original.instruction) == true {
+            decision.answerCode = (isQuery ? .decided : answer).rawValue
+            decision.index = original.index.rawValue
+            decision.slot = UInt16(original.slot)
+            decision.ledgerTime = original.ledgerTime
+            decision.window = original.window
+        } else {
+            RareEvent.strangerAnswered.happened()
+            let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved
+            decision.answerCode = Answer.decided.rawValue
+            (decision.outcomeCode, decision.index) = (outcome.rawValue, entry.rawValue)
         }
-        decision.index = original.index.rawValue
-        decision.slot = UInt16(original.slot)
-        decision.ledgerTime = original.ledgerTime
-        decision.window = original.window
         decisions[slot] = decision
     }
 }

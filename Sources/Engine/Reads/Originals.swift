@@ -87,6 +87,7 @@ final class Originals {
         guard let read = reads.removeValue(forKey: token) else { return }
         let comparison = read.comparison
         let fingerprint = comparison.shard.ledger.fingerprint
+        let sender = engine.connections[comparison.request.reply.connection]?.authority
         for ((_, record), original) in zip(comparison.open, originals) {
             let answer = ShardLedger.compare(new: record, stored: original.instruction)
             if answer != .duplicate, !original.verified {
@@ -101,7 +102,7 @@ final class Originals {
                 }
                 RareEvent.fingerprintCollision.happened()
             }
-            comparison.resolve(answer, original)
+            comparison.resolve(answer, original, for: sender)
         }
         goOn(comparison, in: engine)
     }

@@ -134,7 +134,9 @@ final class ShardFeeds {
             let events = events.intersection(concerned)
             if !events.isEmpty { audiences.forEach(with: participant) { find(events, ordinal, state, $0) } }
         }
-        findAudiences(of: payment.id.debtor, payment.flags == Instruction.asksDebtor ? [.debits, .questions] : .debits)
+        let ofDebtor: FeedFilter = [.debits, .reservations]
+        findAudiences(
+            of: payment.id.debtor, payment.flags == Instruction.asksDebtor ? ofDebtor.union(.questions) : ofDebtor)
         findAudiences(
             of: payment.creditor, payment.flags == Instruction.asksCreditor ? [.credits, .questions] : .credits)
         findAudiences(of: payment.id.instructing, .instructed)

@@ -20,6 +20,7 @@ struct Account: BitwiseCopyable {
     var kind: UInt8
     var status: UInt8
     var rights: UInt8
+    var isInDefault: Bool
     /// In units of 100 ms.
     var answerTime: UInt16
     /// The row in `AccountTable.funds`; −1 = the participant belongs to another shard.
@@ -33,23 +34,23 @@ struct Account: BitwiseCopyable {
     var available: Int128
 
     static let nobody = Account(
-        id: 0, sponsorSlot: -1, cell: -1, home: 0, currency: 0, kind: 0, status: 0, rights: 0, answerTime: 0,
-        fundsRow: -1, limit: 0, version: 0, available: 0)
+        id: 0, sponsorSlot: -1, cell: -1, home: 0, currency: 0, kind: 0, status: 0, rights: 0, isInDefault: false,
+        answerTime: 0, fundsRow: -1, limit: 0, version: 0, available: 0)
 
     var participant: Participant {
         Participant(
             id: ParticipantID(id), kind: ParticipantKind(rawValue: kind)!, status: ParticipantStatus(rawValue: status)!,
-            currency: currency, limit: limit, answerTime: answerTime)
+            currency: currency, limit: limit, answerTime: answerTime, isInDefault: isInDefault)
     }
 
-    /// Sets what the participant may do, from its kind and status.
+    /// Sets what the participant may do, from its kind, its status and its default.
     mutating func setRights() {
         rights &= ~(Self.maySend | Self.mayReceive)
         // A regulator only reads. An indirect participant can do nothing until this shard knows its sponsor.
         guard kind != ParticipantKind.regulator.rawValue, ParticipantID(id).sponsor == nil || sponsorSlot >= 0,
             let known = ParticipantStatus(rawValue: status)
         else { return }
-        if known.maySend { rights |= Self.maySend }
+        if known.maySend, !isInDefault { rights |= Self.maySend }
         if known.mayReceive { rights |= Self.mayReceive }
     }
 }
@@ -86,6 +87,7 @@ final class AccountTable {
         account.currency = participant.currency
         account.kind = participant.kind.rawValue
         account.status = participant.status.rawValue
+        account.isInDefault = participant.isInDefault
         account.limit = participant.limit
         account.answerTime = participant.answerTime
         account.version = one.version.rawValue

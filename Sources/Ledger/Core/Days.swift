@@ -11,6 +11,8 @@ final class Day {
     var caps: CapUsage
     /// Number of the day's payments that wait for an answer. The day stays open until there are none.
     var reservations = 0
+    /// The last window in which a record of the day was decided; 0 = none. The day is kept until it is settled.
+    var lastWindow = WindowID.zero
     let delta: IndexDelta
     /// After a restore: the count and the digest that the index must have.
     var wanted = (count: 0, digest: UInt64(0))

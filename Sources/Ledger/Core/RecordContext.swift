@@ -7,6 +7,8 @@ struct CheckedPayment {
     var creditor = 0
     /// The debtor's sponsor; −1 = there is none.
     var sponsor = -1
+    /// The permission that allows the payment; −1 = the debtor instructs it.
+    var permission = -1
     /// The permission whose daily cap counts the payment; −1 = there is none.
     var cappedPermission = -1
 }
@@ -86,31 +88,23 @@ struct RecordContext {
         if instructingSlot < 0 { return .instructingUnknown }
         let debtor = accounts + debtorSlot
         let creditor = accounts + creditorSlot
-        if debtor.pointee.rights & Account.maySend == 0 { return .debtorSuspended }
-        if creditor.pointee.rights & Account.mayReceive == 0 { return .creditorSuspended }
-        if accounts[instructingSlot].rights & Account.maySend == 0 { return .instructingSuspended }
+        let kind = UInt8(truncatingIfNeeded: tail >> 48)
+        let standing = checkRights(
+            debtor: debtorSlot, creditor: creditorSlot, instructing: instructingSlot, kind: kind, &payment.permission)
+        guard standing == .accepted else { return standing }
         if debtorSlot == creditorSlot { return .sameParticipant }
         let currency = UInt16(truncatingIfNeeded: tail >> 32)
         if debtor.pointee.currency != currency || creditor.pointee.currency != currency { return .currencyNotAccepted }
 
         if instructingSlot != debtorSlot {
-            var permission = specificPermissions.find(instructingID | debtorID << 32)
-            if permission < 0 || permissions[permission].status == PermissionStatus.withdrawn.rawValue {
-                permission = classPermissions.find(instructingID | UInt64(debtor.pointee.kind) << 32)
-            }
-            let kind = UInt8(truncatingIfNeeded: tail >> 48)
-            if permission < 0 || permissions[permission].status != PermissionStatus.active.rawValue
-                || permissions[permission].kinds &>> UInt64(kind) & 1 == 0
-            {
-                return .noPermission
-            }
+            let permission = payment.permission
             if amount > permissions[permission].maximumAmount { return .permissionLimitExceeded }
             if amount > permissions[permission].unaskedUpTo, tail >> 56 != UInt64(Instruction.asksDebtor) {
                 return .confirmationRequired
             }
             let cap = permissions[permission].dailyCap
             if cap != 0 {
-                let used = day.pointee.caps.used(permission: permission, debtor: debtorSlot)
+                let used = day.pointee.caps.used(holder: permission, debtor: debtorSlot)
                 if used > cap || amount > cap - used { return .permissionLimitExceeded }
                 payment.cappedPermission = permission
             }
@@ -119,14 +113,36 @@ struct RecordContext {
         let money = Int128(amount)
         let sponsorSlot = Int(debtor.pointee.sponsorSlot)
         if debtor.pointee.available < money { return .insufficientFunds }
-        if sponsorSlot >= 0 {
-            if accounts[sponsorSlot].rights & Account.maySend == 0 { return .debtorSuspended }
-            if accounts[sponsorSlot].available < money { return .insufficientFunds }
-        }
+        if sponsorSlot >= 0, accounts[sponsorSlot].available < money { return .insufficientFunds }
         payment.amount = amount
         payment.debtor = debtorSlot
         payment.creditor = creditorSlot
         payment.sponsor = sponsorSlot
+        return .accepted
+    }
+
+    /// Whether these accounts may take part in a payment now. The ledger checks this when the payment arrives, and
+    /// again when the asked party says yes.
+    ///
+    /// - Parameter permission: is set to the permission that decides, unless the debtor instructs the payment.
+    @inline(__always)
+    func checkRights(debtor: Int, creditor: Int, instructing: Int, kind: UInt8, _ permission: inout Int) -> Outcome {
+        // The permission comes first: without one, nobody learns that the debtor is suspended or in default.
+        if instructing != debtor {
+            let holder = UInt64(accounts[instructing].id)
+            permission = specificPermissions.find(holder | UInt64(accounts[debtor].id) << 32)
+            if permission < 0 || permissions[permission].status == PermissionStatus.withdrawn.rawValue {
+                permission = classPermissions.find(holder | UInt64(accounts[debtor].kind) << 32)
+            }
+            guard permission >= 0, permissions[permission].status == PermissionStatus.active.rawValue,
+                permissions[permission].kinds &>> UInt64(kind) & 1 == 1
+            else { return .noPermission }
+        }
+        let sponsor = Int(accounts[debtor].sponsorSlot)
+        if accounts[debtor].rights & Account.maySend == 0 { return .debtorSuspended }
+        if sponsor >= 0, accounts[sponsor].rights & Account.maySend == 0 { return .debtorSuspended }
+        if accounts[creditor].rights & Account.mayReceive == 0 { return .creditorSuspended }
+        if accounts[instructing].rights & Account.maySend == 0 { return .instructingSuspended }
         return .accepted
     }
 
@@ -136,7 +152,7 @@ struct RecordContext {
         accounts[payment.debtor].available -= Int128(payment.amount)
         if payment.sponsor >= 0 { accounts[payment.sponsor].available -= Int128(payment.amount) }
         if payment.cappedPermission >= 0 {
-            day.pointee.caps.add(payment.amount, permission: payment.cappedPermission, debtor: payment.debtor)
+            day.pointee.caps.add(payment.amount, holder: payment.cappedPermission, debtor: payment.debtor)
         }
     }
 

@@ -107,7 +107,10 @@ extension ShardLedger {
             closed.caps = CapUsage(secret)
             closedDays.append(closed)
             closedDays.sort { $0.day < $1.day }
-            if closedDays.count > options.retainedClosedDays { closedDays.removeFirst() }
+            // The statements of a window are made from the days of its payments.
+            while closedDays.count > options.retainedClosedDays, closedDays[0].lastWindow <= windowState.settled {
+                closedDays.removeFirst()
+            }
         }
     }
 }

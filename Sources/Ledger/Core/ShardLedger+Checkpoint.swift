@@ -81,8 +81,9 @@ extension ShardLedger {
             writer.id(day.openedAt)
             writer.u64(UInt64(day.partition.count))
             writer.u64(day.partition.digest)
+            writer.id(day.lastWindow)
             for row in sortedCaps(day.caps) {
-                let key = permissions.rows[Int(row.permission)].key
+                let key = permissions.rows[Int(row.holder)].key
                 writer.u32(key.instructing)
                 writer.u32(UInt32(key.scope))
                 writer.u32(key.value)
@@ -95,7 +96,7 @@ extension ShardLedger {
     /// Sorts by permission and debtor, not by slot, because a restored replica may have other slots.
     private func sortedCaps(_ caps: CapUsage) -> [CapUsage.Row] {
         (0..<caps.rows.count).map { caps.rows[$0] }.sorted { a, b in
-            let (x, y) = (permissions.rows[Int(a.permission)].key, permissions.rows[Int(b.permission)].key)
+            let (x, y) = (permissions.rows[Int(a.holder)].key, permissions.rows[Int(b.holder)].key)
             return x != y ? x < y : accounts.rows[Int(a.debtor)].id < accounts.rows[Int(b.debtor)].id
         }
     }

@@ -123,12 +123,14 @@ extension ShardLedger {
             add(positions[slot], windowState.open)
         }
         let funds = slot.map { accounts.funds(of: $0) } ?? .blank
-        return PositionReply(
+        var reply = PositionReply(
             participant: id, shard: shard, status: ParticipantStatus(rawValue: account.status),
             currency: account.currency, applied: appliedIndex, directoryVersion: directoryVersion,
             settled: funds.settled, prefunded: funds.prefunded, limit: account.limit,
             reserved: slot.map { Int128(accounts.parties[$0].reserved) } ?? 0, available: account.available,
             rows: rows)
+        reply.isInDefault = account.isInDefault
+        return reply
     }
 
     /// Calls `body` for every participant whose payments this shard decides, with the amount that the participant may

@@ -132,6 +132,7 @@ extension ShardLedger {
             self.days[row].partition.inserted(
                 days[row].freshCount - days[row].replacedCount, digest: days[row].freshDigest)
             self.days[row].delta.append(UnsafeBufferPointer(start: days[row].fresh, count: days[row].freshCount))
+            self.days[row].lastWindow = template.window
             days[row].freshCount = 0
             days[row].replacedCount = 0
             days[row].freshDigest = 0

@@ -112,6 +112,7 @@ extension ShardLedger {
             let count = try reader.u64()
             guard count <= 1 << UInt64(Ordinal.bits) else { throw .invalid(field: "index count", value: count) }
             day.wanted = (Int(count), try reader.u64())
+            day.lastWindow = try reader.id()
             for _ in 0..<caps {
                 let key = PermissionKey(
                     instructing: try reader.u32(), scope: UInt8(truncatingIfNeeded: try reader.u32()),
@@ -121,9 +122,9 @@ extension ShardLedger {
                 }
                 let debtor = try known(try reader.id())
                 let used = try reader.u64()
-                guard used <= Limits.maximumParticipantLimit, day.caps.used(permission: permission, debtor: debtor) == 0
+                guard used <= Limits.maximumParticipantLimit, day.caps.used(holder: permission, debtor: debtor) == 0
                 else { throw .invalid(field: "daily sum", value: used) }
-                day.caps.add(used, permission: permission, debtor: debtor)
+                day.caps.add(used, holder: permission, debtor: debtor)
             }
             if position < closed { closedDays.append(day) } else { days.append(day) }
         }

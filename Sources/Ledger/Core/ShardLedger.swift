@@ -2,8 +2,8 @@ import ClearingModel
 
 /// All replicas of a shard must always have the same settings. Otherwise their ledgers would become different.
 public struct LedgerOptions: Hashable, Sendable {
-    /// Number of closed business days whose index is kept. Ids of older days are `expired`. The state contains this
-    /// number, and only a ledger with the same number can be restored from it.
+    /// Number of closed business days whose index is kept at least. Ids of forgotten days are `expired`. The state
+    /// contains this number, and only a ledger with the same number can be restored from it.
     public var retainedClosedDays: Int
     public var checkpointIntervalBytes: Int
     /// The bits of a fingerprint that are kept: all, except in tests that need two ids with the same fingerprint.
@@ -110,6 +110,8 @@ public final class ShardLedger {
 
     /// Payments of open days that wait for an answer.
     let reservations: ReservationTable
+    /// How much of each debtor's money each other participant keeps reserved. It follows from `reservations`.
+    private(set) var reservedSums = CapUsage(.none)
     /// What participants of this shard have refunded.
     var refunds: RefundSums
 
@@ -154,6 +156,7 @@ public final class ShardLedger {
         guard secret == .none, new != .none else { return }
         secret = new
         fingerprint = Fingerprint(secret: new, mask: options.fingerprintMask)
+        reservedSums = CapUsage(new)
         refunds.key = SipHash(.refunds, of: new)
     }
 

@@ -65,12 +65,30 @@ extension DirectoryLedger {
                 changedMerchants.append(merchant)
             } else {
                 version = version.next
-                store(change, version)
+                store(resolved(change), version)
             }
         }
         merchants.merge(changedMerchants)
         compactHistory()
         return DirectoryChangeReply(version: version)
+    }
+
+    /// The record that a change without a fault leaves. Only `defaulted` says whether a participant is in default, so
+    /// that an old copy of the directory cannot end a default.
+    private func resolved(_ change: DirectoryChange) -> DirectoryChange {
+        switch change {
+        case .participant(var new):
+            #if SUANPAN_MUTATIONS
+                if Mutation.active == .importEndsDefault { return change }
+            #endif
+            new.isInDefault = participant(new.id)?.record.isInDefault ?? false
+            return .participant(new)
+        case .defaulted(let id, let isInDefault):
+            var known = participant(id)!.record
+            known.isInDefault = isInDefault
+            return .participant(known)
+        default: return change
+        }
     }
 
     func store(_ change: DirectoryChange, _ version: DirectoryVersion) {
@@ -89,7 +107,7 @@ extension DirectoryLedger {
             history.append(Change(version: version, isPermission: true, position: position))
         // Every page of changes contains the calendar, so the history does not need it.
         case .calendar(let orders): calendar.orders = orders
-        case .merchant: preconditionFailure("a merchant has no version")
+        case .merchant, .defaulted: preconditionFailure("this change is no record with a version")
         }
     }
 
@@ -136,6 +154,7 @@ extension DirectoryLedger {
         case .merchant(let merchant):
             if let fault = fault(in: merchant, new) { return fault }
             if !merchants.contains(merchant.id) { new.merchants.insert(merchant.id) }
+        case .defaulted(let id, _): if known(id, new) == nil { return .unknownDebtor }
         }
         return nil
     }
@@ -170,7 +189,7 @@ extension DirectoryLedger {
         }
         if permission.kinds.isEmpty || !permission.kinds.isSubset(of: .payments) { return .unknownKinds }
         if max(permission.maximumAmount, permission.unaskedUpTo) > Limits.maximumAmount { return .amountTooLarge }
-        if permission.dailyCap > Limits.maximumParticipantLimit { return .amountTooLarge }
+        if max(permission.dailyCap, permission.reservedCap) > Limits.maximumParticipantLimit { return .amountTooLarge }
         let key = PermissionKey(permission)
         if permissionPositions[key] == nil, !new.permissions.contains(key) {
             if permissions.count + new.permissions.count >= Limits.maximumPermissions { return .tooManyPermissions }

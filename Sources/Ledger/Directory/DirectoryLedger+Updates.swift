@@ -111,7 +111,7 @@ extension DirectoryLedger {
             last = version
             switch change.record {
             case .participant, .permission: store(change.record, version)
-            case .calendar, .merchant: throw .invalid(field: "directory record", value: version.rawValue)
+            case .calendar, .merchant, .defaulted: throw .invalid(field: "directory record", value: version.rawValue)
             }
         }
     }

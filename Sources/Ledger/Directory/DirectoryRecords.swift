@@ -59,8 +59,8 @@ public struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
 public struct DirectoryUpdate: WireStruct, Hashable {
     static let headerSize = 60
     /// Size of a participant and of a permission in bytes, each with its version.
-    static let participantSize = 8 + 18
-    static let permissionSize = 8 + 44
+    static let participantSize = 8 + 19
+    static let permissionSize = 8 + 52
 
     public var after: DirectoryVersion
     public var through: DirectoryVersion

@@ -6,6 +6,7 @@ struct PermissionRow: BitwiseCopyable {
     var maximumAmount: UInt64
     var unaskedUpTo: UInt64
     var dailyCap: UInt64
+    var reservedCap: UInt64
     var version: UInt64
     var key: PermissionKey
     var status: UInt8
@@ -16,6 +17,7 @@ struct PermissionRow: BitwiseCopyable {
         maximumAmount = one.record.maximumAmount
         unaskedUpTo = one.record.unaskedUpTo
         dailyCap = one.record.dailyCap
+        reservedCap = one.record.reservedCap
         status = one.record.status.rawValue
         version = one.version.rawValue
     }
@@ -26,7 +28,7 @@ struct PermissionRow: BitwiseCopyable {
             debtors: key.scope == 0
                 ? .one(ParticipantID(key.value)) : .every(ParticipantKind(rawValue: UInt8(key.value))!),
             kinds: InstructionKinds(rawValue: kinds), maximumAmount: maximumAmount, unaskedUpTo: unaskedUpTo,
-            dailyCap: dailyCap, status: PermissionStatus(rawValue: status)!)
+            dailyCap: dailyCap, reservedCap: reservedCap, status: PermissionStatus(rawValue: status)!)
     }
 }
 
@@ -67,10 +69,11 @@ final class PermissionTable {
     func slotsByKey() -> [Int] { (0..<count).sorted { rows[$0].key < rows[$1].key } }
 }
 
-/// The sums under daily caps on one business day, for each permission and debtor. Payments without a cap are left out.
+/// Sums under caps, for each debtor and each holder of a cap. Both are slots of their tables. The holder of a daily cap
+/// is a permission, and that of a cap on reserved money is an instructing participant.
 final class CapUsage {
     struct Row: BitwiseCopyable {
-        var permission: UInt32
+        var holder: UInt32
         var debtor: UInt32
         var used: UInt64
     }
@@ -79,34 +82,31 @@ final class CapUsage {
     /// Clients choose which debtors they debit. Without this factor, they could choose debtors that are neighbours in
     /// the table, and each search would be long.
     private let factor: UInt64
-    let rows = Storage<Row>(repeating: Row(permission: 0, debtor: 0, used: 0), count: 0)
+    let rows = Storage<Row>(repeating: Row(holder: 0, debtor: 0, used: 0), count: 0)
 
     init(_ secret: ClusterSecret) { factor = SipHash.factor(.dailySums, of: secret) }
 
     /// The factor is odd, so different pairs keep different keys.
-    private func key(_ permission: Int, _ debtor: Int) -> UInt64 {
-        (UInt64(permission) << 32 | UInt64(debtor)) &* factor
-    }
+    private func key(_ holder: Int, _ debtor: Int) -> UInt64 { (UInt64(holder) << 32 | UInt64(debtor)) &* factor }
 
-    /// What the debtor has paid under the permission on this day. Both parameters are slots of their tables.
-    func used(permission: Int, debtor: Int) -> UInt64 {
-        let row = table.find(key(permission, debtor))
+    func used(holder: Int, debtor: Int) -> UInt64 {
+        let row = table.find(key(holder, debtor))
         return row < 0 ? 0 : rows[row].used
     }
 
-    /// Takes back what was added for a payment that was not accepted.
-    func subtract(_ amount: UInt64, permission: Int, debtor: Int) {
-        rows[table.find(key(permission, debtor))].used -= amount
+    /// Takes back what was added before.
+    func subtract(_ amount: UInt64, holder: Int, debtor: Int) {
+        rows[table.find(key(holder, debtor))].used -= amount
     }
 
-    func add(_ amount: UInt64, permission: Int, debtor: Int) {
-        let key = key(permission, debtor)
+    func add(_ amount: UInt64, holder: Int, debtor: Int) {
+        let key = key(holder, debtor)
         let row = table.find(key)
         if row >= 0 {
             rows[row].used += amount
         } else {
             table.insert(key, rows.count)
-            rows.append(Row(permission: UInt32(permission), debtor: UInt32(debtor), used: amount))
+            rows.append(Row(holder: UInt32(holder), debtor: UInt32(debtor), used: amount))
         }
     }
 }

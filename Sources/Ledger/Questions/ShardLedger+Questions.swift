@@ -52,6 +52,7 @@ extension ShardLedger {
             deadline = min(deadline, latest)
         }
         let instructing = context.ids.find(UInt64(record.id.instructing.rawValue))
+        if exceedsReservedCap(payment, of: instructing, context) { return .permissionLimitExceeded }
         guard mayAsk(asked, for: instructing, at: context.ledgerTime) else {
             RareEvent.partyOffline.happened()
             return asksDebtor ? .debtorOffline : .creditorOffline
@@ -77,7 +78,8 @@ extension ShardLedger {
     ) -> Outcome? {
         guard record.fault == nil, let number = reservations.find(record.id, fingerprint) else { return nil }
         let reservation = reservations[number]
-        guard let outcome = reservation.outcome(of: record, at: context.ledgerTime) else { return nil }
+        guard var outcome = reservation.outcome(of: record, at: context.ledgerTime) else { return nil }
+        if outcome.isAccepted { outcome = reservation.checkRights(context) }
         reservations.remove(number)
         ended(reservation)
         days[day].reservations -= 1
@@ -92,13 +94,23 @@ extension ShardLedger {
 
     // MARK: Money
 
+    /// Whether the instructing participant would keep more of the debtor's money reserved than its permission allows.
+    private func exceedsReservedCap(_ payment: CheckedPayment, of instructing: Int, _ context: RecordContext) -> Bool {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .reserveWithoutCap { return false }
+        #endif
+        return payment.permission >= 0
+            && reservedSums.used(holder: instructing, debtor: payment.debtor) + payment.amount
+                > context.permissions[payment.permission].reservedCap
+    }
+
     /// Lets the debtor pay again with the money of a reservation that was not accepted.
     private func giveBack(_ reservation: Reservation, _ day: Int) {
         post(Int128(reservation.record.amount), to: reservation.debtor)
         if reservation.record.kind == .refund { refunds.giveBack(reservation.record) }
         guard let key = permissionKey(of: reservation) else { return }
         days[day].caps.subtract(
-            reservation.record.amount, permission: permissions.find(key)!, debtor: reservation.debtor)
+            reservation.record.amount, holder: permissions.find(key)!, debtor: reservation.debtor)
     }
 
     /// The permission whose daily cap has counted a reservation. Permissions are never deleted.
@@ -117,11 +129,10 @@ extension ShardLedger {
     /// Whether a participant may get another question of `instructing` now.
     private func mayAsk(_ asked: Int, for instructing: Int, at time: UInt64) -> Bool {
         let parties = accounts.parties.base
-        // Questions that one participant leaves unanswered must never take the room of the others. The same is true for
-        // the questions that it sends to many who do not answer.
-        let room = options.reservations - reservations.count
-        guard Int(parties[holder(of: asked)].waiting) < room, Int(parties[holder(of: instructing)].asking) < room
-        else { return false }
+        // One participant gets at most half of the table, whether it asks or is asked. Because the two are added, it
+        // gets at most a third against one bank, and others can still ask this bank.
+        let taken = Int(parties[holder(of: asked)].waiting) + Int(parties[holder(of: instructing)].asking)
+        guard taken < options.reservations - reservations.count else { return false }
         let next = parties[asked].nextQuestion
         if next == 0 { return true }
         guard next <= time else { return false }
@@ -174,16 +185,32 @@ extension ShardLedger {
         accounts.parties.base[reservation.debtor].reserved += reservation.record.amount
         accounts.parties.base[holder(of: reservation.asked)].waiting += 1
         accounts.parties.base[holder(of: reservation.instructing)].asking += 1
+        guard reservation.instructing != reservation.debtor else { return }
+        reservedSums.add(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
     }
 
     private func ended(_ reservation: Reservation) {
         accounts.parties.base[reservation.debtor].reserved -= reservation.record.amount
         accounts.parties.base[holder(of: reservation.asked)].waiting -= 1
         accounts.parties.base[holder(of: reservation.instructing)].asking -= 1
+        guard reservation.instructing != reservation.debtor else { return }
+        reservedSums.subtract(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
     }
 }
 
 extension Reservation {
+    /// The outcome of a yes that comes in time. The money is set aside, but an operator may have stopped a party since.
+    fileprivate func checkRights(_ context: RecordContext) -> Outcome {
+        var permission = -1
+        let outcome = context.checkRights(
+            debtor: debtor, creditor: creditor, instructing: instructing, kind: record.kindCode, &permission)
+        if outcome != .accepted { RareEvent.yesWithoutRights.happened() }
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .acceptBlocked { return .accepted }
+        #endif
+        return outcome
+    }
+
     /// The outcome with which a record ends this reservation; `nil` if it must not end it.
     fileprivate func outcome(of record: Instruction, at time: UInt64) -> Outcome? {
         let timeout = self.record.flags == Instruction.asksDebtor ? Outcome.debtorTimeout : .creditorTimeout
@@ -192,7 +219,7 @@ extension Reservation {
         case .note:
             RareEvent.cancelledWhileReserved.happened()
             return isLate ? timeout : .voided
-        case .accept, .reject, .expire:
+        case .accept, .cancel, .reject, .expire:
             guard record.hasSameBody(as: self.record) else {
                 RareEvent.answerConflicts.happened()
                 return nil
@@ -201,6 +228,10 @@ extension Reservation {
                 if Mutation.active == .acceptLate, record.act == .accept { return .accepted }
             #endif
             if record.act == .expire { return isLate ? timeout : nil }
+            if record.act == .cancel {
+                RareEvent.cancelledByDebtor.happened()
+                return isLate ? timeout : .voided
+            }
             if isLate { RareEvent.answeredTooLate.happened() }
             return isLate ? timeout : record.act == .accept ? .accepted : record.reason
         default: return nil

@@ -26,6 +26,8 @@ extension ShardLedger {
         if record.kind == .deposit {
             accounts.prefund(amount, of: slot)
         } else {
+            let status = ParticipantStatus(rawValue: owner.status)
+            guard !owner.isInDefault, status == .active || status == .closing else { return .debtorSuspended }
             if amount > withdrawable(by: slot) { return .insufficientFunds }
             accounts.prefund(-amount, of: slot)
         }

@@ -53,10 +53,14 @@ struct SimulatedBank {
 
     // MARK: Questions
 
-    /// - Parameter cursor: the place where this part begins.
-    mutating func heard(_ part: FeedPart, from cursor: FeedCursor, at now: UInt64) {
+    /// - Parameters:
+    ///   - cursor: the place where this part begins.
+    ///   - authority: whose questions it answers. It also hears of reservations that ask others.
+    mutating func heard(_ part: FeedPart, from cursor: FeedCursor, as authority: Authority, at now: UInt64) {
         if planned.isEmpty, pending.isEmpty { self.cursor = cursor }
-        for line in part.lines where line.decision.outcome == .reserved { asked(line.payment, now) }
+        for line in part.lines where line.decision.outcome == .reserved {
+            if line.payment.askedParty.map(authority.mayInstruct) == true { asked(line.payment, now) }
+        }
     }
 
     private mutating func asked(_ question: Instruction, _ now: UInt64) {

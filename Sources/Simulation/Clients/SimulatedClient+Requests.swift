@@ -46,6 +46,12 @@ extension SimulatedClient {
     private func nextWish(in world: World) -> SimulatedWorkload.Wish? {
         if bank != nil { return bank!.next(world.now) }
         if agent != nil { return agent!.next(world.now, day: world.day) }
+        if hostile != nil {
+            guard world.simulatedOperator.isChanging, workload.pendingCount < HostileParticipant.maximumPending,
+                let record = hostile!.next(world.now, day: world.day, &workload)
+            else { return nil }
+            return workload.keep(.submit(record), world.now, 5_000_000)
+        }
         return workload.next(world.now, day: world.day, clock: world.clock)
     }
 
@@ -89,7 +95,7 @@ extension SimulatedClient {
             if wish.at >= world.healingStart, agent == nil { world.newWork.answered(decision) }
             world.trace.add(
                 .decided, at: world.now, node: number, UInt64(decision.index) << 8 | UInt64(decision.outcomeCode))
-            world.checker.decided(instruction, decision)
+            world.checker.decided(instruction, decision, for: authority)
         case .refused(let code):
             world.trace.add(.refused, at: world.now, node: number, UInt64(code.rawValue))
             world.checker.refused(instruction)
@@ -100,7 +106,7 @@ extension SimulatedClient {
             bank!.learned(completion.result, of: instruction, at: world.now)
         } else if agent != nil {
             agent!.learned(completion.result, of: instruction, at: world.now, on: world.day)
-        } else {
+        } else if hostile == nil {
             workload.learned(completion.result, of: instruction, at: world.now)
         }
     }

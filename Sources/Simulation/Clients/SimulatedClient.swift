@@ -6,7 +6,7 @@ import Wire
 /// One program of a participant, of a bank, of a subscriber, of the settlement agent or of the operator: the real
 /// `ClientCore` on simulated connections.
 final class SimulatedClient {
-    enum Role { case payer, office, subscriber, bank, agent }
+    enum Role { case payer, office, subscriber, bank, agent, hostile }
 
     let number: Int
     let role: Role
@@ -17,6 +17,7 @@ final class SimulatedClient {
     var listener: SimulatedListener?
     var bank: SimulatedBank?
     var agent: SimulatedAgent?
+    var hostile: HostileParticipant?
     /// The wire of each connection; `nil` if it has none.
     private(set) var wires: [Int?]
     private var attempts: [Int]
@@ -35,9 +36,11 @@ final class SimulatedClient {
         }
         if role == .bank { bank = SimulatedBank(world.topology, seed: seed) }
         if role == .agent { agent = SimulatedAgent(parameters, cluster: world.topology.cluster, seed: seed) }
+        if role == .hostile { hostile = HostileParticipant(seed: seed) }
         authority =
             switch role {
             case .office: Authority(roles: [.operator("office")])
+            case .hostile: Authority(roles: [.participant(HostileParticipant.id)])
             // It reads all positions.
             case .agent: Authority(roles: [.participant(parameters.agent), .regulator("central bank")])
             // Every client may instruct for every participant, so two clients can use the same id at the same time.

@@ -18,6 +18,8 @@ struct SimulatedOperator {
     /// For each replica, the groups whose leader has confirmed that it is a voter.
     var takenIn: [ReplicaID: Set<ShardID>] = [:]
     var isChanging = false
+    /// The participant that the operators have declared in default.
+    private var defaulter: ParticipantID?
     /// While this is true, the operators send changes that harm nobody.
     var isRestoring = false
     /// The directory's version after the last acknowledged change.
@@ -42,6 +44,7 @@ struct SimulatedOperator {
                 Permission(
                     instructing: ParticipantID(1), debtors: .every(.bank), maximumAmount: 9_000, dailyCap: 400_000)))
         for bank in Self.waryBanks { changes.append(permission(over: bank)) }
+        if parameters.hasHostile { changes += HostileParticipant.victims.map { Self.hostile(over: $0, .active) } }
         changes.append(merchant())
     }
 
@@ -56,6 +59,35 @@ struct SimulatedOperator {
                 unaskedUpTo: random.within(0...9_000), status: random.pick(PermissionStatus.allCases)))
     }
 
+    /// A permission of the hostile participant. It may keep about three debits reserved.
+    private static func hostile(over bank: UInt32, _ status: PermissionStatus) -> DirectoryChange {
+        .permission(
+            Permission(
+                instructing: HostileParticipant.id, debtors: .one(ParticipantID(bank)), maximumAmount: 9_000,
+                reservedCap: 15_000, status: status))
+    }
+
+    /// Stops the hostile participant or one of its banks, or lets them go on. Or imports an old row of a bank that is
+    /// in default.
+    private mutating func intervene() -> DirectoryChange {
+        let bank = random.pick(HostileParticipant.victims)
+        switch random.below(3) {
+        case 0: return Self.hostile(over: bank, random.oneIn(2) ? .blocked : .active)
+        case 1:
+            var hostile = usual(HostileParticipant.id.rawValue)
+            if random.oneIn(3) { hostile.status = .suspended }
+            return .participant(hostile)
+        default:
+            guard let known = defaulter else {
+                defaulter = ParticipantID(bank)
+                return .defaulted(ParticipantID(bank), true)
+            }
+            if random.oneIn(2) { return .participant(usual(known.rawValue)) }
+            defaulter = nil
+            return .defaulted(known, false)
+        }
+    }
+
     /// A new merchant, or another state of a known one. No shard may notice it.
     private mutating func merchant() -> DirectoryChange {
         let number = 1 + random.below(20)
@@ -68,6 +100,7 @@ struct SimulatedOperator {
     /// One change during operation: a bank gives another permission; a merchant changes; or a participant gets another
     /// limit, is suspended, or becomes active again.
     mutating func change() -> DirectoryChange {
+        if parameters.hasHostile, random.oneIn(2) { return intervene() }
         if random.oneIn(4) { return permission(over: random.pick(Self.waryBanks)) }
         if random.oneIn(8) { return merchant() }
         var participant = anyone()
@@ -82,6 +115,7 @@ struct SimulatedOperator {
     /// Makes all participants active again, with their usual limits.
     mutating func restoreParticipants() {
         for number in 1...UInt32(parameters.participants) { changes.append(.participant(usual(number))) }
+        if let defaulter { changes.append(.defaulted(defaulter, false)) }
     }
 
     /// A random participant, active and with its usual limit.

@@ -19,7 +19,7 @@ struct SimulatedListener {
         random = SeededRandom(seed: seed ^ 0x5B5C)
         if role == .bank {
             participant = .none
-            filter = .questions
+            filter = [.questions, .reservations]
             authority = random.oneIn(2) ? parameters.everybody : parameters.half(random.below(2))
         } else {
             // The first participants have the most payments.
@@ -90,7 +90,7 @@ extension SimulatedClient {
             world.checker.told(
                 part.lines, of: part.shard, to: listener.interest, from: listener.cursor[part.shard], next: part.next,
                 isExpired: part.isExpired)
-            bank?.heard(part, from: listener.cursor, at: world.now)
+            bank?.heard(part, from: listener.cursor, as: authority, at: world.now)
             self.listener!.cursor.pass(part)
         }
     }

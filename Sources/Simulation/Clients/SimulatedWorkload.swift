@@ -92,9 +92,11 @@ struct SimulatedWorkload {
     /// Limit for the open requests of all clients together. One entry must have room for all of them and their
     /// repetitions, and an entry fills at most half a segment.
     private static let maximumPending = 400
+    var pendingCount: Int { pending.count }
     private var hasRoom: Bool {
         var ofOthers = parameters.banks * SimulatedBank.maximumPending
         if parameters.hasSettlement { ofOthers += SimulatedAgent.maximumPending }
+        if parameters.hasHostile { ofOthers += HostileParticipant.maximumPending }
         return pending.count < (Self.maximumPending - ofOthers) / parameters.clients
     }
     /// Limit for the reserved payments of all clients together, because all of them may time out in one entry.
@@ -152,6 +154,10 @@ struct SimulatedWorkload {
             return wish(.position(ParticipantID(UInt32(1 + random.below(UInt64(parameters.participants))))), now)
         case 16..<20: if let refund = refund() { return wish(.submit(refund), now) }
         case 20..<24: if let note = resumption() { return wish(.submit(note), now) }
+        case 24..<26:
+            if let known = recent.sent.newest, known.flags == Instruction.asksCreditor {
+                return wish(.submit(known.cancelling), now)
+            }
         default: break
         }
         return wish(.submit(payment()), now)
@@ -231,7 +237,7 @@ struct SimulatedWorkload {
         return keep(kind, now, patience)
     }
 
-    private mutating func keep(_ kind: Wish.Kind, _ now: UInt64, _ patience: UInt64) -> Wish {
+    mutating func keep(_ kind: Wish.Kind, _ now: UInt64, _ patience: UInt64) -> Wish {
         let wish = Wish(token: nextToken, kind: kind, at: now, patience: patience)
         nextToken += 1
         pending[wish.token] = wish
@@ -254,6 +260,8 @@ struct SimulatedWorkload {
             switch random.below(8) {
             case 0: return keep(.submit(.queryOrVoid(payment.id)), now, 5_000_000)
             case 1, 2: return keep(.submit(payment), now, 5_000_000)
+            case 3 where payment.flags == Instruction.asksCreditor:
+                return keep(.submit(payment.cancelling), now, 5_000_000)
             default: return keep(.query(payment.id), now, 5_000_000)
             }
         }

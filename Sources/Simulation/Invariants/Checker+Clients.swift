@@ -24,9 +24,17 @@ extension Checker {
     }
 
     /// A client got an answer to its instruction.
-    public func decided(_ instruction: Instruction, _ decision: Decision) {
+    ///
+    /// - Parameter client: its certificate; `nil` = it may see everything.
+    public func decided(_ instruction: Instruction, _ decision: Decision, for client: Authority? = nil) {
         guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
+        if let client {
+            report(OnlyPartiesLearn.self, onlyPartiesLearn.answered(instruction, decision, to: client, replay))
+            // A stranger is told what the log would say of an unknown id.
+            let isUnknown = decision.outcome == .notReserved || decision.outcome == .dayClosed
+            if isUnknown, OnlyPartiesLearn.isStranger(client, to: instruction.id, shard, replay) { return }
+        }
         let committed = references[shard.position].committed
         report(
             AcknowledgedOutcomes.self,

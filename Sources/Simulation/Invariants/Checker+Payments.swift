@@ -12,7 +12,10 @@ extension Checker {
         while ordinal < end, violation == nil {
             if let (record, decision) = replay.decided(ordinal, in: shard) {
                 if decision.outcome == .noted { paidOnce.noted(record) }
-                if decision.outcome == .accepted { accepted(record, in: window) }
+                if decision.outcome == .accepted {
+                    report(RightsAtAcceptance.self, rightsAtAcceptance.accepted(record, shard, replay))
+                    accepted(record, in: window)
+                }
             }
             ordinal = ordinal.next
         }

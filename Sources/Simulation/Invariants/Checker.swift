@@ -72,6 +72,8 @@ public final class Checker {
     var moneyAtCentralBank = MoneyAtCentralBank()
     var refundsWithinPayment = RefundsWithinPayment()
     var paidOnce = PaidOnce()
+    var onlyPartiesLearn = OnlyPartiesLearn()
+    var rightsAtAcceptance = RightsAtAcceptance()
 
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
@@ -104,7 +106,7 @@ public final class Checker {
             nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, wholeAgain, doubtHasReason, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, heardPayments, equalReports, netPositions, closedWindows, prefundedOnly,
-            settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce,
+            settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce, onlyPartiesLearn, rightsAtAcceptance,
         ]
         return Coverage(rows: invariants.map { $0.coverage })
     }

@@ -45,6 +45,8 @@ public struct WorldParameters: Sendable {
     public var hasSubscriber = false
     /// Number of programs that answer questions. Without them, no payment asks a bank.
     public var banks = 0
+    /// Whether a participant tries to freeze the money of banks, and to learn the outcomes of others.
+    public var hasHostile = false
     /// While this many bytes wait for a subscriber, it gets nothing more.
     var feedWindow = 4_096
     /// Number of old records that a node looks at for subscribers in a tick.
@@ -119,6 +121,7 @@ public struct WorldParameters: Sendable {
         it.refundDays = random.pick([1, 2, Limits.refundDays])
         it.hasTwoCurrencies = random.oneIn(5)
         it.restartsCredits = random.oneIn(4) && it.shards > 1
+        it.hasHostile = random.oneIn(2)
         return it
     }
 
@@ -161,6 +164,7 @@ public struct WorldParameters: Sendable {
         if fingerprintMask != .max { parts.append("fingerprints of 12 bits") }
         if hasSubscriber { parts.append("a subscriber") }
         if banks > 0 { parts.append(banks == 1 ? "a bank" : "\(banks) banks") }
+        if hasHostile { parts.append("a hostile participant") }
         if hasSettlement { parts.append(schedule > 0 ? "cut-offs every \(schedule) s" : "cut-offs by hand") }
         if isPrefunded { parts.append("prefunded") }
         if hasTwoCurrencies { parts.append("two currencies") }

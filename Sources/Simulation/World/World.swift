@@ -106,6 +106,7 @@ public final class World {
         var roles = [SimulatedClient.Role](repeating: .payer, count: parameters.clients) + [.office]
         if parameters.hasSubscriber { roles.append(.subscriber) }
         roles += [SimulatedClient.Role](repeating: .bank, count: parameters.banks)
+        if parameters.hasHostile { roles.append(.hostile) }
         if parameters.hasSettlement { roles.append(.agent) }
         network = SimulatedNetwork(ends: parameters.nodes + roles.count)
         simulatedOperator = SimulatedOperator(parameters: parameters, seed: random.next())

@@ -57,7 +57,6 @@ struct CashOptions: ParsableArguments {
             }
         let client = try Access.asParticipant(agent, directory)
         defer { client.close() }
-        if isWithdrawal, try !isDecided(known, by: client) { try requireNoDefault(of: owner) }
         let home = client.topology.slots.home(of: owner.id)
         let today = try client.payableDay(of: home)
         var current = try known ?? begin(isWithdrawal: isWithdrawal, of: owner, by: agent, on: today)
@@ -118,23 +117,6 @@ struct CashOptions: ParsableArguments {
         return known
     }
 
-    /// Whether the ledger has decided the transfer before. Then the central bank must hear of it in any case.
-    private func isDecided(_ transfer: CentralBank.Transfer?, by client: SuanpanClient) throws -> Bool {
-        guard let transfer else { return false }
-        return try transfer.state == .done || client.query([transfer.record.id])[0].outcome?.isKept == true
-    }
-
-    /// The money of a participant must not leave before it has paid what its collateral has paid. Whoever is in default
-    /// is suspended, unless it is closing.
-    private func requireNoDefault(of owner: Participant) throws {
-        let isInDefault = try location.directory.centralBank().isInDefault(owner.id)
-        if !isInDefault, owner.status == .active || owner.status == .closing { return }
-        throw LaunchError.failed(
-            "participant \(participant) gets no money back, because "
-                + (isInDefault ? "it is in default" : "its status is \(owner.status)")
-                + ": \(owner.release(in: location.directory)) allows it again")
-    }
-
     private func begin(
         isWithdrawal: Bool, of owner: Participant, by agent: ParticipantID, on day: BusinessDay
     ) throws -> CentralBank.Transfer {
@@ -153,16 +135,26 @@ struct CashOptions: ParsableArguments {
         try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
             try bank.end(transfer.number, isAccepted: outcome.isAccepted)
         }
-        guard outcome.isAccepted else {
-            throw LaunchError.failed(
-                outcome == .insufficientFunds
-                    ? "participant \(participant) cannot withdraw \(amount) now\(explanation(reader))"
-                    : "the ledger refuses the transfer: \(outcome.name)")
-        }
+        guard outcome.isAccepted else { throw LaunchError.failed(refusal(outcome, reader)) }
         Console.out(
             transfer.isWithdrawal
                 ? "\(amount) were paid back to participant \(participant) (transfer \(transfer.number))"
                 : "participant \(participant) has \(amount) more at the settlement agent (transfer \(transfer.number))")
+    }
+
+    /// Why the ledger has refused the transfer, and what to do.
+    private func refusal(_ outcome: Outcome, _ reader: SuanpanClient) -> String {
+        let (id, directory) = (ParticipantID(participant), location.directory)
+        switch outcome {
+        case .insufficientFunds: return "participant \(id) cannot withdraw \(amount) now\(explanation(reader))"
+        case .debtorSuspended where (try? reader.position(of: id))?.isInDefault == true:
+            return "participant \(id) gets no money back, because it is in default: "
+                + "\(id.release(in: directory)) allows it again"
+        case .debtorSuspended:
+            return "participant \(id) gets no money back, because it is neither active nor closing: "
+                + "'suanpan participants set \(id) --status active\(directory.flag)' allows it again"
+        default: return "the ledger refuses the transfer: \(outcome.name)"
+        }
     }
 
     /// How much the participant can withdraw, and why not more.
@@ -197,11 +189,10 @@ struct CashOptions: ParsableArguments {
     }
 }
 
-extension Participant {
-    /// The command that lets the participant go on after a default. Whoever is closing stays so.
+extension ParticipantID {
+    /// The command that ends the participant's default.
     func release(in directory: ClusterDirectory) -> String {
-        let status = status == .closing ? status : .active
-        return "'suanpan participants set \(id) --status \(status)\(directory.flag)'"
+        "'suanpan participants set \(self) --end-default\(directory.flag)'"
     }
 }
 

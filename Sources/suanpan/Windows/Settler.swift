@@ -8,7 +8,7 @@ import Wire
 /// Settles closed windows, one after the other.
 ///
 /// ```
-///   reports of all shards ──▶ central bank ──▶ file ──▶ suspend who is in default ──▶ directory: settled
+///   reports of all shards ──▶ central bank ──▶ file ──▶ directory: defaults ──▶ directory: settled
 /// ```
 /// Each step may be repeated, and then changes nothing. So it does not matter where an earlier settlement has stopped.
 struct Settler {
@@ -60,7 +60,7 @@ struct Settler {
         let settlement = try reader.settlement(of: next)
         guard let booking = try handIn(settlement) else { return .noAnswer(next) }
         if let file { try write(settlement, booking, to: file) }
-        try suspend(booking.inDefault, after: settlement)
+        try declareDefault(of: booking.inDefault, after: settlement)
         let reply = try client.windows(.settled(next, digest: settlement.digest))
         guard reply.result != .otherDigest else {
             throw LaunchError.failed(
@@ -86,21 +86,21 @@ struct Settler {
         return isLost ? nil : booking
     }
 
-    private func suspend(_ participants: [UInt32], after settlement: Settlement) throws {
+    private func declareDefault(of numbers: [UInt32], after settlement: Settlement) throws {
         // If another command has settled the window, a participant may have paid since then, and may send again.
-        guard !participants.isEmpty, try client.windows().windows.settled < settlement.window else { return }
-        let inDefault = try DirectoryContents(reader).participants.filter { participants.contains($0.id.rawValue) }
-        // Whoever is closing cannot send payments, and stays so.
-        let changes = inDefault.filter { $0.status == .active }.map { participant -> DirectoryChange in
-            var suspended = participant
-            suspended.status = .sendSuspended
-            return .participant(suspended)
-        }
-        if !changes.isEmpty { try DirectoryImport.send(changes, to: directory) }
-        for participant in inDefault {
-            let due = settlement.positions.first { $0.participant == participant.id }?.due ?? 0
+        guard !numbers.isEmpty, try client.windows().windows.settled < settlement.window else { return }
+        let participants = numbers.map { ParticipantID($0) }
+        let version = try DirectoryImport.send(participants.map { .defaulted($0, true) }, to: directory)
+        for participant in participants {
+            // The settlement lets a participant pay again. So its shard must know of the default first.
+            let deadline = Deadline(seconds: 10)
+            while try reader.position(of: participant).directoryVersion < version {
+                if deadline.hasPassed { throw LaunchError.noAnswer("a shard lags behind the directory", in: directory) }
+                Deadline.pause(milliseconds: 10)
+            }
+            let due = settlement.positions.first { $0.participant == participant }?.due ?? 0
             Console.note(
-                "participant \(participant.id) is in default: it could not pay the \(due) that were due, and its "
+                "participant \(participant) is in default: it could not pay the \(due) that were due, and its "
                     + "collateral has paid them. It can neither send payments nor withdraw money until "
                     + participant.release(in: directory))
         }

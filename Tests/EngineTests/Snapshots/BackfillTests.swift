@@ -205,6 +205,7 @@ struct BackfillTests {
         try lagging.begin()
         cluster.expect(lagging.isComplete(), within: 20_000)
         let held = lagging.machine.disk.names.filter { if case .segment = $0 { true } else { false } }
+        try lagging.scenario.settleFirstWindow()
         cluster.jump(days: 4)
         let today = lagging.scenario.day
         try cluster.require(cluster.daysAre { $0.contains(today) })

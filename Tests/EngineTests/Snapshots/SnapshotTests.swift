@@ -22,6 +22,7 @@ struct SnapshotTests {
     ) throws -> [(Instruction, Decision)] {
         let cluster = scenario.cluster
         _ = try scenario.pay(1...80)
+        try scenario.settleFirstWindow()
         cluster.jump(days: 4)
         let today = scenario.day
         try cluster.require(cluster.daysAre { $0.contains(today) })

@@ -42,6 +42,7 @@ struct ForgottenDaysTests {
         let first = try pay(1)
         #expect(isKept(first))
         _ = try scenario.pay(1...80)
+        try scenario.settleFirstWindow()
         cluster.jump(days: 4)
         let today = scenario.day
         try cluster.require(cluster.daysAre { $0.contains(today) })

@@ -1,5 +1,6 @@
 import ClearingModel
 import Ledger
+import TestKit
 import Testing
 
 @Suite("Markers are admitted before they are logged")
@@ -11,5 +12,33 @@ struct MarkerTests {
         let due = ledger.dueMarkers(at: wall)
         #expect(!due.isEmpty && due.allSatisfy { ledger.admits($0) })
         #expect(!ledger.admits(.closeDay(BusinessDay(20_000))))
+    }
+
+    @Test("a closed day is forgotten only when the windows of its payments are settled, also after a restore")
+    func unsettled() throws {
+        let options = LedgerOptions(retainedClosedDays: 1)
+        let driver = ShardDriver(options: options)
+        driver.load([bank(1), bank(2)])
+        let days = (0..<5).map { BusinessDay(testDay.rawValue + $0) }
+        func pass(_ day: BusinessDay) {
+            driver.open(day)
+            #expect(driver.decide(payment(1, 2, 1, sequence: 1, day: day)).outcome == .accepted)
+            driver.entry { _ = $0.add(Marker.closeDay(day)) }
+        }
+        pass(days[0])
+        pass(days[1])
+        driver.hear(open: 2)
+        pass(days[2])
+        let whole = driver.ledger.encodeWhole()
+        driver.ledger = try ShardLedger(
+            restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
+            slots: SlotMap(shardCount: 1), shardCount: 1, options: options)
+        #expect(driver.ledger.retainedDays == Array(days[...2]) && !driver.ledger.isExpired(days[0]))
+        driver.hear(open: 3, settled: 1)
+        pass(days[3])
+        #expect(driver.ledger.retainedDays == Array(days[2...3]))
+        driver.hear(open: 4, settled: 3)
+        pass(days[4])
+        #expect(driver.ledger.retainedDays == [days[4]])
     }
 }

@@ -37,7 +37,7 @@ extension ModelLedger {
         if let known = parties[party], known.nextQuestion > time.rawValue { return true }
         let waiting = reservations.count { $0.record.askedParty?.direct == party.direct }
         let asking = reservations.count { $0.record.id.instructing.direct == instructing.direct }
-        return max(waiting, asking) >= room - reservations.count
+        return waiting + asking >= room - reservations.count
     }
 
     mutating func reserve(_ reservation: Reservation, _ time: WallTime) {
@@ -62,7 +62,7 @@ extension ModelLedger {
         if record.act == .expire {
             let isNew = reservation.ordinal > known.lastAnswer && known.nextQuestion == 0
             if isNew { known.nextQuestion = time.rawValue + Self.second }
-        } else if record.act != .note, !isLate {
+        } else if record.act != .note, record.act != .cancel, !isLate {
             known = Party(lastAnswer: ordinal, nextQuestion: 0)
         }
         parties[party] = known
@@ -91,7 +91,8 @@ extension ModelLedger {
         if record.kind == .queryOrVoid { return .voided }
         guard Self.body(record) == Self.body(payment) else { return nil }
         switch record.act {
-        case .accept: return .accepted
+        case .accept: return missingRight(of: payment) ?? .accepted
+        case .cancel: return .voided
         case .reject: return record.reason
         case .expire: return isLate ? .debtorTimeout : nil
         default: return nil

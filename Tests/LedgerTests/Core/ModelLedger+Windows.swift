@@ -78,11 +78,13 @@ extension ModelLedger {
         if record.amount > Limits.maximumAmount { return .amountOverLimit }
         guard let owner = participants[record.id.debtor] else { return .debtorUnknown }
         guard let agent = participants[record.id.instructing] else { return .instructingUnknown }
-        if !(agent.status.maySend && moves(agent)) { return .instructingSuspended }
+        if !(agent.status.maySend && moves(agent)) || agent.isInDefault { return .instructingSuspended }
         if agent.kind != .settlementAgent { return .noPermission }
         if [.indirect, .regulator, .settlementAgent].contains(owner.kind) { return .unsupported }
         if owner.currency != record.currency { return .currencyNotAccepted }
         let amount = Int128(record.amount)
+        let isStopped = owner.isInDefault || ![.active, .closing].contains(owner.status)
+        if record.kind == .withdrawal, isStopped { return .debtorSuspended }
         if record.kind == .withdrawal, amount > withdrawable(owner) { return .insufficientFunds }
         prefunded[owner.id, default: 0] += record.kind == .deposit ? amount : -amount
         return .accepted

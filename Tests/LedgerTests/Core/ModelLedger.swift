@@ -137,6 +137,21 @@ struct ModelLedger {
         one.kind != .regulator && (one.id.sponsor.map { participants[$0] != nil } ?? true)
     }
 
+    /// Why a payment of known participants is not allowed now; `nil` = it is.
+    func missingRight(of record: Instruction) -> Outcome? {
+        func maySend(_ id: ParticipantID) -> Bool {
+            participants[id].map { $0.status.maySend && !$0.isInDefault && moves($0) } ?? false
+        }
+        let (id, creditor) = (record.id, participants[record.creditor]!)
+        if id.instructing != id.debtor {
+            let kinds = permission(for: record, debtor: participants[id.debtor]!)?.kinds ?? []
+            if !kinds.contains(InstructionKinds(record.kind!)) { return .noPermission }
+        }
+        if !maySend(id.debtor) || !maySend(id.debtor.direct) { return .debtorSuspended }
+        if !(creditor.status.mayReceive && moves(creditor)) { return .creditorSuspended }
+        return maySend(id.instructing) ? nil : .instructingSuspended
+    }
+
     private mutating func judge(_ record: Instruction, _ ordinal: UInt64, _ time: WallTime) -> Outcome {
         if record.fault != nil { return .unsupported }
         if slots.route(record.id) != shard { return .unsupported }
@@ -157,16 +172,12 @@ struct ModelLedger {
         guard let debtor = participants[record.id.debtor] else { return .debtorUnknown }
         guard let creditor = participants[record.creditor] else { return .creditorUnknown }
         guard let instructing = participants[record.id.instructing] else { return .instructingUnknown }
-        if !(debtor.status.maySend && moves(debtor)) { return .debtorSuspended }
-        if !(creditor.status.mayReceive && moves(creditor)) { return .creditorSuspended }
-        if !(instructing.status.maySend && moves(instructing)) { return .instructingSuspended }
+        if let refusal = missingRight(of: record) { return refusal }
         if debtor.id == creditor.id { return .sameParticipant }
         if debtor.currency != record.currency || creditor.currency != record.currency { return .currencyNotAccepted }
         var capKey: Debtor?
-        if instructing.id != debtor.id {
-            guard let permission = permission(for: record, debtor: debtor),
-                permission.kinds.contains(InstructionKinds(record.kind!))
-            else { return .noPermission }
+        let permission = instructing.id == debtor.id ? nil : permission(for: record, debtor: debtor)
+        if let permission {
             if record.amount > permission.maximumAmount { return .permissionLimitExceeded }
             if record.amount > permission.unaskedUpTo, record.askedParty != debtor.id { return .confirmationRequired }
             if permission.dailyCap > 0 {
@@ -180,15 +191,20 @@ struct ModelLedger {
             }
         }
         if available(debtor.id) < Int128(record.amount) { return .insufficientFunds }
-        if let id = debtor.id.sponsor, let sponsor = participants[id] {
-            if !(sponsor.status.maySend && moves(sponsor)) { return .debtorSuspended }
-            if available(sponsor.id) < Int128(record.amount) { return .insufficientFunds }
-        }
+        if let sponsor = debtor.id.sponsor, available(sponsor) < Int128(record.amount) { return .insufficientFunds }
         if record.kind == .refund, let refusal = refusal(of: record) { return refusal }
         if record.acceptBy > 0, let party = record.askedParty.flatMap({ participants[$0] }),
             midnight + UInt64(record.acceptBy) * 1_000 < time.rawValue + UInt64(party.answerTime) * 100_000
         {
             return .acceptByPassed
+        }
+        if record.askedParty != nil, let permission {
+            let held = reservations.map(\.record).filter {
+                $0.id.debtor == debtor.id && $0.id.instructing == instructing.id
+            }
+            if held.reduce(record.amount, { $0 + $1.amount }) > permission.reservedCap {
+                return .permissionLimitExceeded
+            }
         }
         if let party = record.askedParty, isOffline(party, instructing.id, time) {
             return party == debtor.id ? .debtorOffline : .creditorOffline

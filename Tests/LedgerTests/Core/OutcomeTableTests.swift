@@ -28,7 +28,8 @@ struct OutcomeTableTests {
             [
                 Permission(
                     instructing: ParticipantID(6), debtors: .every(.bank), maximumAmount: 500, unaskedUpTo: 400,
-                    dailyCap: 600)
+                    dailyCap: 600),
+                Permission(instructing: ParticipantID(3), debtors: .one(ParticipantID(1)), maximumAmount: 500),
             ])
         driver.open(testDay)
         return driver

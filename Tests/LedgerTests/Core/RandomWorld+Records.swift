@@ -13,7 +13,8 @@ extension RandomWorld {
             id: id, kind: before?.kind ?? (id.sponsor == nil ? random.pick(kinds) : .indirect),
             status: random.chance(75) ? .active : random.pick(ParticipantStatus.allCases),
             currency: before?.currency ?? (random.chance(90) ? 156 : 840),
-            limit: random.below(random.chance(40) ? 6_000_000 : 60_000), answerTime: UInt16(random.below(30)))
+            limit: random.below(random.chance(40) ? 6_000_000 : 60_000), answerTime: UInt16(random.below(30)),
+            isInDefault: random.chance(5))
     }
 
     mutating func randomPermission() -> Permission {
@@ -24,6 +25,7 @@ extension RandomWorld {
             kinds: random.chance(70) ? .payments : InstructionKinds(random.pick(InstructionKind.allCases)),
             maximumAmount: 1 + random.below(4_000), unaskedUpTo: random.chance(50) ? nil : random.below(1_000),
             dailyCap: random.chance(30) ? 1 + random.below(20_000) : 0,
+            reservedCap: random.chance(30) ? random.below(3_000) : nil,
             status: random.chance(80) ? .active : random.pick(PermissionStatus.allCases))
     }
 
@@ -125,6 +127,7 @@ extension RandomWorld {
         switch random.below(100) {
         case 0..<35: return question.kind == .sign ? question.accepting(agreement: random.below(4)) : question.accepting
         case 35..<80: return question.rejecting(random.pick(Self.reasons))
+        case 88..<92: return question.cancelling
         case 80..<88: return .queryOrVoid(question.id)
         default: return question.expiring
         }

@@ -129,10 +129,10 @@ struct ReservationTests {
         #expect(rows == [PositionRow(window: WindowID(8), postedDebits: 300, postedCredits: 0)])
     }
 
-    @Test("is paid after a yes, whatever has become of the participants and their limits")
+    @Test("is paid after a yes, whatever has become of the limits")
     func promised() {
         driver.decide(question, at: noon)
-        driver.load([bank(1, limit: 100, status: .suspended), bank(2, limit: 1_000, status: .suspended)])
+        driver.load([bank(1, limit: 100)])
         #expect(driver.money(1) == [-200, 300])
         #expect(driver.decide(question.accepting).outcome == .accepted)
         #expect(driver.money(1) == [-200, 0] && driver.money(2) == [1_300, 0])

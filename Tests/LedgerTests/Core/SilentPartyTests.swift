@@ -72,7 +72,8 @@ struct SilentPartyTests {
 
     @Test("can have no more questions open than the shard has room for others")
     func quota() {
-        let driver = ReservationTests.driver(reservations: 8)
+        // Each of these questions counts twice, because the bank asks itself.
+        let driver = ReservationTests.driver(reservations: 12)
         var sequence: UInt64 = 0
         let ask = { (debtor: UInt32) in
             sequence += 1
@@ -81,13 +82,26 @@ struct SilentPartyTests {
         // A sponsor and those that it sponsors count together.
         for debtor in [1, ReservationTests.indirect, 1, ReservationTests.indirect] { #expect(ask(debtor) == .reserved) }
         #expect(ask(1) == .debtorOffline && ask(ReservationTests.indirect) == .debtorOffline)
-        #expect([2, 2, 2].map(ask) == [.reserved, .reserved, .debtorOffline])
-        #expect([3, 3, 4, 5].map(ask) == [.reserved, .debtorOffline, .reserved, .debtorOffline])
-        #expect(driver.ledger.reservationCount == 8)
+        #expect([2, 2, 2, 2].map(ask) == [.reserved, .reserved, .reserved, .debtorOffline])
+        #expect([3, 3, 3, 4, 4].map(ask) == [.reserved, .reserved, .debtorOffline, .reserved, .debtorOffline])
+        #expect([5, 5].map(ask) == [.reserved, .debtorOffline] && driver.ledger.reservationCount == 11)
         #expect(driver.decide(payment(5, 2, 10, sequence: 100)).outcome == .accepted)
         // An answer makes room.
-        #expect(driver.decide(question(1).accepting).outcome == .accepted)
-        #expect(ask(5) == .reserved && driver.ledger.reservationCount == 8)
+        for number in UInt64(1)...3 {
+            driver.decide(question(number, from: number == 2 ? ReservationTests.indirect : 1).accepting)
+        }
+        #expect(ask(5) == .reserved && driver.ledger.reservationCount == 9)
+    }
+
+    @Test("can be asked by others, however many questions one participant has sent it")
+    func quotaAgainstOneBank() {
+        let driver = ReservationTests.driver(reservations: 90)
+        func fill(by sender: UInt32) -> Int {
+            (UInt64(1)...90).count {
+                driver.decide(payment(sender, 5, 1, sequence: $0).asking(Instruction.asksCreditor)).outcome == .reserved
+            }
+        }
+        #expect([1, 2, 3].map(fill) == [30, 10, 4])
     }
 
     @Test("takes no room from others, however many silent parties one participant asks")

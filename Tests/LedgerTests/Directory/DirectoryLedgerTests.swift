@@ -284,7 +284,7 @@ struct DirectoryLedgerTests {
         let shard = ShardDriver()
         // Participant 50 has changed since. So the page that passes its old place does not have it.
         driver.apply([[.participant(bank(50, limit: 7)), .calendar(CalendarOrders(openedThrough: BusinessDay(1)))]])
-        let first = try #require(driver.ledger.update(after: .zero, maxBytes: 1_400))
+        let first = try #require(driver.ledger.update(after: .zero, maxBytes: 1_450))
         #expect(first.through == DirectoryVersion(52))
         shard.entry { _ = $0.add(first) }
         let second = try #require(late.ledger.update(after: first.through, maxBytes: 1_400))

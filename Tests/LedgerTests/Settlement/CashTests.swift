@@ -46,6 +46,19 @@ struct CashTests {
         #expect(position.rows == [PositionRow(window: WindowID(1), postedDebits: 0, postedCredits: 0)])
     }
 
+    @Test(
+        "leave only if the bank is active or closing, and not in default", arguments: ParticipantStatus.allCases,
+        [false, true])
+    func stopped(_ status: ParticipantStatus, isInDefault: Bool) {
+        var owner = bank(3, limit: 0, status: status)
+        owner.isInDefault = isInDefault
+        driver.load([owner])
+        #expect(outcome(.deposit, 100, 1) == .accepted)
+        let isFree = !isInDefault && [.active, .closing].contains(status)
+        #expect(outcome(.withdrawal, 100, 2) == (isFree ? .accepted : .debtorSuspended))
+        #expect(driver.ledger.position(of: owner.id).isInDefault == isInDefault)
+    }
+
     @Test("are decided by the first rule that applies")
     func rules() {
         let good = cash(.deposit, 5, of: 1, by: 9, sequence: 1)

@@ -1,0 +1,46 @@
+import ClearingModel
+import Client
+
+/// An institution with a certificate of its own that tries what it must not do.
+///
+/// It reserves the money of banks in small debits to itself, and says yes much later: by then the operators may have
+/// blocked it. And it answers the payments of others, with itself as the creditor, to learn their outcomes.
+struct HostileParticipant {
+    static let id = ParticipantID(2)
+    /// The banks that have permitted it to debit them.
+    static let victims: [UInt32] = [3, 4, 5, 6]
+    /// Limit for requests without a reply (`SimulatedWorkload.maximumPending`).
+    static let maximumPending = 8
+
+    private var random: SeededRandom
+    /// Its debits, and when it says yes to them.
+    private var held: [(debit: Instruction, until: UInt64)] = []
+
+    init(seed: UInt64) { random = SeededRandom(seed: seed ^ 0xBAD) }
+
+    /// The next record that it sends; `nil` if there is none. Called at least a hundred times in a simulated second.
+    mutating func next(_ now: UInt64, day: BusinessDay, _ workload: inout SimulatedWorkload) -> Instruction? {
+        if let place = held.firstIndex(where: { $0.until <= now }) { return held.remove(at: place).debit.accepting }
+        switch random.below(40) {
+        case 0:
+            let id = workload.newID(debtor: ParticipantID(random.pick(Self.victims)), instructing: Self.id, day: day)
+            let debit = payment(id, of: random.within(2_000...9_000))
+            held.append((debit, now + random.below(4_000_000)))
+            // Other clients repeat it, and cancel it for its debtor.
+            workload.recent.sent.add(debit)
+            return debit
+        case 1:
+            guard let foreign = workload.recall(), !foreign.id.isNote else { return nil }
+            let guess = payment(foreign.id, of: 1)
+            return random.oneIn(2) ? guess.accepting : guess.rejecting(.debitRefused)
+        default: return nil
+        }
+    }
+
+    /// A payment to itself that asks itself, and may wait for five seconds.
+    private func payment(_ id: TransactionID, of amount: UInt64) -> Instruction {
+        var payment = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: 156, creditor: Self.id)
+        (payment.flags, payment.timeoutOrReason) = (Instruction.asksCreditor, 50)
+        return payment
+    }
+}

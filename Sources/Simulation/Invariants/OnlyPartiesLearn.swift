@@ -1,0 +1,30 @@
+import Audit
+import ClearingModel
+
+/// Compares each reply with the certificate of the client that gets it.
+struct OnlyPartiesLearn: Invariant {
+    static let rule = "only debtor, creditor and instructing participant learn an outcome from the reply to a record"
+    private(set) var tally = Tally()
+
+    /// Whether the client is no party of the record that has decided this id last.
+    static func isStranger(_ client: Authority, to id: TransactionID, _ shard: ShardID, _ replay: LiveReplay) -> Bool {
+        guard !client.maySee(id), let last = replay.decision(of: id, in: shard) else { return false }
+        return !isCreditor(client, replay.instruction(of: shard, at: last.index, slot: last.slot))
+    }
+
+    private static func isCreditor(_ client: Authority, _ record: Instruction?) -> Bool {
+        record.map { client.mayInstruct($0.creditor) } ?? false
+    }
+
+    /// A reply names a place in the log. The record there is the client's own, or one that pays it.
+    mutating func answered(
+        _ sent: Instruction, _ decision: Decision, to client: Authority, _ replay: LiveReplay
+    ) -> String? {
+        guard !client.maySee(sent.id) else { return nil }
+        tally.checks += 1
+        let named = replay.instruction(of: decision.shard, at: LogIndex(decision.index), slot: Int(decision.slot))
+        if decision.answer == .decided ? named == sent : Self.isCreditor(client, named) { return nil }
+        return "\(client.participants) answered \(sent.id), and learned of entry \(decision.index), slot "
+            + "\(decision.slot) of shard \(decision.shard)"
+    }
+}

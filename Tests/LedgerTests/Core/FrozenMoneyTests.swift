@@ -1,0 +1,114 @@
+import ClearingModel
+import Ledger
+import TestKit
+import Testing
+
+/// docs/ENTRIES.md, "Ends" and rules 8 and 15.
+@Suite("An institution that reserves the money of a bank")
+struct FrozenMoneyTests {
+    /// What an operator may do while a payment waits.
+    enum Stop: CaseIterable {
+        case blocked, withdrawn, blockedForOne, otherKinds, institution, debtor, debtorInDefault, creditor
+    }
+
+    private let driver = ReservationTests.driver()
+
+    private func permission(
+        over debtors: Permission.Debtors = .every(.bank), kinds: InstructionKinds = .payments, cap: UInt64 = 250,
+        _ status: PermissionStatus = .active
+    ) -> Permission {
+        Permission(
+            instructing: ParticipantID(6), debtors: debtors, kinds: kinds, maximumAmount: 1_000, dailyCap: 600,
+            reservedCap: cap, status: status)
+    }
+
+    /// Institution 6 debits a bank in favour of bank 2.
+    private func debit(_ amount: UInt64, _ sequence: UInt64, of bank: UInt32 = 1, asking party: UInt8 = 2)
+        -> Instruction
+    {
+        payment(bank, 2, amount, sequence: sequence, instructing: 6).asking(party, timeout: 6_000)
+    }
+
+    private func apply(_ stop: Stop) -> Outcome {
+        var debtor = bank(1, limit: 1_000)
+        switch stop {
+        case .blocked: driver.load([], [permission(.blocked)])
+        case .withdrawn: driver.load([], [permission(.withdrawn)])
+        case .blockedForOne: driver.load([], [permission(over: .one(debtor.id), .blocked)])
+        case .otherKinds: driver.load([], [permission(kinds: InstructionKinds(.payout))])
+        case .institution:
+            driver.load([
+                Participant(
+                    id: ParticipantID(6), kind: .paymentInstitution, status: .suspended, currency: 156, limit: 0)
+            ])
+            return .instructingSuspended
+        case .debtor, .debtorInDefault:
+            if stop == .debtor { debtor.status = .sendSuspended } else { debtor.isInDefault = true }
+            driver.load([debtor])
+            return .debtorSuspended
+        case .creditor:
+            driver.load([bank(2, limit: 1_000, status: .suspended)])
+            return .creditorSuspended
+        }
+        return .noPermission
+    }
+
+    @Test(
+        "gets nothing for a yes after an operator has stopped the payment", arguments: Stop.allCases, [1, 2] as [UInt8])
+    func stopped(_ stop: Stop, party: UInt8) {
+        let debit = debit(100, 1, asking: party)
+        #expect(driver.decide(debit, at: noon).outcome == .reserved)
+        let outcome = apply(stop)
+        #expect(driver.decide(debit.accepting).outcome == outcome)
+        #expect(driver.money(1) == [1_000, 0] && driver.money(2) == [1_000, 0])
+        driver.expectKnown(debit.accepting, outcome)
+    }
+
+    @Test("gets nothing of an indirect participant whose sponsor has defaulted since")
+    func sponsor() {
+        let question = payment(ReservationTests.indirect, 2, 100, sequence: 1).asking()
+        #expect(driver.decide(question, at: noon).outcome == .reserved)
+        #expect(driver.decide(question.accepting).outcome == .accepted)
+        let second = payment(ReservationTests.indirect, 2, 100, sequence: 2).asking()
+        driver.decide(second)
+        #expect(apply(.debtorInDefault) == driver.decide(second.accepting).outcome)
+    }
+
+    @Test("keeps no more of each debtor reserved than its permission allows, also after a restore")
+    func cap() throws {
+        driver.load([], [permission()])
+        #expect(driver.decide(debit(100, 1), at: noon).outcome == .reserved)
+        #expect(driver.decide(debit(100, 2, asking: 1)).outcome == .reserved)
+        let whole = driver.ledger.encodeWhole()
+        driver.ledger = try ShardLedger(
+            restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
+            slots: SlotMap(shardCount: 1), shardCount: 1)
+        #expect(driver.decide(debit(51, 3)).outcome == .permissionLimitExceeded)
+        #expect(driver.decide(debit(50, 4)).outcome == .reserved)
+        #expect(driver.decide(debit(250, 5, of: 3)).outcome == .reserved, "another debtor")
+        #expect(driver.decide(payment(1, 2, 500, sequence: 6).asking()).outcome == .reserved, "the bank's own")
+        driver.decide(debit(100, 1).accepting)
+        #expect(driver.decide(debit(100, 7)).outcome == .reserved)
+    }
+
+    @Test("loses a reservation that the debtor cancels, and that is no answer of the asked party")
+    func cancel() {
+        let (silent, debit) = (debit(1, 1).asking(2, timeout: 1), debit(100, 2))
+        driver.decide(silent, at: noon)
+        driver.decide(debit)
+        driver.decide(silent.expiring, at: later(2_000))
+        driver.expectKnown(self.debit(99, 2).cancelling, .reserved)
+        #expect(driver.decide(debit.cancelling).outcome == .voided && driver.money(1) == [1_000, 0])
+        #expect(driver.decide(self.debit(1, 3)).outcome == .creditorOffline)
+        driver.expectKnown(debit.accepting, .voided)
+        // Nobody can take an id before its payment comes.
+        #expect(driver.decide(self.debit(1, 4).cancelling).outcome == .notReserved)
+        #expect(self.debit(1, 5, asking: 1).cancelling.fault == .malformed)
+    }
+
+    @Test("learns nothing about a debtor without a permission")
+    func stranger() {
+        _ = apply(.debtorInDefault)
+        #expect(driver.decide(payment(1, 2, 1, sequence: 1, instructing: 3)).outcome == .noPermission)
+    }
+}
