@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks the files that `suanpan generate` writes for Prometheus and Grafana. First promtool reads them, and tries every
 # alarm with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alarm may call. Then
-# this cluster and another one break, and the alarms must notice it. All of it takes about 90 s on two cores.
+# this cluster and two others break, and the alarms must notice it. All of it takes about 2 minutes on two cores.
 #
 # BooksDiffer, ReplicasDiffer and LongTurn are tried only with the series: on a real cluster, only a bug in Suanpan can
 # cause them.
@@ -115,7 +115,7 @@ called=$(ask "last_over_time(ALERTS{alertstate='firing'}[10m])")
 [ -z "$called" ] || fail "alarms call although the cluster is healthy:"$'\n'"$called"
 await "no alarm" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillsUp|Slow)'})"
 
-for _ in {1..9}; do "$suanpan" window cut-off >/dev/null; done
+for _ in {1..58}; do "$suanpan" window cut-off >/dev/null; done
 # No certificate is valid for longer than its authority. This one now ends in 20 days.
 authority=$SUANPAN_DIR/certificates/ca
 openssl x509 -in "$authority.pem" -signkey "$authority.key" -days 20 -out "$work/ca.pem"
@@ -126,13 +126,31 @@ mv "$work/ca.pem" "$authority.pem"
 # Now the alarms seem to be made by another version.
 sed -i "s/version!='[^']*'/version!='0.0.0'/" "$files/alerts.yml"
 kill -HUP "$prometheus"
-await_alarms Unsettled CertificateEnds ClockWrong FaultLeft OtherVersion
+await_alarms Unsettled SettlementStalled TableFull CertificateEnds ClockWrong FaultLeft OtherVersion
 await_alarms DiskFull DiskFillsUp ReplicaOut
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
 await_alarms NoLeader NodeSilent
 
-# In the second cluster, each shard has only one replica, so nobody can help it. Node 1 has the directory and shard 2,
+# Node 1 has the directory and shard 2, and node 2 has shard 1. No bank answers.
+begin --nodes 2 --shards 2 --replicas 1
+"$suanpan" cluster kill banks >/dev/null
+"$suanpan" cluster cut 1 >/dev/null
+"$suanpan" load --rate 100 --duration 1s >>"$work/load.log" 2>&1 || true
+"$suanpan" window cut-off >/dev/null
+await_alarms CreditsDelayed WindowNotClosing
+"$suanpan" cluster heal >/dev/null
+"$suanpan" cluster clock all --ahead 5m >/dev/null
+"$suanpan" submit --debtor 17 --creditor 2 --amount 1 --ask --answer-time 5s >/dev/null 2>&1 || true
+"$suanpan" cluster heal >/dev/null
+"$suanpan" cluster disk all --full >/dev/null
+await_alarms LedgerTimeAhead TimeoutsStopped
+"$suanpan" cluster heal >/dev/null
+"$suanpan" cluster clock all --ahead 240h >/dev/null
+"$suanpan" cluster restart 1,2 >/dev/null
+await_alarms ClockAheadOfLog
+
+# In the last cluster, each shard has only one replica, so nobody can help it. Node 1 has the directory and shard 2,
 # and node 2 has shard 1. With so few open files, each node has room for 59 clients.
 ulimit -n 620
 begin --nodes 2 --shards 2 --replicas 1

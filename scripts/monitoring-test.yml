@@ -31,6 +31,12 @@ tests:
       - {series: 'suanpan_log_sync_seconds_bucket{node="1", le="+Inf"}', values: 0+100x250}
       - {series: 'suanpan_shard_missing_entries{node="1", shard="1"}', values: 100+0x250}
       - {series: 'suanpan_build_info{node="1", version="0.0.0"}', values: 1+0x250}
+      - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="clockAheadOfLog"}', values: 1+0x250}
+      - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="timeoutsStopped"}', values: 1+0x250}
+      - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="creditsDelayed"}', values: 1+0x250}
+      - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="windowNotClosing"}', values: 1+0x250}
+      - {series: 'suanpan_shard_ledger_time_ahead_seconds{node="1", shard="1"}', values: 2.5+0x250}
+      - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="refunds"}', values: 0.9+0x250}
     promql_expr_test:
       # The alarms that call now, and did not call 90 seconds ago.
       - expr: &new >-
@@ -45,6 +51,8 @@ tests:
           - {labels: '{alertname="SuanpanNoLeader"}', value: 2}
           - {labels: '{alertname="SuanpanCertificateEnds"}', value: 1}
           - {labels: '{alertname="SuanpanLongTurn"}', value: 1}
+          - {labels: '{alertname="SuanpanClockAheadOfLog"}', value: 1}
+          - {labels: '{alertname="SuanpanLedgerTimeAhead"}', value: 1}
       - expr: *new
         eval_time: 2m
         exp_samples:
@@ -54,6 +62,10 @@ tests:
           - {labels: '{alertname="SuanpanClockWrong"}', value: 2}
           - {labels: '{alertname="SuanpanDiskFull"}', value: 1}
           - {labels: '{alertname="SuanpanDiskSlow"}', value: 1}
+          - {labels: '{alertname="SuanpanTimeoutsStopped"}', value: 1}
+          - {labels: '{alertname="SuanpanCreditsDelayed"}', value: 1}
+          - {labels: '{alertname="SuanpanWindowNotClosing"}', value: 1}
+          - {labels: '{alertname="SuanpanTableFull"}', value: 1}
       - expr: *new
         eval_time: 11m
         exp_samples:
@@ -65,6 +77,7 @@ tests:
         eval_time: 61m
         exp_samples:
           - {labels: '{alertname="SuanpanDiskFillsUp"}', value: 1}
+          - {labels: '{alertname="SuanpanSettlementStalled"}', value: 1}
 
   # Everything is just good enough, or bad for a moment only. Nobody is called in two hours.
   - interval: 15s
@@ -72,8 +85,12 @@ tests:
       - {series: 'suanpan_money_imbalance{node="1", currency="156"}', values: 0+0x480}
       - {series: 'suanpan_state_hash_mismatches_total{node="1"}', values: 3+0x480}
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 0+0x480}
-      - {series: 'suanpan_open_window{node="1"}', values: 9+0x480}
-      - {series: 'suanpan_settled_window{node="1"}', values: 0+0x480}
+      # A window is cut off and another one is settled every 50 minutes.
+      - {series: 'suanpan_open_window{node="1"}', values: 9+0x199 10+0x199 11+0x80}
+      - {series: 'suanpan_settled_window{node="1"}', values: 0+0x199 1+0x199 2+0x80}
+      - {series: 'suanpan_shard_blocked{node="1", shard="1", reason="windowNotClosing"}', values: 1 1 1 stale}
+      - {series: 'suanpan_shard_ledger_time_ahead_seconds{node="1", shard="1"}', values: 1+0x480}
+      - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="refunds"}', values: 0.89+0x480}
       # Node 2 takes over from node 1.
       - {series: 'suanpan_shard_leader{node="1", shard="1"}', values: 1+0x40 0+0x440}
       - {series: 'suanpan_shard_leader{node="2", shard="1"}', values: 0+0x41 1+0x440}

@@ -52,6 +52,10 @@
         case reserveWithoutCap
         /// A change that replaces a participant ends its default.
         case importEndsDefault
+        /// Timeouts go by ledger time alone, so they stand still after the clocks went back.
+        case stopTimeouts
+        /// A node that starts believes a clock that is days ahead of its log.
+        case trustClockAtStart
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

@@ -58,6 +58,11 @@ extension Engine {
             runningHash: group.clearing?.ledger.runningHash ?? 0, directoryVersion: group.ledger.directoryVersion)
     }
 
+    /// The groups that this node leads, and that wait for an operator to confirm the date. O(groups).
+    public var shardsAwaitingDate: [ShardID] {
+        groups.all.filter { $0.isReady && $0.awaitsDate(in: self) }.map(\.shard)
+    }
+
     /// The current membership of a group. Empty if this node has no replica of the group.
     public func membership(of shard: ShardID) -> Membership { groups[shard]?.raft.inspectMembership() ?? .empty }
 

@@ -33,7 +33,9 @@ public final class Engine {
     private(set) var now: MonotonicTime
     /// The time according to `clock`, which may differ from the node's wall clock.
     private(set) var wall: WallTime
-    private var clock: SteadyClock
+    /// When `wall` was read. During a turn, `now` moves on.
+    private(set) var wallReadAt: MonotonicTime
+    private(set) var clock: SteadyClock
     var phase = Phase.starting
     /// The number of this turn.
     private(set) var turn: UInt64 = 1
@@ -108,6 +110,7 @@ public final class Engine {
         hashKey = SipHash(cluster: configuration.topology.cluster)
         self.now = now
         self.wall = wall
+        wallReadAt = now
         housekeeping = Housekeeping(now: now)
         clock = SteadyClock(now: now, wall: wall)
         random = SeededRandom(seed: configuration.seed)
@@ -172,6 +175,7 @@ public final class Engine {
         }
         directory?.proposeSecret(in: self)
         directory?.keepSchedule(in: self)
+        directory?.keepLogFresh(in: self)
         let newest = newestDirectory
         for shard in groups.clearing { shard.tick(now: now, wall: self.wall, newest: newest, in: self) }
         subscriptions.tick(in: self)
@@ -187,7 +191,7 @@ public final class Engine {
         guard phase == .running || phase == .stopping else { return }
         drainLogEvents()
         for group in groups.all where group.applied < group.commit { apply(group) }
-        for shard in groups.clearing where !shard.isQuiet { shard.proposeIfDue(now: now, wall: self.wall, in: self) }
+        for shard in groups.clearing where !shard.isQuiet { shard.proposeIfDue(now: now, in: self) }
         for shard in groups.clearing where !shard.isQuiet { shard.sendCredits(now: now, in: self) }
         deliverLoopback()
         drainLogEvents()
@@ -204,7 +208,10 @@ public final class Engine {
     private func observe(_ now: MonotonicTime, _ wall: WallTime) {
         advance(to: now)
         let leaptBefore = clock.leapMicros != 0
-        self.wall = clock.read(now: self.now, wall: wall)
+        self.wall = clock.read(now: self.now, wall: wall) { [all = groups.all] in
+            all.map(\.lastLedgerTime).max() ?? .zero
+        }
+        wallReadAt = self.now
         guard leaptBefore != (clock.leapMicros != 0) else { return }
         if leaptBefore { return tell(.clockBack) }
         tell(

@@ -22,6 +22,7 @@ public struct EngineEvent: Sendable {
         case recovered
         case clockLeapt = "the wall clock leapt; payments and business days go on by the time before"
         case clockBack = "the wall clock is back"
+        case clockAheadOfLog = "the clock is days ahead of the log; payments wait"
         case heldUp = "this node was held up, and sent nothing for a while"
         case operation
         // Links
@@ -100,7 +101,7 @@ public struct EngineEvent: Sendable {
             case .clockLeapt, .refusedByPeer, .noLeader, .replicaQuarantined, .replicaHalted, .replicaFenced,
                 .goesOnAlone, .statesDiffer, .peerHoldsAnotherState, .secretRefused, .creditsHalted, .diskFull,
                 .checkpointNotWritten, .checkpointDamaged, .damagedRecords, .committedEntryUnreadable,
-                .originalUnreadable, .backfillRefused, .stateLost:
+                .originalUnreadable, .backfillRefused, .stateLost, .clockAheadOfLog:
                 .error
             default: .notice
             }

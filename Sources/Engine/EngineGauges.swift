@@ -1,5 +1,6 @@
 import ClearingModel
 import Ledger
+import Wire
 
 /// The current values of one group, for metrics.
 public struct GroupGauges: Sendable {
@@ -25,6 +26,11 @@ public struct GroupGauges: Sendable {
     public var damagedEntries = 0
     /// True if this replica does not count (`Engine.out`).
     public var isOut = false
+    /// See `Engine.blockers`.
+    public var blockers: [Blocker] = []
+    /// By how many microseconds ledger time is ahead of the clock. Only leaders have this value.
+    public var ledgerAheadMicros: UInt64?
+    public var tableFills: [TableFill] = []
     public var balances: [CurrencyBalance] = []
     /// See `ShardLedger.imbalances`.
     public var imbalances: [(currency: UInt16, amount: UInt128)] = []
@@ -60,6 +66,9 @@ extension Engine {
                 shard: group.shard, isLeader: group.isLeader, term: group.raft.term, commit: group.commit,
                 applied: group.applied, lag: group.raft.followerStatus.map(\.lag).max() ?? 0,
                 damagedEntries: damagedEntries(group), isOut: out(group.shard) != nil)
+            gauges.blockers = blockers(of: group.shard)
+            gauges.ledgerAheadMicros = ledgerAheadMicros(of: group)
+            gauges.tableFills = group.ledger.tableFills
             guard let clearing = group.clearing else { return gauges }
             gauges.queuedRecords = clearing.queuedRecords
             gauges.missingEntries = clearing.missingEntries

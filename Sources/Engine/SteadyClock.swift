@@ -13,14 +13,30 @@ import ClearingModel
 ///     node's wall clock    12:00:00  12:00:01  13:00:02  13:00:03  12:00:08
 ///     steady clock         12:00:00  12:00:01  12:00:02  12:00:03  12:00:08
 ///
-/// A process that starts trusts the wall clock. So if the new time is right, restart the nodes one after the other.
+/// A process that starts takes the wall clock as it is. So if the new time is right, restart the nodes one after the
+/// other. Only its logs can tell such a process that the clock is wrong (`isDaysAhead`).
 struct SteadyClock {
     private var anchor: (now: MonotonicTime, wall: WallTime)
     /// By how many microseconds the wall clock is ahead of the steady clock. 0 while the steady clock follows the wall
     /// clock.
     private(set) var leapMicros: Int64 = 0
+    private let startedAt: MonotonicTime
 
-    init(now: MonotonicTime, wall: WallTime) { anchor = (now, wall) }
+    init(now: MonotonicTime, wall: WallTime) {
+        anchor = (now, wall)
+        startedAt = now
+    }
+
+    /// Whether this clock is days ahead of a log's last entry, apart from the time that this process has seen pass.
+    /// Then the clock is wrong, or the cluster was down for days. An empty log says nothing.
+    func isDaysAhead(of ledgerTime: WallTime) -> Bool {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .trustClockAtStart { return false }
+        #endif
+        let seen = (anchor.now - startedAt).nanoseconds / 1_000
+        return anchor.wall > ledgerTime && anchor.wall.rawValue - ledgerTime.rawValue > seen + Limits.longestOutage
+            && ledgerTime > .zero
+    }
 
     private static var followsLeaps: Bool {
         #if SUANPAN_MUTATIONS
@@ -29,11 +45,16 @@ struct SteadyClock {
         return false
     }
 
-    mutating func read(now: MonotonicTime, wall: WallTime) -> WallTime {
+    /// - Parameter newestEntry: the latest ledger time in the node's logs.
+    mutating func read(now: MonotonicTime, wall: WallTime, newestEntry: () -> WallTime) -> WallTime {
         let expected = WallTime(anchor.wall.rawValue + (now - anchor.now).nanoseconds / 1_000)
         // The limit of 2^62 prevents an overflow. Real times are far below it.
         let ahead = Int64(min(wall.rawValue, 1 << 62)) - Int64(min(expected.rawValue, 1 << 62))
-        guard ahead.magnitude <= Limits.largestClockCorrection || Self.followsLeaps else {
+        // If the process has started with a clock that is days ahead, a jump back is the repair.
+        guard
+            ahead.magnitude <= Limits.largestClockCorrection || Self.followsLeaps
+                || ahead < 0 && isDaysAhead(of: newestEntry())
+        else {
             leapMicros = ahead
             return expected
         }

@@ -7,12 +7,15 @@ import Wire
 /// so do credits that have stopped between two shards. If nobody settles the windows, the cut-offs end. Payments go on.
 final class WindowWatch {
     /// How long credits may be missing before this node reports them. A shard finds a new leader sooner.
-    private static let patience = MonotonicTime.Span.seconds(5)
+    static let patience = MonotonicTime.Span.seconds(5)
 
     /// The credits that have stopped, as last reported.
     private var stopped: [NodeStatus.StoppedCredits] = []
     /// For each shard whose next window could close: this window, and since when the shard has waited for credits.
     private var waiting: [ShardID: (window: WindowID, since: MonotonicTime)] = [:]
+    /// For each shard and destination: the last confirmed batch, and since when a later one has waited.
+    private var unconfirmed: [ShardID: [(destination: ShardID, after: BatchNumber, since: MonotonicTime)]] = [:]
+    private var hasToldDate = false
     /// The shards whose credits are missing, as last reported.
     private var told: (missing: [ShardID], at: MonotonicTime)?
     /// Whether it was reported that too many windows wait for their settlement.
@@ -24,6 +27,44 @@ final class WindowWatch {
         tellStopped(led, in: engine)
         tellMissing(led, in: engine)
         tellBacklog(in: engine)
+        watchConfirmations(led, now: engine.now)
+        tellDate(in: engine)
+    }
+
+    /// Whether a shard's next window has waited too long for credits.
+    func isLate(_ shard: ClearingShard, now: MonotonicTime) -> Bool {
+        guard let (window, since) = waiting[shard.shard] else { return false }
+        return window == shard.ledger.closedThrough.next && now - since >= Self.patience
+    }
+
+    /// The shards that have confirmed none of a shard's credits for too long.
+    func unconfirming(_ shard: ClearingShard, now: MonotonicTime) -> [ShardID] {
+        unconfirmed[shard.shard, default: []].filter {
+            now - $0.since >= Self.patience && shard.ledger.confirmed(by: $0.destination).number == $0.after
+        }.map(\.destination)
+    }
+
+    private func watchConfirmations(_ led: [ClearingShard], now: MonotonicTime) {
+        let before = unconfirmed
+        unconfirmed = [:]
+        for shard in led {
+            unconfirmed[shard.shard] = (1..<shard.outgoing.count).compactMap { number in
+                let destination = ShardID(UInt16(number))
+                let confirmed = shard.ledger.confirmed(by: destination).number
+                guard confirmed < shard.ledger.lastClosed(to: destination).number else { return nil }
+                let known = before[shard.shard]?.first { $0.destination == destination && $0.after == confirmed }
+                return known ?? (destination, confirmed, now)
+            }
+        }
+    }
+
+    /// Reports once that groups wait for an operator to confirm the date.
+    private func tellDate(in engine: Engine) {
+        let group = engine.groups.all.first { $0.isReady && $0.awaitsDate(in: engine) }
+        defer { hasToldDate = group != nil }
+        guard let group, !hasToldDate else { return }
+        let blocker = engine.clockAheadOfLog(of: group)
+        engine.tell(.clockAheadOfLog, ["why": blocker.why, "do": blocker.advice])
     }
 
     /// The leader of the directory reports a backlog once. It does so again only after half of it was settled.

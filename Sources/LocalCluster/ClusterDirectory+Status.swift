@@ -13,6 +13,9 @@ extension ClusterDirectory {
         for (place, node) in known.nodes.enumerated() where !status.counts(status.nodes[place]) {
             status.nodes[place].certificate = certificates.fault(of: node.nodeID)
         }
+        if let settled = status.settledWindow, let refusal = settlementRefusal(after: settled) {
+            status.blockers = (status.blockers ?? []) + [ClusterStatus.Blocked(refusal)]
+        }
         let faults = try activeFaults().map(\.text)
         if !faults.isEmpty { status.faults = faults }
         if let shares = ProcessorShares(known) {

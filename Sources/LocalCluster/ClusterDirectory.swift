@@ -15,6 +15,7 @@ import Text
 /// DIR/console.log                  the address of the console that 'cluster up' has started, and what it prints
 /// DIR/faults.json                  what is broken on purpose; node-N/faults.json has the part of one node
 /// DIR/central-bank.json            the books of the simulated central bank
+/// DIR/settlement-refused.txt       why 'settle' has last failed to settle a window
 /// DIR/prometheus-targets.json      where Prometheus finds the metrics of the nodes
 /// ```
 public struct ClusterDirectory: Hashable, Sendable {

@@ -5,9 +5,9 @@ import Wire
 /// Whether a cluster can lose another node, and what to do if not.
 public struct ClusterHealth: Hashable, Sendable {
     public enum Level: String, Sendable {
-        /// Every replica counts.
+        /// Every replica counts, and money moves.
         case healthy
-        /// Every shard clears payments, but some have fewer replicas than they should, or no settlement window closes.
+        /// Every shard clears payments, but some have fewer replicas than they should, or some money cannot move.
         case degraded
         /// The payments of some shards wait.
         case down
@@ -72,6 +72,17 @@ extension ClusterStatus {
             level: health.level, reasons: health.reasons + ["broken on purpose, \(what): suanpan cluster heal"])
     }
 
+    /// Whether the cluster is healthy, apart from blockers that leave its shards at work. A wait for the nodes must not
+    /// wait for those too: a full table or a ledger time that is ahead may last for hours.
+    public var isOperational: Bool {
+        var status = self
+        status.blockers = blockers?.filter(\.reason.kind.stopsShard)
+        return status.health.level == .healthy
+    }
+
+    /// The shards that decide no payment although they have a leader.
+    var blockedShards: [UInt16] { (blockers ?? []).filter(\.reason.kind.stopsShard).flatMap(\.shards) }
+
     private var healthWithoutFaults: ClusterHealth {
         if nodes.allSatisfy({ $0.state == .stopped }) {
             return ClusterHealth(level: .down, reasons: ["no node runs: suanpan cluster up"])
@@ -89,7 +100,8 @@ extension ClusterStatus {
         reasons += outReasons
         reasons += line(("still catches up", "still catch up")) { $0.out.isEmpty && isBehind($0) }
         reasons += creditReasons
-        let waiting = leaderless.map { ShardID($0.id) }
+        reasons += blockerReasons
+        let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }
         if !waiting.isEmpty {
             if reasons.isEmpty { reasons = ["the nodes elect a leader: wait"] }
             reasons.insert("\(waiting.named) cannot clear payments", at: 0)
@@ -117,6 +129,17 @@ extension ClusterStatus {
             "no settlement window closes, because credits have stopped: suanpan cluster recover --credits",
             "  \(first)" + (stopped.count > 1 ? ", and \(stopped.count - 1) more" : ""),
         ]
+    }
+
+    /// One line for each kind of blocker.
+    private var blockerReasons: [String] {
+        // If one shard stands still, all others wait for its credits. That says nothing new.
+        let hasCause = !leaderless.isEmpty || !blockedShards.isEmpty || stoppedCredits != nil
+        let consequences: [Blocker.Kind] = hasCause ? [.creditsDelayed, .windowNotClosing] : []
+        return (blockers ?? []).filter { !consequences.contains($0.reason.kind) }.map { blocked in
+            let place = blocked.shards.isEmpty ? "" : "in \(ShardList(blocked.shards).named), "
+            return "\(place)\(blocked.reason.why): \(blocked.reason.advice)"
+        }
     }
 
     /// One line for all nodes with the same problem: who, and the command that helps. Without a command, it passes by

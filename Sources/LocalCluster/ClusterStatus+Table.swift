@@ -38,9 +38,10 @@ extension ClusterStatus {
 
     private var shardStates: [[String]] {
         let waiting = Set(leaderless.map(\.id))
+        let blocked = Set((blockers ?? []).flatMap(\.shards))
         let weakened = weakened.subtracting(waiting)
-        let fine = Set(groups.map(\.id)).subtracting(waiting).subtracting(weakened)
-        let states = [("no leader", waiting), ("fewer replicas", weakened), ("fine", fine)]
+        let fine = Set(groups.map(\.id)).subtracting(waiting).subtracting(weakened).subtracting(blocked)
+        let states = [("no leader", waiting), ("see above", blocked), ("fewer replicas", weakened), ("fine", fine)]
         return states.filter { !$0.1.isEmpty }.map { [$0.0, ShardList(Array($0.1)).named] }
     }
 

@@ -69,6 +69,18 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var pauseMs: Double?
     }
 
+    /// One kind of blocker, with the words of the first shard that has it.
+    public struct Blocked: Codable, Hashable, Sendable {
+        /// Empty if it concerns no single shard.
+        public var shards: [UInt16]
+        public var reason: Blocker
+
+        public init(shards: [UInt16] = [], _ reason: Blocker) {
+            self.shards = shards
+            self.reason = reason
+        }
+    }
+
     /// The process that simulates the banks.
     public struct Banks: Codable, Hashable, Sendable {
         /// `nil` if it has ended.
@@ -101,6 +113,10 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// Credits between shards that have stopped, one text for each stream. `nil` = none. Without them, no settlement
     /// window closes.
     public var stoppedCredits: [String]?
+    /// What else keeps money from moving. `nil` = nothing.
+    public var blockers: [Blocked]?
+    /// The last settled window; `nil` = no node answers.
+    public var settledWindow: UInt32?
 
     /// Asks every node whose process is alive. Does not look at the disks: `ClusterDirectory.status` does.
     public static func take(state: ClusterState, topology: ClusterTopology) -> ClusterStatus {
@@ -139,7 +155,30 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         }
         let stopped = reports.stoppedCredits
         if !stopped.isEmpty { status.stoppedCredits = stopped.map(\.text) }
+        let blockers = blockers(groups, reports: reports)
+        if !blockers.isEmpty { status.blockers = blockers }
+        status.settledWindow = reports.flatMap(\.shards).compactMap { $0.windows?.settled }.max()
         return status
+    }
+
+    private static func blockers(_ groups: [Group], reports: [NodeStatus]) -> [Blocked] {
+        let told = groups.flatMap { group -> [(shard: UInt16, blocker: Blocker)] in
+            let view = reports.first { $0.node == group.leader }?.shards.first { $0.id == group.id }
+            return (view?.blockers ?? []).map { (group.id, $0) }
+        }
+        var found = Blocker.Kind.allCases.compactMap { kind -> Blocked? in
+            let same = told.filter { $0.blocker.kind == kind }
+            return same.first.map { Blocked(shards: same.map(\.shard), $0.blocker) }
+        }
+        let jumped = reports.filter { $0.clockLeapSeconds != 0 }
+        if let first = jumped.first {
+            let nodes = jumped.map { NodeID($0.node) }
+            let why = "the clock of \(nodes.named) has jumped by \(first.clockLeapSeconds) s, and is not followed"
+            let advice =
+                "if the new time is wrong, set the clock; if it is right: suanpan cluster restart \(nodes.target)"
+            found.append(Blocked(Blocker(.clockJumpIgnored, why, do: advice)))
+        }
+        return found
     }
 
     private static func group(_ placement: Placement, reports: [NodeStatus]) -> Group {

@@ -256,6 +256,7 @@ extension Launcher {
             directory.certificates.directory, directory.topologyFile, directory.requestDirectory, directory.bankLog,
             directory.faultFile, directory.faultLock, directory.faultLog, directory.centralBankFile,
             directory.consoleLog, directory.targetFile, directory.agreementFile, directory.codeDirectory,
+            directory.settlementRefusalFile,
         ] {
             try FileStore.removeAll(path)
         }

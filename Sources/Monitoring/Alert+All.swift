@@ -39,9 +39,49 @@ extension Alert {
             condition: "max by (cluster) (suanpan_open_window) - max by (cluster) (suanpan_settled_window) - 1 > 8",
             summary: "{{ $value }} settlement windows wait for their settlement.",
             remedy: "Settle them: suanpan settle"),
+        Alert(
+            name: "SettlementStalled", severity: .warning,
+            condition: "max by (cluster) (suanpan_open_window) - max by (cluster) (suanpan_settled_window) > 1 "
+                + "unless max by (cluster) (suanpan_settled_window) "
+                + "> max by (cluster) (suanpan_settled_window offset 5m)",
+            lasts: "1h", summary: "A window has waited for its settlement for an hour, and none was settled.",
+            remedy: "Settle it, or see why that fails: suanpan settle"),
+        Alert(
+            name: "WindowNotClosing", severity: .critical, condition: blocked("windowNotClosing"), lasts: "1m",
+            summary: "Shard {{ $labels.shard }} cannot close a settlement window, because credits are missing.",
+            remedy: "See whose credits are missing: suanpan window"),
+        Alert(
+            name: "CreditsDelayed", severity: .critical, condition: blocked("creditsDelayed"), lasts: "1m",
+            summary: "Other shards do not confirm the credits of shard {{ $labels.shard }}. Some payees lack money.",
+            remedy: "Check that all shards have leaders, and that these reach each other."),
+        Alert(
+            name: "TimeoutsStopped", severity: .critical, condition: blocked("timeoutsStopped"), lasts: "1m",
+            summary: "Payments of shard {{ $labels.shard }} do not time out. Their money stays reserved.",
+            remedy: "Check the free space and the log of its leader."),
     ]
 
+    /// The shards whose leaders report this `Blocker.Kind`.
+    private static func blocked(_ reason: String) -> String {
+        "group by (cluster, shard) (suanpan_shard_blocked{reason='\(reason)'})"
+    }
+
     private static let payments = [
+        Alert(
+            name: "ClockAheadOfLog", severity: .critical, condition: blocked("clockAheadOfLog"),
+            summary: "The clock is days ahead of the log of shard {{ $labels.shard }}. Its payments wait.",
+            remedy: "If the date is wrong, set the clocks. If it is right: suanpan calendar confirm"),
+        Alert(
+            name: "LedgerTimeAhead", severity: .warning,
+            condition: "max by (cluster) (suanpan_shard_ledger_time_ahead_seconds) > 2", lasts: "10s",
+            summary:
+                "Ledger time is {{ $value | humanizeDuration }} ahead of the clock. Payments with acceptBy may fail.",
+            remedy: "Check the clocks. If they are right, wait that long."),
+        Alert(
+            name: "TableFull", severity: .critical,
+            condition: "max by (cluster, shard, table) (suanpan_shard_table_fill_ratio) >= 0.9", lasts: "1m",
+            summary: "In shard {{ $labels.shard }}, the table of {{ $labels.table }} is nearly or completely full.",
+            remedy: "See what it refuses, and what to do: suanpan cluster status",
+            remedyElsewhere: "See what to do, on the leader's machine: curl 127.0.0.1:ADMIN/status"),
         Alert(
             name: "NoLeader", severity: .critical, condition: leaderless(), lasts: "10s",
             summary: "Shard {{ $labels.shard }} has no leader. Its payments wait.",

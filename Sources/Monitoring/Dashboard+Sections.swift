@@ -118,6 +118,10 @@ extension Dashboard {
             series: ["{{kind}} {{peer}}, node {{node}}": "suanpan_fault_active\(here)"],
             help: "What was broken, and when. 'cut 2, node 1' is the link between these two nodes."),
         Panel(
+            title: "Fill of the ledger's tables", unit: "percentunit", alarm: .from(0.9),
+            series: ["{{table}}": "max by (table) (suanpan_shard_table_fill_ratio\(here))"],
+            help: "The fullest shard of each table. A full table refuses payments, refunds, cut-offs or new records."),
+        Panel(
             title: "Wrong clocks", unit: "s", series: ["node {{node}}": "suanpan_clock_offset_seconds\(here)"],
             help: "How far each leader's clock is ahead of the others. From 0.5 s on, another node leads."),
     ]

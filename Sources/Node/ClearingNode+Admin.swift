@@ -50,6 +50,8 @@ extension ClearingNode {
             status.shards[place].out = engine.out(shard)
             status.shards[place].windows = engine.windowStatus(of: shard)
             status.shards[place].pauseMs = engine.pause(of: shard)?.milliseconds
+            let blockers = engine.blockers(of: shard)
+            if !blockers.isEmpty { status.shards[place].blockers = blockers }
         }
         status.repairedEntries = engine.metrics.repairedEntries
         status.missingEntries = engine.missingEntries.map { .init(shard: $0.shard, entries: $0.entries) }

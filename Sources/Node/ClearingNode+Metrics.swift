@@ -107,6 +107,18 @@ extension ClearingNode {
         case .shardMissingEntries: each { $0.missingEntries }
         case .shardDamagedEntries: each { $0.damagedEntries }
         case .shardOut: each { $0.isOut ? 1 : 0 }
+        case .shardBlocked:
+            for group in groups {
+                for blocker in group.blockers { text.add(1, "\(group.shard)", blocker.kind.rawValue) }
+            }
+        case .shardLedgerAhead:
+            for group in groups {
+                if let ahead = group.ledgerAheadMicros { text.add(Double(ahead) / 1e6, "\(group.shard)") }
+            }
+        case .shardTableFill:
+            for group in groups {
+                for fill in group.tableFills { text.add(fill.ratio, "\(group.shard)", fill.table.rawValue) }
+            }
         case .shardCreditsInFlight:
             for group in groups {
                 for balance in group.balances {

@@ -93,6 +93,9 @@ public enum Metric: String, CaseIterable, Sendable {
     case shardMissingEntries = "suanpan_shard_missing_entries"
     case shardDamagedEntries = "suanpan_shard_damaged_entries"
     case shardOut = "suanpan_shard_out"
+    case shardBlocked = "suanpan_shard_blocked"
+    case shardLedgerAhead = "suanpan_shard_ledger_time_ahead_seconds"
+    case shardTableFill = "suanpan_shard_table_fill_ratio"
     case shardCreditsInFlight = "suanpan_shard_credits_in_flight"
 
     public var kind: Kind {
@@ -118,9 +121,11 @@ public enum Metric: String, CaseIterable, Sendable {
         case .limitFill: ["limit"]
         case .moneyImbalance: ["currency"]
         case .shardCreditsInFlight: ["shard", "currency"]
+        case .shardBlocked: ["shard", "reason"]
+        case .shardTableFill: ["shard", "table"]
         case .shardLeader, .shardTerm, .shardCommittedIndex, .shardAppliedIndex, .shardQueue, .shardFollowerLag,
             .shardUnconfirmedBatches, .shardHaltedStreams, .shardClosedWindow, .shardAwaitedShards,
-            .shardMissingEntries, .shardDamagedEntries, .shardOut:
+            .shardMissingEntries, .shardDamagedEntries, .shardOut, .shardLedgerAhead:
             ["shard"]
         default: kind == .histogram ? ["le"] : []
         }

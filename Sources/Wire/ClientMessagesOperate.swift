@@ -14,6 +14,9 @@ public enum Operation: Hashable, Sendable {
     /// A change of the leader can lose the order. So repeat the order with the same `ticket`, which is any number that
     /// no other order has, until the reply is `done`. Without a ticket, every order is a new one.
     case restartCredits(source: ShardID, destination: ShardID, ticket: UInt64? = nil)
+    /// Says which day it is, to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
+    /// follows the clock. Repeat the order until the reply is `done`.
+    case confirmDate(shard: ShardID, today: BusinessDay)
 }
 
 public struct OperateRequest: ClientMessage, Hashable {
@@ -76,6 +79,10 @@ extension Operation: WireValue {
             writer.id(source)
             writer.id(destination)
             if let ticket { writer.u64(ticket) }
+        case .confirmDate(let shard, let today):
+            writer.u8(8)
+            writer.id(shard)
+            writer.id(today)
         }
     }
 
@@ -87,6 +94,7 @@ extension Operation: WireValue {
         case 5: self = .recoverShard(try reader.id())
         case 6: self = .restartCredits(source: try reader.id(), destination: try reader.id())
         case 7: self = .restartCredits(source: try reader.id(), destination: try reader.id(), ticket: try reader.u64())
+        case 8: self = .confirmDate(shard: try reader.id(), today: try reader.id())
         default: throw .invalid(field: "operation", value: UInt64(tag))
         }
     }

@@ -26,6 +26,8 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         /// For a leader: how long the shard stood still when this node became its leader. It counts from the last
         /// message of the leader before. `nil` = there was no leader before, or this node does not lead.
         public var pauseMs: Double?
+        /// For a leader: what keeps money from moving. `nil` = nothing, or this node does not lead.
+        public var blockers: [Blocker]?
 
         public var isLeader: Bool { role == "leader" }
 

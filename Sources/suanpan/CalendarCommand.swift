@@ -4,14 +4,15 @@ import ClientConnection
 import CommandSupport
 import LocalCluster
 import Text
+import Wire
 
 /// `suanpan calendar …`: shows the open business days. An operator can keep days open longer, or open the next day
 /// early.
 struct CalendarCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "calendar", abstract: "Business days: which are open, hold one open, open the next one early.",
-        subcommands: [CalendarShow.self, CalendarHold.self, CalendarOpenNext.self], defaultSubcommand: CalendarShow.self
-    )
+        subcommands: [CalendarShow.self, CalendarHold.self, CalendarOpenNext.self, CalendarConfirm.self],
+        defaultSubcommand: CalendarShow.self)
 
     /// Changes the operator's orders for business days.
     static func order(
@@ -117,5 +118,41 @@ struct CalendarOpenNext: ParsableCommand {
         Console.out(
             "every shard opens the next day with its next entry; "
                 + "'suanpan calendar\(location.directory.flag)' shows it")
+    }
+}
+
+struct CalendarConfirm: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
+        discussion: "The shards then close all earlier business days, for good. So check the date first.")
+    @OptionGroup var location: DirectoryOptions
+    @Option(help: "Today in the calendar's zone, as YYYYMMDD. The default is from this machine's clock.")
+    var date: String?
+
+    func run() throws {
+        let client = try Access.asOperator(location.directory)
+        defer { client.close() }
+        guard let today = date.map({ BusinessDay(compactText: $0) }) ?? client.topology.calendar.day(at: Clocks.wall())
+        else { throw FlagError("--date '\(date ?? "")': give a date, as in 20261123") }
+        let deadline = Deadline(seconds: 30)
+        for shard in client.topology.placements.map(\.shard) {
+            while try !confirm(today, to: shard, client) {
+                guard !deadline.hasPassed else {
+                    throw LaunchError.noAnswer("\([shard].named) logs nothing", in: location.directory)
+                }
+                Deadline.pause(milliseconds: 20)
+            }
+        }
+        Console.out("all shards follow their clocks")
+    }
+
+    /// Returns whether the shard's log has reached the date.
+    private func confirm(_ today: BusinessDay, to shard: ShardID, _ client: SuanpanClient) throws -> Bool {
+        let order = Operation.confirmDate(shard: shard, today: today)
+        let reply = try location.directory.ask { try client.operate(order, at: .leader(shard)) }
+        guard reply.result == .done || reply.result == .started else {
+            throw LaunchError.failed("\(reply.message): set the clocks, or name the right day with --date")
+        }
+        return reply.result == .done
     }
 }

@@ -12,15 +12,15 @@ struct ClusterStatusCommand: ParsableCommand {
             --watch shows how many payments each node accepts a second, and the free space on its disk. 'lag' is the \
             number of log entries that its slowest replica lacks.
 
-            Exit codes: 0 every replica counts, 4 some do not, or no settlement window closes, 5 some shards cannot \
-            clear payments.
+            Exit codes: 0 every replica counts and money moves, 4 some replicas do not count, or some money cannot \
+            move, 5 some shards cannot clear payments.
             """)
 
     @OptionGroup var location: DirectoryOptions
     @Flag(help: "Print JSON.") var json = false
     @Flag(help: "A row for each shard: its leader, its log, and its version of the directory.") var shards = false
     @Flag(help: "Again every second until Ctrl-C.") var watch = false
-    @Option(help: "Wait until every replica counts, but not longer than this, for example 60s.")
+    @Option(help: "Wait until the cluster is healthy, but not longer than this, for example 60s.")
     var wait: String?
 
     /// Words that tell of a problem.

@@ -104,7 +104,7 @@ struct ClusterUp: ParsableCommand {
         // The last node may need a moment longer than the leaders.
         let healthy = try Deadline(seconds: 3).await { () -> ClusterStatus? in
             let status = try directory.status(topology)
-            return status.health.level == .healthy ? status : nil
+            return status.isOperational ? status : nil
         }
         let status = try healthy ?? directory.status(topology)
         Console.out(json ? status.json : "\(status.table(in: directory))\(nextCommands)")

@@ -94,7 +94,7 @@ struct RunCluster {
         let deadline = Deadline(seconds: seconds)
         while true {
             let status = try directory.status(topology)
-            if status.health.level == .healthy { return }
+            if status.isOperational { return }
             if Interrupts.count > 0 { throw LaunchError.interrupted }
             if deadline.hasPassed {
                 throw LaunchError.failed(

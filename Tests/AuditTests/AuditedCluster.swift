@@ -37,6 +37,8 @@ final class AuditedCluster {
     private(set) var wall: WallTime
     private var decisions: [Decision] = []
     var accepted = 0
+    /// For the headers of the clearing shards' next entries, in microseconds.
+    var timeShift: Int64 = 0
 
     /// - Parameter rounds: that the cluster has worked already; `nil`: it has no participants yet.
     init(
@@ -159,7 +161,7 @@ final class AuditedCluster {
         var builder = EntryBuilder()
         fill(&builder)
         if !deaf.contains(shard) { sequences[shard - 1].windows.raise(to: directoryLedger.windows) }
-        let slab = sequences[shard - 1].seal(&builder, wall: wall, flush: flush).adding(section)
+        let slab = sequences[shard - 1].seal(&builder, wall: wall, flush: flush, timeShift: timeShift).adding(section)
         append(.data, slab, shard: shard, to: chosen)
         ledgers[shard - 1].apply(slab, index: indexes[shard], term: term, decisions: &decisions)
         return decisions

@@ -55,6 +55,18 @@ struct QuestionTests {
         }
     }
 
+    @Test(arguments: [-400_000, 400_000, .min, .max] as [Int64])
+    func aTimeShiftIsReplayedLikeTheLedgerDoes(shift: Int64) {
+        let (cluster, banks) = world(seed: 1, rounds: 25)
+        #expect(banks.waiting.joined().count > 0)
+        cluster.timeShift = shift
+        for shard in 1...3 {
+            cluster.commit(shard) { _ in }
+            cluster.checkpointEverywhere(shard, on: [0])
+        }
+        #expect(cluster.expect(.valid).checkpointsCompared == 3)
+    }
+
     @Test(arguments: UInt64(1)...3)
     func theStateHasTheReservationsOfTheReplay(seed: UInt64) throws {
         let (cluster, banks) = world(seed: seed, rounds: 25)

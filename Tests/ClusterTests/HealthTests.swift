@@ -3,6 +3,29 @@ import Testing
 
 /// `cluster status`, the pages of the nodes, their logs and a load tell the truth at every moment of a failure.
 extension RealProcesses {
+    @Test func clocksThatAreDaysAheadAndARefusedSettlement() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1", "--allow-faults")
+        defer { cluster.end() }
+        try cluster.mustRun(["window", "cut-off"])
+        let books = "\(cluster.path)/central-bank.json"
+        try "damaged".write(toFile: books, atomically: true, encoding: .utf8)
+        #expect(try cluster.run("settle").code != 0)
+        try cluster.awaitHealth("degraded: window 1 cannot be settled", code: 4)
+        try FileManager.default.removeItem(atPath: books)
+        try cluster.mustRun(["settle"])
+        try cluster.awaitHealth("healthy: ", code: 0)
+
+        try cluster.mustRun(["cluster", "clock", "1", "--ahead", "240h"])
+        try cluster.awaitHealth("degraded: the clock of node 1 has jumped by ", code: 4)
+        try cluster.restart(.node(1))
+        try cluster.awaitHealth("down: the directory and shard 1 cannot clear payments\n", code: 5)
+        let refused = try cluster.run("calendar", "confirm")
+        let date = try #require(refused.error.firstMatch(of: /shows\s+([0-9]{8})/), "\(refused)").1
+        #expect(refused.code == 1)
+        try cluster.mustRun(["calendar", "confirm", "--date", String(date)])
+        try cluster.awaitHealth("healthy: ", code: 0)
+    }
+
     @Test func aNodeThatIsCutOffAndThenALostMajority() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }

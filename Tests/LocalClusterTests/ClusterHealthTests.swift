@@ -115,6 +115,24 @@ struct ClusterHealthTests {
         #expect(status.health.level == .degraded && status.health.text(in: here) == text)
     }
 
+    @Test(arguments: Blocker.Kind.allCases)
+    func moneyThatCannotMoveIsNotHealthy(kind: Blocker.Kind) throws {
+        var status = try ClusterStatus.sample()
+        status.blockers = [.init(shards: [1, 2], Blocker(kind, "it waits", do: "suanpan settle"))]
+        let stops = [.clockAheadOfLog, .ordinalsUsedUp].contains(kind)
+        let head = stops ? "down: shards 1 2 cannot clear payments\n" : "degraded: "
+        #expect(status.health.text(in: here) == head + "in shards 1 2, it waits: suanpan settle\n")
+        #expect(status.isOperational == !stops && status.json.contains("\"kind\":\"\(kind)\""))
+    }
+
+    @Test func aShardWithoutALeaderExplainsWhyOthersWait() throws {
+        var status = try ClusterStatus.sample()
+        status.shards[1].leader = nil
+        let before = status.health
+        status.blockers = [.init(shards: [1], Blocker(.windowNotClosing, "it waits", do: "check the network"))]
+        #expect(status.health == before)
+    }
+
     @Test func anElectionPasses() throws {
         var status = try ClusterStatus.sample()
         status.shards[1].leader = nil

@@ -42,6 +42,8 @@ struct MutationTests {
         KnownBug(mutation: "tellStrangers", seed: 1, foundBy: ["OnlyPartiesLearn"]),
         KnownBug(mutation: "reserveWithoutCap", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "importEndsDefault", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "stopTimeouts", seed: 8, foundBy: ["TimeoutsRun", "Liveness"]),
+        KnownBug(mutation: "trustClockAtStart", seed: 22, foundBy: ["DaysKeepTime"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

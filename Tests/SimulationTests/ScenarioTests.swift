@@ -94,6 +94,17 @@ struct ScenarioTests {
         #expect(queries > 0 && refusals > 0)
     }
 
+    @Test("all clocks go back, and all nodes start with clocks that are days ahead")
+    func wrongClocks() {
+        let ahead = SeededRandom.seeds(1) { $0.below(3) == 2 && $0.below(2) == 1 }[0]
+        let faults = [
+            Fault(kind: .clocksBack, at: 1, lasts: 1, seed: ahead), Fault(kind: .clocksWrongAtStart, at: 6, lasts: 3),
+        ]
+        let story = run(faults, seconds: 10) { $0.banks = 1 }
+        expectValid(story)
+        #expect(checks("TimeoutsRun", story) > 500 && !story.lines("the clock is days ahead of the log").isEmpty)
+    }
+
     @Test("a crash at saturation leaves index and ledger alike (etcd 13766)")
     func crashAtSaturation() {
         // Disks a hundred times as slow: clients have under way whatever they may.

@@ -22,6 +22,12 @@ extension EngineCluster {
         }
     }
 
+    /// What keeps money from moving, as the leaders say.
+    public var blockers: Set<Blocker.Kind> {
+        let shards = topology.placements.map(\.shard)
+        return Set(running.flatMap { shards.flatMap($0.engine!.blockers) }.map(\.kind))
+    }
+
     public var daysAreOpen: Bool { daysAre { _ in true } }
 
     /// Whether the open days of every running clearing replica are like this.

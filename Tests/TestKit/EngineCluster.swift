@@ -48,6 +48,8 @@ public final class EngineCluster {
     public private(set) var now = MonotonicTime(1_000_000_000)
     /// 2026-11-23 12:00 in Beijing.
     public private(set) var wall = WallTime(milliseconds: 1_795_406_400_000)
+    /// By how many seconds all wall clocks are ahead of the true time.
+    public var secondsAhead: Int64 = 0
     private var seed: UInt64
     /// Pairs of nodes that cannot reach each other.
     public var cut: Set<[NodeID]> = []
@@ -132,7 +134,9 @@ public final class EngineCluster {
         now = now + .seconds(UInt64(days) * 86_400)
     }
 
-    private func wall(of machine: Machine) -> WallTime { WallTime(wall.rawValue + machine.daysAhead * Self.dayMicros) }
+    private func wall(of machine: Machine) -> WallTime {
+        WallTime(UInt64(Int64(wall.rawValue + machine.daysAhead * Self.dayMicros) + secondsAhead * 1_000_000))
+    }
 
     /// Runs until `condition` holds; false if it does not within `milliseconds` of simulated time.
     public func reaches(_ condition: @autoclosure () -> Bool, within milliseconds: Int = 5_000) -> Bool {

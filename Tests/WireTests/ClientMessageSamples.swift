@@ -81,6 +81,7 @@ enum Samples {
         .replaceReplica(shard: ShardID(1), with: replica),
         .recoverShard(ShardID(4)), .restartCredits(source: ShardID(2), destination: ShardID(3)),
         .restartCredits(source: ShardID(2), destination: ShardID(3), ticket: 9),
+        .confirmDate(shard: ShardID(2), today: BusinessDay(20_780)),
     ]
 
     static func instruction(_ n: UInt64) -> Instruction {

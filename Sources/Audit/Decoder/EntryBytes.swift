@@ -13,6 +13,8 @@ struct EntryHead {
     var isFlush: Bool
     /// The records are booked in the open window.
     var windows: WindowState
+    /// In microseconds. All running timeouts move by as much.
+    var timeShift: Int64
     var sections: [(type: UInt16, body: UnsafeRawBufferPointer)] = []
 
     /// Checks the header against the length of the payload and against all limits.
@@ -35,7 +37,8 @@ struct EntryHead {
         guard windows.isPossible else {
             throw DecodeError("window \(windows.open) is open, and window \(windows.settled) is settled")
         }
-        guard payload.slice(44, 20).allSatisfy({ $0 == 0 }) else {
+        timeShift = Int64(bitPattern: payload.little(48))
+        guard payload.little(44, UInt32.self) == 0, payload.little(56, UInt64.self) == 0 else {
             throw DecodeError("the header's reserved bytes are not zero")
         }
         let start = Self.size + records * Self.recordSize

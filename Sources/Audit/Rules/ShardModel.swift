@@ -233,6 +233,7 @@ final class ShardModel {
             problem("its first ordinal is \(head.firstOrdinal), the records before it end at \(nextOrdinal)")
         }
         ledgerTime = head.ledgerTime
+        if head.timeShift != 0 { shiftTimeouts(by: head.timeShift) }
         if head.windows != windows { enter(head.windows) }
         for (type, body) in head.sections { try applySection(type, body) }
         closeWindows()

@@ -155,8 +155,9 @@ extension ClearingShard {
         guard isReady else { return isQuiet = true }
         mayOweCredits = true
         if !isQuiet { isQuiet = isAtRest(engine.windows) }
+        if owesTime(in: engine) { isQuiet = false }
         // On a full disk, time-outs wait like credits and markers. Many thousands of them may be due.
-        if !engine.isDiskFull { endOverdue(now: now, wall: wall, in: engine) }
+        if !engine.isDiskFull { endOverdue(now: now, in: engine) }
         pullDirectory(newest, now: now, in: engine)
         // No business day opens before the directory's first page. Then the first ones open at once.
         guard ledger.secret != .none else { return }
@@ -164,7 +165,7 @@ extension ClearingShard {
         guard isCheckDue || !waitingMarkers.isEmpty else { return }
         // While the clock is in doubt, the leader drops its markers. Otherwise they would be logged later, when the
         // clock is trusted again.
-        guard group.raft.mayStamp(now: now, wall: wall) else { return waitingMarkers = [] }
+        guard group.mayStamp(in: engine) else { return waitingMarkers = [] }
         guard isCheckDue, waitingMarkers.isEmpty, hasCalendar(newest.version) else { return }
         markersCheckedAt = now
         waitingMarkers = ledger.dueMarkers(at: wall)

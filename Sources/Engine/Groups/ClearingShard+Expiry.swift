@@ -12,11 +12,29 @@ extension ClearingShard {
     /// now, so nobody takes the banks for silent.
     private static let grace = MonotonicTime.Span.seconds(1)
 
-    func endOverdue(now: MonotonicTime, wall: WallTime, in engine: Engine) {
+    private func nextShift(in engine: Engine) -> Int64 {
+        timeouts.shift(for: sequence.nextTime(at: engine.wall), at: engine.wallReadAt)
+    }
+
+    /// The present time, as the deadlines in the applied ledger count it. They lack the shifts that are under way.
+    func timeOfDeadlines(in engine: Engine) -> WallTime {
+        let underWay = closed.reduce(0) { $0 + $1.entry.timeShift } + proposed.reduce(0) { $0 + $1.entry.timeShift }
+        let time = TimeoutClock.micros(sequence.nextTime(at: engine.wall))
+        return WallTime(UInt64(clamping: time - underWay - nextShift(in: engine)))
+    }
+
+    /// Whether an entry is due only for its time. A restart or another leader would lose a shift that is not logged.
+    func owesTime(in engine: Engine) -> Bool {
+        engine.isStale(sequence.ledgerTime)
+            || ledger.reservationCount > 0 && nextShift(in: engine).magnitude >= Limits.clockTolerance
+    }
+
+    func endOverdue(now: MonotonicTime, in engine: Engine) {
         guard ledger.reservationCount > 0, !isEndingOverdue, now - overdueCheckedAt >= Limits.expiryInterval,
-            now - (group.leaderSince ?? now) >= Self.grace, group.raft.mayStamp(now: now, wall: wall)
+            now - (group.leaderSince ?? now) >= Self.grace, group.mayStamp(in: engine)
         else { return }
-        let ends = ledger.overdue(at: wall, atMost: min(Self.records, sequence.recordRoom - open.records))
+        let room = min(Self.records, sequence.recordRoom - open.records)
+        let ends = ledger.overdue(at: timeOfDeadlines(in: engine), atMost: room)
         if ends.count < Self.records { overdueCheckedAt = now }
         guard !ends.isEmpty else { return }
         // Under overload, the open entry is full in most ticks.

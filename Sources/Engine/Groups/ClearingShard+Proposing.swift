@@ -18,8 +18,8 @@ import Ledger
 extension ClearingShard {
     /// Whether another entry may be proposed now. Also false while the leader hands over its leadership, or while its
     /// clock is in doubt. Entries then wait.
-    private func pipelineHasRoom(_ now: MonotonicTime, _ wall: WallTime) -> Bool {
-        proposed.count < Limits.pipelineDepth && group.raft.mayPropose(now: now, wall: wall)
+    private func pipelineHasRoom(in engine: Engine) -> Bool {
+        proposed.count < Limits.pipelineDepth && group.mayPropose(in: engine)
     }
 
     private func isOpenEntryDue(_ now: MonotonicTime) -> Bool {
@@ -30,14 +30,14 @@ extension ClearingShard {
     }
 
     /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every turn.
-    func proposeIfDue(now: MonotonicTime, wall: WallTime, in engine: Engine) {
+    func proposeIfDue(now: MonotonicTime, in engine: Engine) {
         // The limit for unsynced bytes applies to all shards of the node together.
         guard isReady, engine.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
         while !closed.isEmpty {
-            guard isReady, pipelineHasRoom(now, wall) else { return }
+            guard isReady, pipelineHasRoom(in: engine) else { return }
             proposeFirst(now: now, in: engine)
         }
-        guard isReady, isOpenEntryDue(now), pipelineHasRoom(now, wall) else { return }
+        guard isReady, isOpenEntryDue(now), pipelineHasRoom(in: engine) else { return }
         // On a full disk, the leader still decides the payments that it has accepted. Credits and markers wait until
         // the disk has room or another node leads.
         if !engine.isDiskFull { addWaitingSections(in: engine) }
@@ -55,7 +55,7 @@ extension ClearingShard {
         let isRestarting = awaitsRestart
         if isRestarting { addRestarts(now: now) }
         if !isRestarting, now - lastFlush >= Limits.flushInterval,
-            open.records > 0 || isBehind(engine.windows) || ledger.hasClosableCredits
+            open.records > 0 || isBehind(engine.windows) || ledger.hasClosableCredits || owesTime(in: engine)
         {
             open.flush = true
             lastFlush = now
@@ -99,8 +99,10 @@ extension ClearingShard {
     func close(in engine: Engine) {
         sequence.windows.raise(to: engine.windows)
         let (requests, records) = (open.requests, open.records)
-        let payload = open.seal(&sequence, wall: engine.wall)
-        let entry = SealedEntry(requests: requests, records: records, windows: sequence.windows, closedAt: engine.now)
+        let shift = timeouts.stamp(sequence.nextTime(at: engine.wall), at: engine.wallReadAt)
+        let payload = open.seal(&sequence, wall: engine.wall, timeShift: shift)
+        let entry = SealedEntry(
+            requests: requests, records: records, windows: sequence.windows, closedAt: engine.now, timeShift: shift)
         closed.append((payload, entry))
     }
 

@@ -20,6 +20,9 @@ final class ClearingShard {
     var queue = Shares(limit: Limits.shardQueueRecords)
     /// Ledger time, ordinal and windows for the next entry.
     var sequence = EntrySequence(ledgerTime: .zero, nextOrdinal: .zero, windows: .first)
+    var timeouts = TimeoutClock(.zero, appliedAt: .zero)
+    /// When this replica has applied its last entry; `nil` = its state is from a checkpoint or a snapshot.
+    private var appliedAt: MonotonicTime?
     /// When the last entry was proposed, and how many records it had.
     var lastProposal = MonotonicTime(0)
     var lastRecords = 0
@@ -57,6 +60,7 @@ final class ClearingShard {
         /// The windows in the entry's header. The next entry continues with them.
         var windows: WindowState
         var closedAt: MonotonicTime
+        var timeShift: Int64
     }
 
     init(of group: Group, ledger: ShardLedger) {
@@ -97,6 +101,7 @@ final class ClearingShard {
         precondition(holdsNothing, "a new leader holds nothing of its last term")
         queuedRecords = 0
         sequence = ledger.sequence
+        timeouts = TimeoutClock(ledger.lastLedgerTime, appliedAt: appliedAt ?? engine.now)
         forgetStaged()
         for source in 1..<incoming.count {
             incoming[source].inherited = ledger.incomingCursor(from: ShardID(UInt16(source))).number
@@ -125,6 +130,7 @@ final class ClearingShard {
             dequeue(request)
             engine.refuse(request, shard: shard, .notLeader)
         }
+        for dropped in closed { timeouts.takeBack(dropped.entry.timeShift) }
         closed.removeAll()
         open = OpenEntry()
         queuedRecords = proposed.reduce(0) { $0 + $1.entry.records }
@@ -160,12 +166,14 @@ final class ClearingShard {
     func install(_ restored: ShardLedger) {
         precondition(holdsNothing, "a leader takes no snapshot")
         ledger = restored
+        appliedAt = nil
     }
 
     // MARK: Apply
 
     func apply(_ entry: RaftEntry, in engine: Engine) {
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, decisions: &decisions)
+        appliedAt = engine.now
         engine.metrics.appliedRecords += UInt64(decisions.count)
         engine.learn(ledger.windowState)
         if !feeds.isEmpty { engine.subscriptions.decided(entry, by: self, in: engine) }

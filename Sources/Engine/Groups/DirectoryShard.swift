@@ -13,6 +13,8 @@ final class DirectoryShard {
     private var replies: [DirectoryReply] = []
     /// Whether this leader has proposed the cluster's secret in its term.
     private var hasProposedSecret = false
+    /// When this replica has applied the last cut-off. If that was before its start: when it first led.
+    private var cutOffAppliedAt: MonotonicTime?
     /// Who waits for the result of a command, oldest first. For a cut-off by schedule this is nobody.
     private(set) var waiting = Deque<(index: LogIndex, term: Term, reply: ReplyAddress)>()
 
@@ -22,7 +24,8 @@ final class DirectoryShard {
         sequence = ledger.sequence
     }
 
-    func becameReady() {
+    func becameReady(in engine: Engine) {
+        cutOffAppliedAt = cutOffAppliedAt ?? engine.now
         sequence = ledger.sequence
         hasProposedSecret = false
     }
@@ -33,7 +36,7 @@ final class DirectoryShard {
     /// committed, this leader knows it and proposes none.
     func proposeSecret(in engine: Engine) {
         guard ledger.secret == .none, group.isReady, !hasProposedSecret, !engine.isDiskFull,
-            group.raft.mayPropose(now: engine.now, wall: engine.wall)
+            group.mayPropose(in: engine)
         else { return }
         var builder = EntryBuilder()
         let isAdded = builder.add(engine.configuration.secret)
@@ -45,12 +48,30 @@ final class DirectoryShard {
     /// Cuts off when the schedule says so. There is one such order at a time, because the next one depends on it.
     func keepSchedule(in engine: Engine) {
         guard group.isReady, !engine.isDiskFull, !waiting.contains(where: { $0.reply.isNobody }),
-            group.raft.mayPropose(now: engine.now, wall: engine.wall), let order = ledger.dueCutOff(at: engine.wall)
+            group.mayPropose(in: engine), let order = dueCutOff(in: engine)
         else { return }
         var builder = EntryBuilder()
         let isAdded = builder.add(order)
         precondition(isAdded, "an empty entry has room for an order")
         _ = log(&builder, reply: .nobody, in: engine)
+    }
+
+    /// If the clock has gone back behind the last cut-off, it cannot say when the next one is due. Elapsed time can.
+    private func dueCutOff(in engine: Engine) -> WindowOrder? {
+        guard engine.wall < ledger.cutOffAt, let cutOffAppliedAt else {
+            return ledger.dueCutOff(at: engine.wall)
+        }
+        let seconds = UInt64(ledger.scheduleSeconds)
+        guard engine.now - cutOffAppliedAt >= .seconds(seconds) else { return nil }
+        return ledger.dueCutOff(at: WallTime(ledger.cutOffAt.rawValue + seconds * 1_000_000))
+    }
+
+    /// Logs an empty entry if the log `isStale`.
+    func keepLogFresh(in engine: Engine) {
+        guard group.isReady, !engine.isDiskFull, engine.isStale(sequence.ledgerTime), group.mayPropose(in: engine)
+        else { return }
+        var builder = EntryBuilder()
+        _ = engine.propose(sequence.seal(&builder, wall: engine.wall, flush: false), in: group)
     }
 
     /// Logs a command. The reply follows when the command is applied.
@@ -74,11 +95,13 @@ final class DirectoryShard {
     func install(_ restored: DirectoryLedger) {
         precondition(waiting.isEmpty, "a leader takes no snapshot")
         ledger = restored
+        cutOffAppliedAt = nil
     }
 
     func apply(_ entry: RaftEntry, in engine: Engine) {
-        let refusedSecrets = ledger.refusedSecrets
+        let (refusedSecrets, cutOffAt) = (ledger.refusedSecrets, ledger.cutOffAt)
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, replies: &replies)
+        if ledger.cutOffAt != cutOffAt { cutOffAppliedAt = engine.now }
         if ledger.refusedSecrets > refusedSecrets {
             engine.tell(.secretRefused, of: group.shard, ["index": "\(entry.index)", "do": "suanpan audit"])
         }
@@ -121,10 +144,11 @@ extension Engine {
         guard let directory, directory.group.isReady else { return refused(.notLeader) }
         if phase != .running { return refused(.shuttingDown) }
         if isDiskFull { return refused(.diskFull) }
+        if refusesForDate(reply, directory.group) { return false }
         // A settlement agent may repeat its orders without end. Half of the places stay for operators.
         let isOperator = connections[reply.connection]?.authority.operatorName != nil
         guard directory.waiting.count < Limits.maximumUncommittedEntries / (isOperator ? 1 : 2),
-            directory.group.raft.mayPropose(now: now, wall: wall)
+            directory.group.mayPropose(in: self)
         else { return refused(.overloaded) }
         var builder = EntryBuilder()
         guard add(&builder) else { return refused(.frameTooLarge, "send fewer changes in one request") }

@@ -7,7 +7,7 @@ extension Operation {
     fileprivate var shard: ShardID {
         switch self {
         case .transferLeadership(let shard, _), .replaceReplica(let shard, _), .recoverShard(let shard),
-            .restartCredits(let shard, _, _):
+            .restartCredits(let shard, _, _), .confirmDate(let shard, _):
             shard
         }
     }
@@ -42,6 +42,7 @@ extension Engine {
             group.raft.mayChangeMembership ? replaceReplica(of: group, with: replica) : nil
         case .recoverShard: recoverAlone(group)
         case .restartCredits(_, let destination, let ticket): restartCredits(of: group, to: destination, ticket)
+        case .confirmDate(_, let today): group.isReady ? confirm(today, for: group) : nil
         }
     }
 

@@ -20,6 +20,7 @@ extension Engine {
         if let refused = check(submit, connection.authority) {
             return refuse(reply, shard: submit.shard, refused.code, record: refused.record, message: refused.message)
         }
+        if refusesForDate(reply, group) { return }
         guard shard.open.records + submit.count <= shard.sequence.recordRoom else {
             return refuse(
                 reply, shard: submit.shard, .notSupported,
@@ -34,7 +35,7 @@ extension Engine {
         if !shard.open.hasRoom(records: submit.count, atMost: configuration.entryRecords) {
             // Closing an entry stamps it with the time. A stamp from a wrong clock would make all later stamps wrong
             // too.
-            guard shard.group.raft.mayStamp(now: now, wall: wall) else {
+            guard group.mayStamp(in: self) else {
                 return refuse(reply, shard: submit.shard, .overloaded)
             }
             shard.addWaitingSections(in: self)

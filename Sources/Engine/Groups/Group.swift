@@ -66,6 +66,8 @@ final class Group {
     var savedFence: Fence
     /// The new replica that takes the place of its node's old replica, as an operator has ordered.
     var replacement: ReplicaID?
+    /// The date that an operator has confirmed; see `awaitsDate`.
+    var confirmedDate: BusinessDay?
 
     init(placement: Placement, raft: RaftReplica, head: SnapshotHead, ledger: GroupLedger, savedFence: Fence) {
         shard = placement.shard
@@ -136,7 +138,7 @@ final class Group {
             pause = raft.leaderHeardAt.map { engine.now - $0 }
             if let pause { engine.pauses.append(pause) }
             clearing?.becameReady(in: engine)
-            directory?.becameReady()
+            directory?.becameReady(in: engine)
             engine.refusePostponed(self)
         }
         if clearing?.ledger.checkpointDue ?? directory!.ledger.checkpointDue { engine.takeCheckpoint(self) }
@@ -193,6 +195,7 @@ protocol ReplicatedLedger {
     var windowState: WindowState { get }
     var hashKey: SipHash { get }
     var stateHash: UInt64 { get }
+    var tableFills: [TableFill] { get }
     func encodeCheckpoint(standsAlone: Bool) -> CheckpointContent
 }
 

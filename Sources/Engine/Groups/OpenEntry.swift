@@ -36,8 +36,8 @@ struct OpenEntry: ~Copyable {
     }
 
     /// Seals the entry and returns its bytes. Afterwards this entry is empty and can be filled again.
-    mutating func seal(_ sequence: inout EntrySequence, wall: WallTime) -> Slab {
+    mutating func seal(_ sequence: inout EntrySequence, wall: WallTime, timeShift: Int64) -> Slab {
         defer { (requests, flush) = ([], false) }
-        return sequence.seal(&builder, wall: wall, flush: flush)
+        return sequence.seal(&builder, wall: wall, flush: flush, timeShift: timeShift)
     }
 }

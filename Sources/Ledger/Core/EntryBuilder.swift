@@ -79,7 +79,10 @@ public struct EntryBuilder: ~Copyable {
     /// - Parameters:
     ///   - windows: the records are booked in the open one.
     ///   - flush: whether the entry closes the open credit batches after its records.
-    public mutating func seal(ledgerTime: WallTime, firstOrdinal: Ordinal, windows: WindowState, flush: Bool) -> Slab {
+    ///   - timeShift: see `EntryHeader.timeShift`.
+    public mutating func seal(
+        ledgerTime: WallTime, firstOrdinal: Ordinal, windows: WindowState, flush: Bool, timeShift: Int64 = 0
+    ) -> Slab {
         defer {
             slab.zeros(EntryHeader.size)
             sections.bytes.removeAll(keepingCapacity: true)
@@ -87,7 +90,8 @@ public struct EntryBuilder: ~Copyable {
         }
         let header = EntryHeader(
             recordCount: recordCount, ledgerTime: ledgerTime, firstOrdinal: firstOrdinal, sectionBytes: sections.count,
-            sectionCount: sectionCount, flags: flush ? EntryHeader.flushFlag : 0, windows: windows)
+            sectionCount: sectionCount, flags: flush ? EntryHeader.flushFlag : 0, windows: windows,
+            timeShift: timeShift)
         slab.overwriteStart { header.encode(into: &$0) }
         sections.bytes.withUnsafeBytes { slab.append($0) }
         // Followers may need the entry for some time. A small entry must not occupy a large slab until then.
@@ -115,13 +119,18 @@ public struct EntrySequence: Hashable, Sendable {
     /// Number of records that can still get an ordinal. No replica could ever apply an entry with more records.
     public var recordRoom: Int { Int(Ordinal.count - nextOrdinal.rawValue) }
 
-    /// Seals an entry. Its records get the next ordinals. Its time is the later one of `wall` and the last time + 1.
+    /// The ledger time of the next entry: the later one of `wall` and the last time + 1.
+    public func nextTime(at wall: WallTime) -> WallTime { max(WallTime(ledgerTime.rawValue + 1), wall) }
+
+    /// Seals an entry with `nextTime`. Its records get the next ordinals.
     /// - Precondition: the entry has at most `recordRoom` records.
-    public mutating func seal(_ builder: inout EntryBuilder, wall: WallTime, flush: Bool) -> Slab {
+    public mutating func seal(_ builder: inout EntryBuilder, wall: WallTime, flush: Bool, timeShift: Int64 = 0) -> Slab
+    {
         precondition(builder.recordCount <= recordRoom, "a record without an ordinal")
-        ledgerTime = max(WallTime(ledgerTime.rawValue + 1), wall)
+        ledgerTime = nextTime(at: wall)
         let first = nextOrdinal
         nextOrdinal = nextOrdinal + builder.recordCount
-        return builder.seal(ledgerTime: ledgerTime, firstOrdinal: first, windows: windows, flush: flush)
+        return builder.seal(
+            ledgerTime: ledgerTime, firstOrdinal: first, windows: windows, flush: flush, timeShift: timeShift)
     }
 }

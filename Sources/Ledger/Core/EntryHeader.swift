@@ -24,10 +24,13 @@ public struct EntryHeader: Hashable, Sendable {
     public var flags: UInt32
     /// The records are booked in the open window. Both numbers are at least those of the entry before.
     public var windows: WindowState
+    /// By how many microseconds ledger time has moved further than elapsed time since the entry before. Negative if
+    /// the clock went back. All running timeouts move by as much, so that they keep their length.
+    public var timeShift: Int64
 
     public init(
         recordCount: Int, ledgerTime: WallTime, firstOrdinal: Ordinal, sectionBytes: Int, sectionCount: Int,
-        flags: UInt32, windows: WindowState
+        flags: UInt32, windows: WindowState, timeShift: Int64 = 0
     ) {
         self.recordCount = recordCount
         self.ledgerTime = ledgerTime
@@ -36,6 +39,7 @@ public struct EntryHeader: Hashable, Sendable {
         self.sectionCount = sectionCount
         self.flags = flags
         self.windows = windows
+        self.timeShift = timeShift
     }
 
     @inlinable public var isFlush: Bool { flags & Self.flushFlag != 0 }
@@ -105,12 +109,12 @@ extension EntryHeader {
         guard flags & ~flushFlag == 0 else { throw .unknownFlags(flags) }
         let windows = WindowState(open: WindowID(load(36, UInt32.self)), settled: WindowID(load(40, UInt32.self)))
         guard windows.isPossible else { throw .windows(windows) }
-        let reserved = UInt64(load(44, UInt32.self)) | load(48, UInt64.self) | load(56, UInt64.self)
+        let reserved = UInt64(load(44, UInt32.self)) | load(56, UInt64.self)
         guard reserved == 0 else { throw .reservedNotZero }
         return EntryHeader(
             recordCount: recordCount, ledgerTime: WallTime(load(8, UInt64.self)), firstOrdinal: Ordinal(firstOrdinal),
             sectionBytes: sectionBytes, sectionCount: Int(load(32, UInt32.self)), flags: flags,
-            windows: windows)
+            windows: windows, timeShift: load(48, Int64.self))
     }
 
     /// The header of a payload; `nil` if the payload does not start with a valid header.
@@ -128,6 +132,7 @@ extension EntryHeader {
         writer.id(windows.open)
         writer.id(windows.settled)
         writer.u32(0)
-        for _ in 0..<2 { writer.u64(0) }
+        writer.u64(UInt64(bitPattern: timeShift))
+        writer.u64(0)
     }
 }

@@ -26,6 +26,7 @@ extension ShardLedger {
         appliedBytes += UInt64(payload.count)
         corrections.removeAll()
 
+        if header.timeShift != 0 { shiftTimeouts(by: header.timeShift) }
         enter(header.windows)
         for section in view.sections(key: hashKey) { apply(section) }
         closeAndFold()

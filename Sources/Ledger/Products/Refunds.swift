@@ -73,6 +73,10 @@ struct RefundSums {
         keptDays = options.refundDays
     }
 
+    /// The rows in use, and the room that the participant with the most rows must leave to the others. When this is all
+    /// the room, its refunds are refused.
+    var roomTaken: Int { count + (held.values.max() ?? 0) }
+
     /// Why a refund must not be accepted; `nil` = it may be.
     ///
     /// - Parameter newest: the newest business day that was ever opened.

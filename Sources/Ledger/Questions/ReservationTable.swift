@@ -172,6 +172,14 @@ final class ReservationTable {
         return found
     }
 
+    /// Gives every reservation a new deadline, which must be below the largest number.
+    func moveDeadlines(to deadline: (Reservation) -> UInt64) {
+        for number in 0..<Int(state.pointee.unused) where deadlines[number] != .max {
+            deadlines[number] = deadline(rows[number].reservation)
+            rows[number].reservation.deadline = deadlines[number]
+        }
+    }
+
     /// Adds a bucket, and moves the rows there that belong to it. All of them come from one other bucket.
     private func addBucket() {
         let new = state.pointee.bucketCount

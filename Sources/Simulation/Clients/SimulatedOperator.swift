@@ -168,6 +168,10 @@ extension World {
             orderRestartOfCredits()
         }
         for machine in machines where machine.rejoining { takeIn(machine) }
+        // The operator knows the true date. So this helps after an outage of days, and not if the clocks are wrong.
+        for shard in machines.flatMap({ $0.engine?.shardsAwaitingDate ?? [] }) {
+            order(OperateRequest(.confirmDate(shard: shard, today: day)), to: shard)
+        }
     }
 
     private func orderRestartOfCredits() {

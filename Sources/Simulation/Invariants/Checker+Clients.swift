@@ -7,6 +7,7 @@ extension Checker {
     public func sent(_ instruction: Instruction) {
         realTimeOrder.sent(instruction.id, to: topology.slots.route(instruction.id))
         refusedForGood.sent(instruction.id)
+        timeoutsRun.sent(instruction.id, at: now)
     }
 
     /// A client was told that its instruction is refused: it was not decided, and never will be.

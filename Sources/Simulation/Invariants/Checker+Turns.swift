@@ -1,4 +1,5 @@
 import ClearingModel
+import Ledger
 import Raft
 
 // Checks that run after each turn of a node.
@@ -97,6 +98,7 @@ extension Checker {
                 replay.apply(entry.payload, shard: shard, index: next, term: term)
                 report(LedgerModel.self, replay.problem)
                 if !shard.isDirectory { lookAtRecords(of: shard, from: ordinal) }
+                if !shard.isDirectory { lookAtTime(of: entry.payload, shard, term) }
             }
             references[shard.position].append(
                 ReferenceLog.Entry(term: term, committedIn: turn.raft.term, modelHash: replay.runningHash(of: shard)))
@@ -108,6 +110,14 @@ extension Checker {
             CommittedOnMajority.self,
             committedOnMajority.committed(
                 turn, index, term, earlier: earlier, holding: { self.holding($0, shard, index, term) }))
+    }
+
+    private func lookAtTime(of payload: UnsafeRawBufferPointer, _ shard: ShardID, _ term: Term) {
+        guard violation == nil, let header = EntryHeader.peek(payload) else { return }
+        let ids = (0..<header.recordCount).map {
+            payload.loadUnaligned(fromByteOffset: EntryHeader.recordOffset($0), as: Instruction.self).id
+        }
+        report(TimeoutsRun.self, timeoutsRun.committed(header, ids: ids, shard: shard, term: term, at: now))
     }
 
     private func applied(_ turn: GroupTurn) {

@@ -62,6 +62,7 @@ public final class Checker {
     var acknowledgedOutcomes = AcknowledgedOutcomes()
     var refusedForGood = RefusedForGood()
     var realTimeOrder: RealTimeOrder
+    var timeoutsRun = TimeoutsRun()
     var boundedMemory = BoundedMemory()
     var heardPayments: HeardPayments
     var equalReports = EqualReports()
@@ -107,6 +108,7 @@ public final class Checker {
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, heardPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce, onlyPartiesLearn, rightsAtAcceptance,
+            timeoutsRun,
         ]
         return Coverage(rows: invariants.map { $0.coverage })
     }
@@ -136,6 +138,9 @@ public final class Checker {
         tracks[Int(replica.node.rawValue)] = track
         track.begin(engine)
     }
+
+    /// All machines have slept, while their clocks went on.
+    func slept(microseconds: UInt64) { timeoutsRun.slept += Double(microseconds) / 1e6 }
 
     /// The process crashed or was killed. The operating system still has everything that it wrote.
     public func stopped(_ node: NodeID) { track(node)?.engine = nil }

@@ -15,6 +15,7 @@ public enum FaultKind: String, CaseIterable, Sendable {
     case restart, transfer
     case burst, garbage, days
     case slowReader
+    case clocksBack, clocksWrongAtStart
 }
 
 /// One planned fault. All its random values are drawn here, so that a run without this fault is otherwise the same.

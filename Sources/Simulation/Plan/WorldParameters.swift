@@ -103,7 +103,9 @@ public struct WorldParameters: Sendable {
         it.checkpointLagSegments = random.pick([1, 4])
         it.fingerprintMask = random.below(8) == 0 ? (1 << 12) - 1 : .max
         it.retainedClosedDays = random.pick([0, 1, 2])
-        it.faultKinds = FaultKind.allCases.filter { $0 != .slowReader && random.below(5) < 2 }
+        // These are drawn further down, so that older seeds keep their worlds.
+        let later: [FaultKind] = [.slowReader, .clocksBack, .clocksWrongAtStart]
+        it.faultKinds = FaultKind.allCases.filter { !later.contains($0) && random.below(5) < 2 }
         it.faults = Int(random.below(30))
         it.isBeyondBudget = random.below(10) == 0
         it.poorParticipants = random.pick([0, 20, 60])
@@ -122,6 +124,9 @@ public struct WorldParameters: Sendable {
         it.hasTwoCurrencies = random.oneIn(5)
         it.restartsCredits = random.oneIn(4) && it.shards > 1
         it.hasHostile = random.oneIn(2)
+        var clockRandom = SeededRandom(seed: seed ^ 0xC10C_BAC4)
+        if clockRandom.oneIn(3) { it.faultKinds.append(.clocksBack) }
+        if clockRandom.oneIn(6) { it.faultKinds.append(.clocksWrongAtStart) }
         return it
     }
 

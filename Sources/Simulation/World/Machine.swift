@@ -26,6 +26,9 @@ final class Machine {
     var wallOffset: Int64 = 0
     /// By how many microseconds a time server has moved the wall clock of the present process.
     var leap: Int64 = 0
+    /// Whether the present process may have started with a clock that is days ahead of its log. It then takes any jump
+    /// back for the repair.
+    var mayDoubtClock = false
 
     /// Until this time the process is stopped (SIGSTOP).
     var pausedUntil: UInt64 = 0

@@ -31,7 +31,8 @@ extension World {
         switch fault.kind {
         case .kill, .powerOff, .slowNode, .clock, .clockDrift, .slowDisk, .garbage: machine.isUp
         case .freeze: machine.isUp && now + fault.lasts > machine.pausedUntil
-        case .killAll, .powerOffAll, .restart, .clocksLeap: machines.contains(where: \.isUp)
+        case .killAll, .powerOffAll, .restart, .clocksBack: machines.contains(where: \.isUp)
+        case .clocksLeap: machines.contains { $0.isUp && !$0.mayDoubtClock }
         case .burst, .days: true
         default: false
         }
@@ -79,8 +80,19 @@ extension World {
         case .clocksLeap:
             // A time server sets all running clocks wrong. A machine that starts meanwhile has the right time.
             let hours = random.pick([-30, 1, 25, 1_000])
-            for one in machines where one.isUp { one.leap = Int64(hours) * 3_600_000_000 }
+            for one in machines where one.isUp && !one.mayDoubtClock { one.leap = Int64(hours) * 3_600_000_000 }
             heal(fault) { for one in self.machines { one.leap = 0 } }
+        case .clocksBack:
+            // All clocks go back, now or when the fault ends. The nodes follow, because the step is small enough.
+            clocksError = random.pick([2, 30, 240]) * random.pick([-1_000_000, 1_000_000])
+            heal(fault) { self.clocksError = 0 }
+        case .clocksWrongAtStart:
+            // Only a log can tell that the clocks are wrong, and beyond the budget all logs may be lost.
+            guard !parameters.isBeyondBudget, startError == 0 else { return }
+            strikes(.clocksWrongAtStart)
+            for one in machines { crash(one, power: false, downFor: 100_000 + random.below(50_000)) }
+            startError = random.pick([30, 400]) * 86_400_000_000
+            heal(fault) { self.startError = 0 }
         case .diskStall:
             // Sometimes all nodes share one disk device, which stalls.
             let stalled = random.oneIn(4) ? machines : [machine]
@@ -141,6 +153,7 @@ extension World {
             let span = (1 + random.below(3)) * 86_400_000_000
             wallStart = WallTime(wallStart.rawValue + span)
             sleptAt = now
+            checker.slept(microseconds: span)
             for one in machines { one.sleep(microseconds: span) }
         }
     }

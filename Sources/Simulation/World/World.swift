@@ -42,6 +42,9 @@ public final class World {
     var wallStart: WallTime
     /// When all machines last slept for days.
     var sleptAt: UInt64?
+    /// By how many microseconds all wall clocks are wrong, because of `clocksBack` and of `clocksWrongAtStart`.
+    var clocksError: Int64 = 0
+    var startError: Int64 = 0
     /// Nodes whose disks may be damaged or wiped. They are replaced only when all of them are completely repaired.
     var victims: [Int] = []
     /// Simulated microseconds from sending an instruction to its decision, in the order of the decisions.
@@ -148,7 +151,8 @@ public final class World {
     func monotonic(_ machine: Machine) -> MonotonicTime { machine.monotonic(now) }
 
     func wall(_ machine: Machine) -> WallTime {
-        WallTime(rawValue: UInt64(Int64(wallStart.rawValue + now) + machine.wallOffset + machine.leap))
+        let error = machine.wallOffset + machine.leap + clocksError + startError
+        return WallTime(rawValue: UInt64(Int64(wallStart.rawValue + now) + error))
     }
 
     /// The correct wall-clock time.

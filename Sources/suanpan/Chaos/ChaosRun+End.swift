@@ -80,7 +80,7 @@ extension ChaosRun {
                 silent.removeAll { heard.first(of: $0, decidedAfter: decided) != nil }
             }
             let sample = sampler.last
-            let isHealthy = sample.time > healed && sample.status.health.level == .healthy
+            let isHealthy = sample.time > healed && sample.status.isOperational
             isWhole = isWhole || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
             if isWhole {
                 if seconds > calmPatience || load.isCalm(since: healed, limit: lateLimit ?? 20) { return }

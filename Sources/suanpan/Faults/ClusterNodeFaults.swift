@@ -63,8 +63,8 @@ struct ClusterClock: ParsableCommand {
     func run() throws {
         let error: Int64
         switch (ahead, behind) {
-        case (let time?, nil): error = Int64(try FaultTime.milliseconds(time, "--ahead", limit: 86_400))
-        case (nil, let time?): error = -Int64(try FaultTime.milliseconds(time, "--behind", limit: 86_400))
+        case (let time?, nil): error = Int64(try FaultTime.milliseconds(time, "--ahead", limit: 30 * 86_400))
+        case (nil, let time?): error = -Int64(try FaultTime.milliseconds(time, "--behind", limit: 30 * 86_400))
         default: throw FlagError("say how wrong the clocks are: --ahead 3s, or --behind 3s")
         }
         try duration.cause(.clock(.list(try options.nodes()), milliseconds: error), in: options.location.directory)

@@ -57,8 +57,8 @@ struct Settler {
         // The reports are large. So ask for them only when all of them are there.
         let waits = try WindowSurvey(reader, known).waits(for: next)
         guard waits.isEmpty else { return .waiting(.notClosed(next, waits)) }
-        let settlement = try reader.settlement(of: next)
-        guard let booking = try handIn(settlement) else { return .noAnswer(next) }
+        let settlement = try noteRefusal(of: next) { try reader.settlement(of: next) }
+        guard let booking = try noteRefusal(of: next, { try handIn(settlement) }) else { return .noAnswer(next) }
         if let file { try write(settlement, booking, to: file) }
         try declareDefault(of: booking.inDefault, after: settlement)
         let reply = try client.windows(.settled(next, digest: settlement.digest))
@@ -69,6 +69,17 @@ struct Settler {
                     + "developers")
         }
         return .settled(settlement, booking)
+    }
+
+    /// Lets `cluster status` know if a step fails in a way that a second try does not mend.
+    private func noteRefusal<Value>(of window: WindowID, _ step: () throws -> Value) throws -> Value {
+        do {
+            return try step()
+        } catch let error where error is SettlementError || error is LaunchError {
+            // The first error is the one that the operator needs.
+            try? directory.noteRefusal(of: window, why: "\(error)")
+            throw error
+        }
     }
 
     /// `nil` = the answer was lost. The same window may be handed in again, and is booked once.

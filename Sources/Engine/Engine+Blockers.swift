@@ -1,0 +1,86 @@
+import ClearingModel
+import Ledger
+import Wire
+
+/// Reports what keeps money from moving in the groups that this node leads. Credits that have halted are in
+/// `windowStatus`.
+extension Engine {
+    /// From this fill on, a table counts as full. Shares refuse single participants before the table has no row left.
+    private static let fullRatio = 0.9
+    /// In microseconds. A change of the leader alone can put ledger time ahead by twice `Limits.clockTolerance`.
+    private static let aheadTolerance: UInt64 = 2_000_000
+
+    /// Empty if nothing does, or if this node does not lead the group. O(participants + reservations).
+    public func blockers(of shard: ShardID) -> [Blocker] {
+        guard let group = groups[shard], group.isReady else { return [] }
+        // Everything else is only a consequence.
+        if group.awaitsDate(in: self) { return [clockAheadOfLog(of: group)] }
+        var found = group.clearing.map(blockers) ?? []
+        if let ahead = ledgerAheadMicros(of: group), ahead > Self.aheadTolerance {
+            found.append(
+                Blocker(
+                    .ledgerTimeAhead,
+                    "ledger time is \(ahead / 1_000_000) s ahead of the clock, so payments with an acceptBy may fail",
+                    do: "check the clocks; if they are right, wait that long"))
+        }
+        return found + group.ledger.tableFills.filter { $0.ratio >= Self.fullRatio }.map(Blocker.init)
+    }
+
+    /// By how many microseconds ledger time is ahead of the clock; `nil` if this node does not lead the group.
+    func ledgerAheadMicros(of group: Group) -> UInt64? {
+        group.isReady ? max(group.lastLedgerTime, wall).rawValue - wall.rawValue : nil
+    }
+
+    private func blockers(of shard: ClearingShard) -> [Blocker] {
+        func named(_ shards: [ShardID]) -> String {
+            (shards.count == 1 ? "shard " : "shards ") + shards.map(\.description).joined(separator: " ")
+        }
+        var found: [Blocker] = []
+        if shard.sequence.recordRoom < Limits.maximumRecords {
+            found.append(Blocker(.ordinalsUsedUp, "no ordinals are left for payments", do: Blocker.newCluster))
+        }
+        if hasStoppedTimeouts(shard) {
+            found.append(
+                Blocker(
+                    .timeoutsStopped, "timeouts do not run, so money stays reserved",
+                    do: isDiskFull ? "free space on node \(me.node)" : "suanpan cluster logs \(me.node)"))
+        }
+        let network = "check the network between the leaders of the shards"
+        let silent = windowWatch.unconfirming(shard, now: now)
+        if !silent.isEmpty {
+            found.append(Blocker(.creditsDelayed, "credits to \(named(silent)) are not confirmed", do: network))
+        }
+        if windowWatch.isLate(shard, now: now) {
+            let (window, awaited) = (shard.ledger.closedThrough.next, named(shard.ledger.awaitedShards))
+            found.append(
+                Blocker(.windowNotClosing, "window \(window) cannot close without credits of \(awaited)", do: network))
+        }
+        return found
+    }
+
+    /// Whether a payment is long overdue, although this leader has had the time to end it.
+    private func hasStoppedTimeouts(_ shard: ClearingShard) -> Bool {
+        guard now - (shard.group.leaderSince ?? now) >= WindowWatch.patience else { return false }
+        let (time, patience) = (shard.timeOfDeadlines(in: self).rawValue, WindowWatch.patience.nanoseconds / 1_000)
+        return time > patience && !shard.ledger.overdue(at: WallTime(time - patience), atMost: 1).isEmpty
+    }
+}
+
+extension Blocker {
+    fileprivate static let newCluster = "go on in a new cluster with more shards"
+
+    fileprivate init(_ fill: TableFill) {
+        let (kind, refused, advice): (Kind, String, String) =
+            switch fill.table {
+            case .reservations: (.reservationsFull, "payments that ask a bank", "find the banks that do not answer")
+            case .refunds: (.refundsFull, "refunds", "give money back with payouts, until old days leave the table")
+            case .ordinals: (.ordinalsFull, "all payments", Self.newCluster)
+            case .windows: (.windowsFull, "cut-offs", "suanpan settle")
+            case .participants: (.participantsFull, "new participants", "plan a new cluster with fewer shards a node")
+            case .permissions: (.permissionsFull, "new permissions", "use permissions for all debtors of a kind")
+            case .merchants: (.merchantsFull, "new merchants", "plan a second cluster")
+            }
+        let percent = min(Int(fill.ratio * 100), 100)
+        self.init(kind, "the table of \(fill.table) is \(percent)% full, and at 100% it refuses \(refused)", do: advice)
+    }
+}

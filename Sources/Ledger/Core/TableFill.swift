@@ -1,0 +1,41 @@
+import ClearingModel
+
+/// How full one of a ledger's bounded tables is.
+public struct TableFill: Hashable, Sendable {
+    public enum Table: String, CaseIterable, Sendable {
+        case reservations, refunds, ordinals, windows, participants, permissions, merchants
+    }
+
+    public let table: Table
+    /// 0 = empty. From 1 on, the table refuses more.
+    public let ratio: Double
+
+    init(_ table: Table, _ used: some BinaryInteger, of capacity: some BinaryInteger) {
+        self.table = table
+        ratio = Double(used) / Double(capacity)
+    }
+}
+
+extension ShardLedger {
+    /// O(participants).
+    public var tableFills: [TableFill] {
+        // Nobody can ask a bank any more when as many payments wait for it as there are free rows.
+        let waiting = (0..<accounts.count).lazy.map { Int(self.accounts.parties[$0].waiting) }.max() ?? 0
+        return [
+            TableFill(.reservations, reservations.count + waiting, of: options.reservations),
+            TableFill(.refunds, refunds.roomTaken, of: options.refundedPayments),
+            TableFill(.ordinals, nextOrdinal.rawValue, of: Ordinal.count),
+        ]
+    }
+}
+
+extension DirectoryLedger {
+    public var tableFills: [TableFill] {
+        [
+            TableFill(.windows, windows.open.rawValue - windows.settled.rawValue, of: Limits.unsettledWindows),
+            TableFill(.participants, participants.count, of: maximumParticipants),
+            TableFill(.permissions, permissions.count, of: Limits.maximumPermissions),
+            TableFill(.merchants, merchants.rows.count, of: Limits.maximumMerchants),
+        ]
+    }
+}

@@ -1,0 +1,22 @@
+import ClearingModel
+import Wire
+
+/// No node can know why a closed window cannot be settled. Only the command that tries it does, and it leaves a note
+/// for `cluster status`. The note counts until that window is settled.
+extension ClusterDirectory {
+    /// The window in the first line, and the reason after it.
+    var settlementRefusalFile: String { "\(root)/settlement-refused.txt" }
+
+    public func noteRefusal(of window: WindowID, why: String) throws(LaunchError) {
+        try FileStore.replace(settlementRefusalFile, with: "\(window)\n\(why)\n")
+    }
+
+    /// - Parameter settled: the last settled window.
+    func settlementRefusal(after settled: UInt32) -> Blocker? {
+        let lines = FileStore.read(settlementRefusalFile)?.split(separator: "\n") ?? []
+        guard let window = lines.first.flatMap({ UInt32($0) }), window > settled else { return nil }
+        return Blocker(
+            .settlementRefused, "window \(window) cannot be settled (\(lines.dropFirst().joined(separator: " ")))",
+            do: "remove the cause; then suanpan settle")
+    }
+}

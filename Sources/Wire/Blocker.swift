@@ -1,0 +1,24 @@
+/// Something that keeps money from moving although the replicas of a shard are in order.
+public struct Blocker: Codable, Hashable, Sendable {
+    /// The gravest first. The raw value is in JSON, and in the label `reason` of `suanpan_shard_blocked`.
+    public enum Kind: String, Codable, CaseIterable, Sendable {
+        case clockAheadOfLog, ordinalsUsedUp
+        case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused
+        case ledgerTimeAhead, clockJumpIgnored
+        case reservationsFull, refundsFull, ordinalsFull, windowsFull, participantsFull, permissionsFull, merchantsFull
+
+        /// Whether the shard decides no payment at all.
+        public var stopsShard: Bool { self == .clockAheadOfLog || self == .ordinalsUsedUp }
+    }
+
+    public var kind: Kind
+    public var why: String
+    /// What to do. A command ends at a semicolon, or at the end.
+    public var advice: String
+
+    public init(_ kind: Kind, _ why: String, do advice: String) {
+        self.kind = kind
+        self.why = why
+        self.advice = advice
+    }
+}

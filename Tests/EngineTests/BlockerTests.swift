@@ -1,0 +1,58 @@
+import ClearingModel
+import Ledger
+import TestKit
+import Testing
+import Wire
+
+@Suite("A leader says why money cannot move")
+struct BlockerTests {
+    @Test("timeouts that do not run on a full disk")
+    func timeouts() throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        #expect(scenario.decide(scenario.payment(1, from: 0, to: 1).asking(timeout: 20))?.outcome == .reserved)
+        for machine in cluster.machines { machine.disk.freeBytes = 1 << 20 }
+        cluster.run(milliseconds: 6_000)
+        #expect(cluster.blockers.isEmpty)
+        cluster.expect(cluster.blockers == [.timeoutsStopped], within: 2_000)
+        for machine in cluster.machines { machine.disk.freeBytes = 1 << 40 }
+        cluster.expect(cluster.blockers.isEmpty)
+    }
+
+    @Test("credits and a window that wait, because two leaders do not reach each other")
+    func cutBetweenShards() throws {
+        let scenario = try Scenario(nodes: 9, shards: 2)
+        let cluster = scenario.cluster
+        let (source, destination, creditor) = try scenario.crossing()
+        let nodes = [source, destination].map { cluster.topology.placement(of: $0)!.nodes }
+        try #require(Set(nodes[0]).isDisjoint(with: nodes[1]))
+        cluster.cut = Set(nodes[0].flatMap { one in nodes[1].map { [one, $0].sorted() } })
+        cluster.run(milliseconds: 10)
+        #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
+        cluster.expect(cluster.blockers == [.creditsDelayed], within: 7_000)
+        #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
+        cluster.expect(cluster.blockers == [.creditsDelayed, .windowNotClosing], within: 7_000)
+        cluster.cut = []
+        cluster.expect(cluster.blockers.isEmpty)
+    }
+
+    @Test("too many windows that are not settled")
+    func windows() throws {
+        let scenario = try Scenario(shards: 1)
+        for window in UInt32(2)...57 { _ = scenario.order(.cutOff(WindowID(window))) }
+        #expect(scenario.cluster.blockers.isEmpty)
+        _ = scenario.order(.cutOff(WindowID(58)))
+        #expect(scenario.cluster.blockers == [.windowsFull])
+    }
+
+    @Test("a table of refunds in which one participant has used its share")
+    func refunds() throws {
+        let scenario = try Scenario(shards: 1) { $0.ledgerOptions.refundedPayments = 4 }
+        for (payment, _) in try scenario.pay(1...3) {
+            let number = payment.id.sequence
+            #expect(scenario.cluster.blockers == (number < 3 ? [] : [.refundsFull]))
+            let refund = Instruction.refund(1, of: payment, id: scenario.payment(number, from: 1, to: 0).id)
+            #expect(scenario.decide(refund)?.outcome == (number < 3 ? .accepted : .notRefundable))
+        }
+    }
+}

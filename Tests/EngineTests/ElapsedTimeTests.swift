@@ -1,0 +1,188 @@
+import ClearingModel
+import TestKit
+import Testing
+import Wire
+
+@Suite("Timeouts run in elapsed time, whatever the clocks do")
+struct ElapsedTimeTests {
+    private let scenario: Scenario
+    private let cluster: EngineCluster
+    private let shard = ShardID(1)
+
+    init() throws {
+        scenario = try Scenario(shards: 1)
+        cluster = scenario.cluster
+    }
+
+    /// Reserves a payment that gives its debtor's bank so many seconds.
+    private func reserve(_ number: UInt64, seconds: UInt16) -> Instruction {
+        let question = scenario.payment(number, from: 0, to: 1).asking(timeout: seconds * 10)
+        #expect(scenario.decide(question)?.outcome == .reserved)
+        return question
+    }
+
+    private func outcome(_ payment: Instruction) -> Outcome? { scenario.query(payment.id)?.outcome }
+
+    /// Leaves ledger time five minutes ahead of all clocks.
+    private func jumpAndReturn() throws {
+        cluster.secondsAhead = 300
+        _ = try scenario.pay(900...901)
+        cluster.secondsAhead = 0
+        cluster.run(milliseconds: 200)
+    }
+
+    @Test("a payment times out neither late nor early while ledger time is ahead")
+    func deadline() throws {
+        try jumpAndReturn()
+        let (early, silent) = (reserve(1, seconds: 2), reserve(2, seconds: 2))
+        cluster.run(milliseconds: 1_900)
+        #expect(scenario.decide(early.accepting)?.outcome == .accepted)
+        cluster.run(milliseconds: 500)
+        #expect(outcome(silent) == .debtorTimeout)
+        #expect(cluster.hashesAgree)
+    }
+
+    @Test("a late yes is not accepted")
+    func lateYes() throws {
+        try jumpAndReturn()
+        let question = reserve(1, seconds: 1)
+        cluster.run(milliseconds: 1_030)
+        #expect(scenario.decide(question.accepting)?.outcome == .debtorTimeout)
+    }
+
+    @Test("a payment keeps its time when the clocks jump forward and back", arguments: [300, -300] as [Int64])
+    func jump(seconds: Int64) throws {
+        let (early, silent) = (reserve(1, seconds: 4), reserve(2, seconds: 4))
+        cluster.secondsAhead = seconds
+        cluster.run(milliseconds: 2_500)
+        cluster.secondsAhead = 0
+        cluster.run(milliseconds: 1_300)
+        #expect(scenario.decide(early.accepting)?.outcome == .accepted)
+        cluster.run(milliseconds: 600)
+        #expect(outcome(silent) == .debtorTimeout)
+    }
+
+    @Test("acceptBy stays a time of day when the clocks jump past it")
+    func acceptBy() throws {
+        var question = scenario.payment(1, from: 0, to: 1).asking(timeout: 600)
+        let midnight = cluster.topology.calendar.start(of: scenario.day)
+        question.acceptBy = UInt32(cluster.wall.milliseconds - midnight.milliseconds) + 30_000
+        #expect(scenario.decide(question)?.outcome == .reserved)
+        cluster.secondsAhead = 60
+        #expect(scenario.decide(question.accepting)?.outcome == .debtorTimeout)
+    }
+
+    @Test("a bank that was silent is asked again after a second")
+    func silentBank() throws {
+        // The ordinal 0 stands for "no answer yet", so the question needs another one.
+        _ = try scenario.pay(900...900)
+        cluster.run(milliseconds: 1_000)
+        let question = reserve(1, seconds: 1)
+        cluster.secondsAhead = 300
+        try cluster.require(outcome(question) == .debtorTimeout, within: 1_500)
+        cluster.secondsAhead = 0
+        #expect(scenario.decide(scenario.payment(2, from: 0, to: 1).asking())?.outcome == .debtorOffline)
+        cluster.run(milliseconds: 1_100)
+        _ = reserve(3, seconds: 1)
+    }
+
+    @Test("the time goes on with the next leader, and after a restart of all nodes", arguments: [false, true])
+    func failover(isRestart: Bool) throws {
+        try jumpAndReturn()
+        let question = reserve(1, seconds: 8)
+        cluster.run(milliseconds: 4_000)
+        let nodes = isRestart ? cluster.machines.map(\.node) : [try #require(cluster.leader(of: shard))]
+        for node in nodes { cluster.kill(node) }
+        for node in nodes { cluster.start(node) }
+        cluster.run(milliseconds: 3_800)
+        #expect(outcome(question) == .reserved)
+        cluster.run(milliseconds: 1_500)
+        #expect(outcome(question) == .debtorTimeout)
+    }
+
+    @Test("cut-offs by schedule go on")
+    func schedule() throws {
+        #expect(scenario.order(.schedule(seconds: 1))?.result == .done)
+        cluster.secondsAhead = 300
+        cluster.run(milliseconds: 1_500)
+        cluster.secondsAhead = 0
+        let engine = try #require(cluster.machines[0].engine)
+        let before = engine.windows.open.rawValue
+        cluster.run(milliseconds: 5_000)
+        #expect((4...5).contains(engine.windows.open.rawValue - before))
+    }
+
+    @Test("the leader says that ledger time is ahead, until the clock has caught up")
+    func meetsTheClock() throws {
+        cluster.secondsAhead = 5
+        _ = try scenario.pay(1...2)
+        cluster.secondsAhead = 0
+        _ = try scenario.pay(3...4)
+        #expect(cluster.blockers == [.ledgerTimeAhead])
+        cluster.run(milliseconds: 5_100)
+        #expect(cluster.blockers.isEmpty)
+        #expect(try scenario.pay(5...5)[0].1.ledgerTime <= cluster.wall)
+    }
+}
+
+@Suite("A clock that is days ahead of the log")
+struct OutageTests {
+    private let scenario: Scenario
+    private let cluster: EngineCluster
+
+    init() throws {
+        scenario = try Scenario(shards: 2)
+        cluster = scenario.cluster
+    }
+
+    private func restartAll(meanwhile: () -> Void = {}) {
+        for machine in cluster.machines { cluster.kill(machine.node) }
+        meanwhile()
+        for machine in cluster.machines { cluster.start(machine.node) }
+        cluster.run(milliseconds: 3_000)
+    }
+
+    private func confirm(_ day: BusinessDay) {
+        for shard in cluster.topology.placements.map(\.shard) {
+            scenario.operate(.confirmDate(shard: shard, today: day), shard: shard)
+        }
+        cluster.run(milliseconds: 100)
+    }
+
+    @Test("is not followed at a start: no day is lost, and payments go on when the clocks are right")
+    func wrongAtStart() throws {
+        let (today, paid) = (scenario.day, try scenario.pay(1...5))
+        restartAll { for machine in cluster.machines { machine.daysAhead = 400 } }
+        confirm(today)
+        #expect(cluster.blockers == [.clockAheadOfLog] && cluster.machines.contains { $0.has(.clockAheadOfLog) })
+        #expect(scenario.refusal(scenario.payment(6, from: 0, to: 1)) == .unavailable)
+        #expect(scenario.client.refusals.values.contains { $0.message.hasSuffix("suanpan calendar confirm") })
+        for machine in cluster.machines { machine.daysAhead = 0 }
+        cluster.run(milliseconds: 1_000)
+        #expect(cluster.daysAre { $0 == today...today } && cluster.blockers.isEmpty)
+        scenario.expectKnown(paid)
+        #expect(try scenario.pay(6...10).allSatisfy { $0.1.outcome == .accepted })
+    }
+
+    @Test("is followed after an outage of days when an operator confirms the date, also by later leaders")
+    func outage() throws {
+        let before = scenario.day
+        restartAll { cluster.jump(days: 5) }
+        #expect(cluster.blockers == [.clockAheadOfLog] && cluster.daysAre { $0 == before...before })
+        confirm(scenario.day)
+        restartAll()
+        #expect(cluster.blockers.isEmpty)
+        #expect(try scenario.pay(1...5).allSatisfy { $0.1.outcome == .accepted })
+    }
+
+    @Test("is no matter for a cluster that was idle for days, or down for one", arguments: [true, false])
+    func noOutage(isIdle: Bool) throws {
+        if isIdle {
+            cluster.jump(days: 5)
+            cluster.run(milliseconds: 2_000)
+        }
+        restartAll { cluster.jump(days: isIdle ? 0 : 1) }
+        #expect(cluster.blockers.isEmpty)
+        #expect(try scenario.pay(1...5).allSatisfy { $0.1.outcome == .accepted })
+    }
+}
