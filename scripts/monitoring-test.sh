@@ -134,14 +134,13 @@ await_alarms NoLeader NodeSilent
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank answers.
 begin --nodes 2 --shards 2 --replicas 1
-"$suanpan" cluster kill banks >/dev/null
 "$suanpan" cluster cut 1 >/dev/null
 "$suanpan" load --rate 100 --duration 1s >>"$work/load.log" 2>&1 || true
 "$suanpan" window cut-off >/dev/null
 await_alarms CreditsDelayed WindowNotClosing
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster clock all --ahead 5m >/dev/null
-"$suanpan" submit --debtor 17 --creditor 2 --amount 1 --ask --answer-time 5s >/dev/null 2>&1 || true
+"$suanpan" submit --debtor 17 --instructing 1 --creditor 2 --amount 1 --ask --answer-time 5s >/dev/null 2>&1 || true
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster disk all --full >/dev/null
 await_alarms LedgerTimeAhead TimeoutsStopped
