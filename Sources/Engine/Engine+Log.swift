@@ -41,7 +41,7 @@ extension Engine {
             isDiskFull = true
             tell(.diskFull, ["freeBytes": "\(bytes)"])
             sendNotices()
-            housekeeping.leaveFullDisk(in: self)
+            housekeeping.handOverAll(in: self)
         case .diskRecovered(let bytes):
             freeBytes = bytes
             isDiskFull = false

@@ -79,6 +79,7 @@ public final class Engine {
     let peers: [Peer]
     var leaders: LeaderTable
     var linkWatch = LinkWatch()
+    var clientReach: ClientReach
     /// The last answer to the question `cluster`, and the turn in which it was written.
     var clusterDescription: (turn: UInt64, body: [UInt8]) = (0, [])
 
@@ -112,6 +113,7 @@ public final class Engine {
         self.wall = wall
         wallReadAt = now
         housekeeping = Housekeeping(now: now)
+        clientReach = ClientReach(now: now)
         clock = SteadyClock(now: now, wall: wall)
         random = SeededRandom(seed: configuration.seed)
         var topology = configuration.topology
@@ -172,6 +174,7 @@ public final class Engine {
         if linkWatch.isDue(now) {
             endSilentLinks()
             sendNotices()
+            subscriptions.watch(in: self)
         }
         directory?.proposeSecret(in: self)
         directory?.keepSchedule(in: self)

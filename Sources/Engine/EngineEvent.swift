@@ -33,6 +33,8 @@ public struct EngineEvent: Sendable {
         case linkSilent = "link silent; it is opened anew"
         case refusedByPeer = "peer refuses this node"
         case connectionRefused = "connection refused"
+        case unreachedByClients = "clients do not reach this node; it hands its shards over"
+        case leadsForClientsAgain = "this node may lead for clients again"
         // Groups and their replicas
         case leader
         case leadershipLost = "leadership lost"
@@ -96,7 +98,7 @@ public struct EngineEvent: Sendable {
             case .peerConnected, .peerLeft, .returnsToPreferredLeader, .segmentExpired, .checkpoint: .info
             case .peerLost, .linkSilent, .connectionRefused, .membershipFromCheckpoint, .replicaCameBackEmpty,
                 .newShardsWait, .notTakenIn, .damagePassed, .snapshotEnded, .snapshotDropped, .windowWaits,
-                .settlementBacklog, .creditsCorrected:
+                .settlementBacklog, .creditsCorrected, .unreachedByClients:
                 .warning
             case .clockLeapt, .refusedByPeer, .noLeader, .replicaQuarantined, .replicaHalted, .replicaFenced,
                 .goesOnAlone, .statesDiffer, .peerHoldsAnotherState, .secretRefused, .creditsHalted, .diskFull,

@@ -1,4 +1,5 @@
 import ClearingModel
+import Raft
 
 /// The work that a running engine does once a second.
 final class Housekeeping {
@@ -28,7 +29,8 @@ final class Housekeeping {
         guard isDue(engine.now) else { return }
         engine.log.checkFreeSpace(&engine.effects.disk)
         for group in engine.groups.all { engine.continueReplacement(of: group) }
-        if engine.isDiskFull { leaveFullDisk(in: engine) }
+        engine.watchClientReach()
+        if engine.isDiskFull || engine.clientReach.isUnreached { handOverAll(in: engine) }
         engine.repairHoles()
         engine.askForStates()
         engine.watchDisputes()
@@ -42,21 +44,24 @@ final class Housekeeping {
         returnPreferredLeaders(in: engine)
         tellWhoIsAwaited(in: engine)
         watchLeaders(in: engine)
-        engine.subscriptions.watch(in: engine)
         engine.windowWatch.run(in: engine)
         tellWhoIsAway(in: engine)
         engine.watchConnections()
     }
 
-    /// Hands every group that this node leads to a replica that is up to date and has disk space. If there is no such
+    /// Hands every group that this node leads to a replica that is up to date and may lead. If there is no such
     /// replica, this node continues to lead.
-    func leaveFullDisk(in engine: Engine) {
+    func handOverAll(in engine: Engine) {
+        // Clients certainly reach a node that keeps sending them here.
+        func rank(_ follower: FollowerStatus) -> (Int, LogIndex) {
+            (engine.peer(follower.replica.node)?.notice?.redirected.isEmpty == false ? 1 : 0, follower.match)
+        }
         for group in engine.groups.all where group.isLeader {
             let fit = group.raft.followerStatus.filter {
-                $0.isVoter && $0.state == .replicate && !engine.isDiskFull(on: $0.replica.node)
+                $0.isVoter && $0.state == .replicate && engine.peer($0.replica.node)?.mayLead == true
                     && engine.now - $0.lastHeard < Limits.electionTimeoutMinimum
             }
-            guard let target = fit.max(by: { $0.match < $1.match })?.replica else { continue }
+            guard let target = fit.max(by: { rank($0) < rank($1) })?.replica else { continue }
             engine.raft(of: group) { $0.transferLeadership(to: target, now: engine.now, &$1) }
         }
     }
@@ -132,8 +137,10 @@ final class Housekeeping {
     private func returnPreferredLeaders(in engine: Engine) {
         for group in engine.groups.all where group.isLeader && group.placement.preferredLeader != engine.me.node {
             guard engine.now - group.lastPreferredTry >= group.preferredBackOff,
-                let target = group.raft.wantsPreferredTransfer, !engine.isDiskFull(on: target.node)
+                let target = group.raft.wantsPreferredTransfer, let peer = engine.peer(target.node), peer.mayLead
             else { continue }
+            // A shard that clients use does not go to a node that none of them has found yet.
+            if peer.notice?.isUntried == true, engine.clientReach.isInUse { continue }
             group.lastPreferredTry = engine.now
             group.preferredBackOff = min(group.preferredBackOff * 2, .seconds(60))
             engine.tell(.returnsToPreferredLeader, of: group.shard, ["node": "\(target.node)"])

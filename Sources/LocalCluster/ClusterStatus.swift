@@ -199,13 +199,17 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     /// For each node, how many entries its slowest replica lacks. Only leaders know it. A new leader does not know it
-    /// before the replica has answered.
+    /// before the replica has answered. And what a leader knows of a node that has heard of no leader is about the
+    /// node's previous process.
     private static func lags(_ groups: [Group], reports: [NodeStatus]) -> [UInt32: UInt64] {
         var leaders: [UInt16: UInt32] = [:]
         for group in groups { leaders[group.id] = group.leader }
         var lags: [UInt32: UInt64] = [:]
         var unknown: Set<UInt32> = []
         for report in reports {
+            if report.shards.contains(where: { $0.leader == nil && leaders[$0.id] != nil }) {
+                unknown.insert(report.node)
+            }
             for shard in report.shards where leaders[shard.id] == report.node {
                 let last = shard.replicas.map(\.match).max() ?? 0
                 for replica in shard.replicas {

@@ -29,14 +29,9 @@ extension ClearingNode {
         return page
     }
 
-    /// `ok`, or a line for each shard in which this node does not count.
+    /// `ok`, or a line for each reason why this node is not ready.
     private func health() -> AdminPage {
-        guard engine.isRunning else { return .text(status: 503, "recovering or stopping\n") }
-        let lines = configuration.topology.placements.compactMap { placement in
-            engine.out(placement.shard).map { out in
-                "\(placement.shard.isDirectory ? "" : "shard ")\(placement.shard): \(out.why); do: \(out.advice)\n"
-            }
-        }
+        let lines = engine.unreadiness.map { "\($0)\n" }
         return lines.isEmpty ? .text("ok\n") : .text(status: 503, lines.joined())
     }
 

@@ -88,11 +88,11 @@ extension ClearingNode: SecureConnectionDelegate {
         endLongTurn()
     }
 
-    /// Looks up the nodes that connect to this one, while they are not connected. A node may have moved. When it calls,
-    /// its new address must be known already: see `ConnectionPlaces`.
+    /// Looks up the other nodes while they are not connected. A node may have moved. When it calls, its new address
+    /// must be known already: see `ConnectionPlaces`.
     func findCallers() {
         for node in configuration.topology.nodes
-        where node.id > configuration.node && !engine.isConnected(to: node.id) {
+        where node.id != configuration.node && !engine.isConnected(to: node.id) {
             HostNames.system.find(node.address, on: loop) { [unowned self] answer in
                 // After a failed lookup, the node is probably still where it was.
                 guard case .success(let found) = answer else { return }

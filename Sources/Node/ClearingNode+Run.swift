@@ -161,10 +161,11 @@ extension ClearingNode {
         if let metrics = configuration.metrics {
             serve(publicPages(), at: metrics.address, metrics.port, "metrics address")
         }
-        for peer in configuration.topology.nodes where peer.id < configuration.node {
+        for peer in configuration.topology.nodes where peer.id != configuration.node {
             let dial = Dial(
                 peer, from: own.hasName ? nil : own.address, on: loop,
                 seed: UInt64(configuration.node.rawValue) << 32 | UInt64(peer.id.rawValue),
+                isConnected: { [unowned self] in engine.isConnected(to: peer.id) },
                 make: { [unowned self] in
                     let connection = try SecureConnection(context: client, buffers: buffers, delegate: self)
                     connection.account = TurnShares.Account.node.rawValue

@@ -50,7 +50,7 @@ public final class ClearingNode {
     var publicMetrics: (page: AdminPage, madeAt: MonotonicTime)?
     /// The timers of `tick` and `findCallers`.
     var timers: [RepeatedTask] = []
-    /// Outgoing connections, to all nodes with smaller ids. Nodes with larger ids connect to this node.
+    /// One for each other node.
     var dials: [Dial] = []
     /// The faults on purpose that the node has now, and what they did on connections that have ended.
     var faults = NodeFaults()

@@ -33,6 +33,7 @@ public final class Connector {
     private let port: Int
     private let localAddress: String?
     private let names: HostNames
+    private let isNeeded: () -> Bool
     private let make: () throws -> SecureConnection
     private let failed: (SocketError) -> Void
     private var random: SeededRandom
@@ -44,11 +45,13 @@ public final class Connector {
     ///   - localAddress: the IP address from which this node connects; `nil` = any. On one machine every node has its
     ///     own, so that a firewall can cut off a single node.
     ///   - seed: for the random part of the pauses.
+    ///   - isNeeded: asked after each pause. While it says no, the connector only pauses again.
     ///   - make: makes the TLS connection for each attempt that reached the other node.
     ///   - failed: called after each attempt that reached nobody. The connector tries again by itself.
     public init(
         on loop: any EventLoop, address: String, port: Int, from localAddress: String?, seed: UInt64,
-        names: HostNames = .system, make: @escaping () throws -> SecureConnection,
+        names: HostNames = .system, isNeeded: @escaping () -> Bool = { true },
+        make: @escaping () throws -> SecureConnection,
         failed: @escaping (SocketError) -> Void
     ) {
         self.loop = loop
@@ -56,6 +59,7 @@ public final class Connector {
         self.port = port
         self.localAddress = localAddress
         self.names = names
+        self.isNeeded = isNeeded
         self.make = make
         self.failed = failed
         random = SeededRandom(seed: seed)
@@ -130,10 +134,16 @@ public final class Connector {
             state = .idle
             return
         }
+        wait(nextPause())
+    }
+
+    private func wait(_ span: TimeAmount) {
         state = .waiting
-        pause = loop.assumeIsolated().scheduleTask(in: nextPause()) { [weak self] in
+        pause = loop.assumeIsolated().scheduleTask(in: span) { [weak self] in
             guard let self, self.state == .waiting else { return }
-            self.connect()
+            if self.isNeeded() { return self.connect() }
+            self.failures = 0
+            self.wait(Self.longestPause)
         }
     }
 

@@ -2,7 +2,8 @@ import ClearingModel
 import NIOCore
 import TLS
 
-/// The outgoing connection to one other node. Of two nodes, the node with the larger id connects to the other one.
+/// The outgoing connection to one other node. Both nodes dial while they have no link, because only one of them may
+/// know the other's address. If both succeed, the engines keep the same one of the two connections.
 final class Dial {
     let peer: NodeID
     private(set) var connection: SecureConnection?
@@ -14,17 +15,23 @@ final class Dial {
     private static let patience = 6
 
     /// - Parameters:
+    ///   - isConnected: whether there is a link to the peer, whoever has dialled.
     ///   - make: makes a TLS connection as a client.
     ///   - failed: called after each failure with the reason. `isNew` is true once for each reason.
     init(
         _ peer: TopologyNode, from local: String?, on loop: any EventLoop, seed: UInt64,
-        make: @escaping () throws -> SecureConnection,
+        isConnected: @escaping () -> Bool, make: @escaping () throws -> SecureConnection,
         failed: @escaping (_ reason: String, _ isNew: Bool) -> Void
     ) {
         self.peer = peer.id
         self.failed = failed
         connector = Connector(
             on: loop, address: peer.address, port: Int(peer.port), from: local, seed: seed,
+            isNeeded: { [unowned self] in
+                guard isConnected() else { return true }
+                established()
+                return false
+            },
             make: { [unowned self] in
                 let made = try make()
                 connection = made
@@ -35,7 +42,7 @@ final class Dial {
             })
     }
 
-    /// The TLS handshake with the other node has succeeded.
+    /// A TLS handshake with the other node has succeeded.
     func established() { told = nil }
 
     /// The connection has closed. The connector tries again by itself.

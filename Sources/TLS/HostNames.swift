@@ -23,6 +23,9 @@ public enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
 /// So each name has a thread of its own while it is looked up, and no name waits for another one. Whoever asks for the
 /// same name meanwhile gets the same answer.
 ///
+/// The last good answer for each name is kept. It is given if a lookup fails or takes longer than 100 ms, because a
+/// host is probably still where it was. So a dead name server stops nobody who has known the address before.
+///
 /// Nobody waits for longer than a second at a time. An answer that comes later stays for another second. Without this,
 /// those who pause at that moment would miss it, and the next lookup would take as long again.
 ///
@@ -38,9 +41,19 @@ public final class HostNames: Sendable {
 
     private final class Lookup: Sendable {
         private let began = NIODeadline.now()
+        /// The last good answer before this lookup.
+        private let earlier: [SocketAddress]?
         private let end = Mutex<(answer: Answer, staysUntil: NIODeadline)?>(nil)
 
-        var answer: Answer? { end.withLock { $0?.answer } }
+        init(after last: Lookup?) { earlier = try? last?.answer?.get() }
+
+        /// `nil` = wait.
+        var answer: Answer? {
+            let own = end.withLock { $0?.answer }
+            if case .success = own { return own }
+            guard let earlier, own != nil || NIODeadline.now() - began >= HostNames.shortPatience else { return own }
+            return .success(earlier)
+        }
 
         /// Whether those who ask now need another lookup.
         var isOver: Bool { end.withLock { $0.map { $0.staysUntil <= .now() } ?? false } }
@@ -53,6 +66,7 @@ public final class HostNames: Sendable {
     }
 
     private static let patience = TimeAmount.seconds(1)
+    private static let shortPatience = TimeAmount.milliseconds(100)
     private static let firstPause = TimeAmount.milliseconds(1)
     /// After this pause, `patience` is over.
     private static let lastPause = TimeAmount.milliseconds(512)
@@ -90,7 +104,7 @@ public final class HostNames: Sendable {
     private func lookup(of name: String) -> Lookup {
         lookups.withLock { lookups in
             if let lookup = lookups[name], !lookup.isOver { return lookup }
-            let lookup = Lookup()
+            let lookup = Lookup(after: lookups[name])
             lookups[name] = lookup
             // A queue of its own gets a thread, however many others are blocked.
             DispatchQueue(label: "lookup").async { [self] in lookup.ended(resolve(name)) }

@@ -30,7 +30,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }
         try cluster.awaitHealth("healthy: every replica counts\n", code: 0)
-        #expect(try cluster.page("/healthz", of: 3).contains(" 200 OK"))
+        try eventually("node 3 is ready") { try cluster.page("/healthz", of: 3).contains(" 200 OK") }
 
         for node in [1, 2] { try cluster.cut(3, node) }
         let degraded = """

@@ -25,6 +25,31 @@ extension RealProcesses {
         try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
     }
 
+    /// A cache keeps the old address of node 1, which leads a shard. Later no name is known at all, and a node stalls.
+    @Test func aStaleOrFailingNameServiceStopsNothing() throws {
+        let cluster = try LocalCluster.forOtherMachines(
+            address: { "node-\($0)" }, keys: ", port: 7401, adminPort: 7411", participants: 30)
+        defer { cluster.end() }
+        let machines = try Machines(of: cluster)
+        try machines.awaitHealth()
+        try cluster.importGenerated(count: 30)
+        let load = try Load(cluster, rate: 100, seconds: 300)
+        try load.awaitSecond(1)
+
+        try machines.move(1, isPublished: false)
+        try eventually("node 1 hands over", seconds: 60) {
+            machines.log(of: 1).contains("clients do not reach this node")
+        }
+        try machines.loseNames()
+        try machines.stall(2)
+        // New commands know no earlier address.
+        try machines.writeHosts()
+        load.interrupt()
+        let result = try load.finish()
+        #expect(result.code == 130, "\(result)")
+        try cluster.expectValid(journal: load.journal, acknowledged: try Journal.read(load.journal))
+    }
+
     /// Strangers must not keep out a node that has just started or moved.
     @Test func aNodeIsKnownByItsNameBeforeItCalls() throws {
         let cluster = try LocalCluster.forOtherMachines(
@@ -88,13 +113,37 @@ private final class Machines {
     }
 
     /// Gives a node another address, and waits until all nodes count again in all shards.
-    func move(_ node: Int) throws {
+    ///
+    /// - Parameter isPublished: whether the node's name leads to the new address.
+    func move(_ node: Int, isPublished: Bool = true) throws {
         let logs = nodes.map(\.error.count)
         let old = addresses[node]!
         addresses[node] = "\(old)0"
         try run("ip", "address", "del", "\(old)/24", "dev", "from-\(node)", on: node)
         try run("ip", "address", "add", "\(addresses[node]!)/24", "dev", "from-\(node)", on: node)
-        try writeHosts()
+        if isPublished { try writeHosts() }
+        try awaitReturn(of: node, after: logs)
+    }
+
+    /// Stops a node until the others have ended their links to it, and waits until it is back.
+    func stall(_ node: Int) throws {
+        let logs = nodes.map(\.error.count)
+        nodes[node - 1].signal(SIGSTOP)
+        for other in 1...3 where other != node {
+            try eventually("node \(other) misses node \(node)") {
+                log(of: other).dropFirst(logs[other - 1]).contains("opened anew\" peer=node/\(node)")
+            }
+        }
+        nodes[node - 1].signal(SIGCONT)
+        try awaitReturn(of: node, after: logs)
+    }
+
+    func loseNames() throws { try Data("127.0.0.1 localhost\n".utf8).write(to: URL(fileURLWithPath: hosts)) }
+
+    func log(of node: Int) -> String { nodes[node - 1].error }
+
+    /// - Parameter logs: the lengths of the nodes' logs before.
+    private func awaitReturn(of node: Int, after logs: [Int]) throws {
         for other in 1...3 where other != node {
             try eventually("node \(other) finds node \(node)") {
                 nodes[other - 1].error.dropFirst(logs[other - 1]).contains("event=\"peer connected\" peer=\(node).1")
@@ -111,7 +160,7 @@ private final class Machines {
         }
     }
 
-    private func writeHosts() throws {
+    func writeHosts() throws {
         let lines = addresses.map { "\($0.value) node-\($0.key)\n" }
         // Not a new file, because /etc/hosts is a mount of this one.
         try Data(("127.0.0.1 localhost\n" + lines.joined()).utf8).write(to: URL(fileURLWithPath: hosts))

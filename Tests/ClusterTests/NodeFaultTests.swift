@@ -22,6 +22,9 @@ extension RealProcesses {
         try eventually("node 3 has called the others in vain") { try cluster.faults(of: 3)?.delayedBytes ?? 0 >= 4 }
         try cluster.awaitPeers([], of: 3, revision: 7)
         #expect(cluster.connections(inLogOf: 3) == connections)
+        // Its leaders remember a process that had all entries. A rolling restart must not go on because of that.
+        let status = try cluster.run("cluster", "status")
+        #expect(status.code != 0 && !status.out.contains("healthy"), "\(status)")
 
         // A file that cannot be read changes nothing.
         try cluster.setFaults("{", of: 3)

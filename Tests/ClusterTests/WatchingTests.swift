@@ -71,7 +71,7 @@ extension RealProcesses {
         let silent = Metric.allCases.filter { !seen.isSuperset(of: $0.samples) }
         #expect(silent.allSatisfy { [.activeFaults, .clockOffset].contains($0) }, "no values: \(silent)")
 
-        #expect(try HTTP.get("/healthz", port: port).status == 200)
+        try eventually("the node is ready") { try HTTP.get("/healthz", port: port).status == 200 }
         #expect(try HTTP.get("/status", port: port).headers.contains("application/json"))
         #expect(try HTTP.get("/nothing", port: port).status == 404)
         for method in ["POST", "PUT", "DELETE", "HEAD", "OPTIONS"] {

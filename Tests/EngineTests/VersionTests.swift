@@ -36,6 +36,9 @@ struct VersionTests {
         notice.u64(0)
         notice.u64(0)
         notice.u32(0)
+        // No links, and nothing about clients.
+        notice.u32(0)
+        notice.u16(0)
         peer.send(.notice, notice.bytes)
         cluster.settle()
         let refusal = try #require(peer.client.refusals[0])

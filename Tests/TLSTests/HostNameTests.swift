@@ -5,7 +5,8 @@ import Synchronization
 import TLS
 import Testing
 
-/// Knows the addresses that a test gives it. A name without addresses hangs, as with a dead name server.
+/// Knows the addresses that a test gives it. A name without addresses fails. An unknown one hangs, as with a dead name
+/// server.
 private final class NameTable: Sendable {
     private struct State {
         var addresses: [String: [String]] = [:]
@@ -15,6 +16,8 @@ private final class NameTable: Sendable {
 
     func set(_ name: String, _ addresses: String...) { state.withLock { $0.addresses[name] = addresses } }
 
+    func forget(_ name: String) { state.withLock { $0.addresses[name] = nil } }
+
     /// How often somebody has asked for a name.
     func count(_ name: String) -> Int { state.withLock { state in state.asked.count { $0 == name } } }
 
@@ -22,6 +25,7 @@ private final class NameTable: Sendable {
         state.withLock { $0.asked.append(name) }
         while true {
             if let known = state.withLock({ $0.addresses[name] }) {
+                if known.isEmpty { return .failure(.failed("Name or service not known")) }
                 return .success(known.compactMap { try? SocketAddress(ipAddress: $0, port: 0) })
             }
             usleep(1_000)
@@ -79,6 +83,24 @@ struct HostNameTests {
             table.set("node", "127.77.3.9", "127.77.3.8")
             let refused = try Self.connect(to: "node", port, names, on: loop).wait()
             #expect(refused.hasPrefix("node (127.77.3.8, 127.77.3.9):\(port) refuses connections"), "\(refused)")
+        }
+    }
+
+    @Test func theLastGoodAddressServesWhileLookupsFailOrHang() throws {
+        try onLoop { loop in
+            let port = try listen("127.77.3.1", on: loop)
+            _ = try listen("127.77.3.2", port, on: loop)
+            let table = NameTable()
+            let names = HostNames { table.ask($0) }
+            func reached() throws -> String { try Self.connect(to: "node", port, names, on: loop).wait() }
+            table.set("node", "127.77.3.1")
+            #expect(try reached() == "127.77.3.1")
+            table.set("node")
+            for _ in 1...2 { #expect(try reached() == "127.77.3.1") }
+            table.forget("node")
+            for _ in 1...2 { #expect(try reached() == "127.77.3.1") }
+            table.set("node", "127.77.3.2")
+            #expect(try (1...100).contains { _ in try reached() == "127.77.3.2" })
         }
     }
 

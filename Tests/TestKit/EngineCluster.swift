@@ -274,7 +274,9 @@ public final class EngineCluster {
     /// - Parameter hello: what the client says first; by default what every client does.
     public func connect(_ client: TestClient, to node: NodeID, hello: Hello? = nil) {
         guard let engine = machine(node).engine else { return }
-        let id = engine.opened(authority: client.authority, dialled: nil, now: now)
+        // A test that plays a node takes the place of that node's link. Only a connection of the larger id does so.
+        let dialled = client.authority.node.flatMap { $0 < node ? $0 : nil }
+        let id = engine.opened(authority: client.authority, dialled: dialled, now: now)
         machine(node).clients[id] = client
         client.connection = (node, id)
         var writer = WireWriter()

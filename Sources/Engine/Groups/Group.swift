@@ -38,6 +38,7 @@ final class Group {
     var leaderSince: MonotonicTime?
     /// Since when this replica has neither led nor heard a leader, as `Housekeeping` has seen it once a second.
     var leaderlessSince: MonotonicTime?
+    var catchUp = CatchUp()
     /// When this node last tried to return the group to its preferred leader, and how long it waits before the next
     /// try.
     var lastPreferredTry = MonotonicTime(0)

@@ -48,6 +48,7 @@ extension Engine {
         metrics.connectionsClosed += 1
         if connection.decoder.pendingBytes > 0 { metrics.truncatedFrames += 1 }
         subscriptions.ended(connection)
+        clientReach.note(connection, now: self.now)
         if case .peer(let replica) = connection.kind { peerClosed(replica.node, connection) }
     }
 
@@ -93,6 +94,9 @@ extension Engine {
         var refusal = Refusal(code, inDoubt: inDoubt, shard: shard, record: record, message: message)
         if code == .notLeader || code == .unavailable, let leader = leader(of: shard) {
             refusal.leader = leader
+            if code == .notLeader, let client = connections[reply.connection] {
+                peer(leader)?.redirects.add(client.accountID, now: now)
+            }
             if let node = configuration.topology.node(leader) {
                 refusal.leaderAddress = "\(node.address):\(node.port)"
             }

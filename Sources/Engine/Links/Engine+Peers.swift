@@ -7,8 +7,6 @@ import Wire
 extension Engine {
     // MARK: Links
 
-    func isDiskFull(on node: NodeID) -> Bool { peer(node)?.isDiskFull ?? false }
-
     func peer(_ node: NodeID) -> Peer? { peers.first { $0.node == node } }
 
     /// The connected nodes whose logs may have entries that this node's log lacks.
@@ -19,6 +17,13 @@ extension Engine {
             return refuseAndClose(connection, .unauthorised, "node \(replica.node) is not in the topology")
         }
         if let old = peer.connection {
+            // Both nodes dial, perhaps at the same time. Then both keep the connection that the larger id has opened,
+            // in whichever order they see the two. If that one is dead, its silence ends it, and the nodes dial again.
+            let isOfLargerID = { (link: Connection) in (link.dialled != nil) == (self.me.node > peer.node) }
+            if isOfLargerID(old), !isOfLargerID(connection), !old.isClosing {
+                connection.isClosing = true
+                return sayGoodbye(to: connection)
+            }
             // The new connection replaces the old one. Perhaps that one is dead, and this node has not noticed it yet.
             // Or a node has connected again because of a new certificate.
             old.saidGoodbye = true
@@ -179,21 +184,28 @@ extension Engine {
 
     func sendNotices() {
         linkWatch.told(now)
+        for group in groups.all where group.isReady {
+            group.catchUp.heard(commit: group.commit, applied: group.applied, now: now)
+        }
         let notice = notice
         for peer in peers where peer.isConnected { send(notice, to: peer) }
     }
 
     private var notice: NodeNotice {
         NodeNotice(
-            isDiskFull: isDiskFull, schema: EntryHeader.schema,
+            isDiskFull: isDiskFull, isUnreached: clientReach.isUnreached, isUntried: clientReach.isUntried(now: now),
+            schema: EntryHeader.schema,
             directoryVersion: directory?.ledger.version ?? .zero, windows: windows, sentAt: now,
-            leads: groups.all.filter { $0.isLeader }.map { .init(shard: $0.shard, term: $0.raft.term) },
-            hashes: groups.all.flatMap(\.stateHashes))
+            leads: groups.all.filter { $0.isLeader }.map {
+                .init(shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil)
+            },
+            hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map { .init(id: $0.node) })
     }
 
     private func send(_ notice: NodeNotice, to peer: Peer) {
         var notice = notice
         notice.echo = peer.roundTrip.echo(now: now)
+        notice.redirected = peer.redirects.lasting
         sendFrame(.notice, to: peer.node) { notice.encode(into: &$0) }
     }
 
@@ -214,6 +226,9 @@ extension Engine {
             }
             leaders.learn(node, leads: lead.shard, in: lead.term)
             if before?.node != node { resendCredits(toShard: lead.shard) }
+            if let commit = lead.commit, let group = groups[lead.shard], group.raft.term == lead.term {
+                group.catchUp.heard(commit: commit, applied: group.applied, now: now)
+            }
         }
         if peer.heard(notice, now: now) {
             for hash in notice.hashes { compareStates(of: hash.shard, at: hash.index) }

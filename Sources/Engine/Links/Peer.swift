@@ -8,9 +8,12 @@ final class Peer {
     /// `nil` while there is no connection. This node then tries to connect.
     private(set) var connection: Connection?
     /// Why there is no connection, or why the present one is about to end.
-    var absence: String? = "has not connected to this node"
+    var absence: String? = "has not answered yet"
     /// The last handshake with this peer has failed, because the two topologies differ.
     var hasOtherTopology = false
+    /// When the last bytes arrived on an earlier connection.
+    private var heardBefore: MonotonicTime?
+    var redirects = Redirects()
     /// The peer's replica id, while the peer is connected.
     private(set) var replica: ReplicaID?
     /// Small messages, such as heartbeats and acknowledgements. One frame carries them for all shards.
@@ -24,7 +27,10 @@ final class Peer {
     init(node: NodeID) { self.node = node }
 
     var isConnected: Bool { connection != nil }
-    var isDiskFull: Bool { notice?.isDiskFull ?? false }
+    /// When the last bytes arrived; `nil` = this process has never been connected to the peer.
+    var heardAt: MonotonicTime? { connection?.heardAt ?? heardBefore }
+    /// False if the peer has said that its disk is full, or that clients do not reach it.
+    var mayLead: Bool { notice.map { !$0.isDiskFull && !$0.isUnreached } ?? true }
     /// The version of the directory that this peer has now. After it has lost its disk, that may be less than before.
     var directoryVersion: DirectoryVersion { notice?.directoryVersion ?? .zero }
 
@@ -44,6 +50,7 @@ final class Peer {
     }
 
     func disconnected() {
+        heardBefore = heardAt
         connection = nil
         replica = nil
         small = WireWriter()

@@ -25,16 +25,30 @@ struct NodeNotice: WireStruct, Equatable {
     struct Leadership: WireStruct, Equatable {
         var shard: ShardID
         var term: Term
+        /// `nil` before the leader has applied the first entry of its term: then it may not know all commits.
+        var commit: LogIndex?
 
         static let blank = Leadership(shard: .directory, term: .zero)
         mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
             try coder.field(&shard)
             try coder.field(&term)
+            try coder.field(&commit)
         }
+    }
+
+    /// An id in a list.
+    struct Listed<ID: Identifier>: WireStruct, Equatable {
+        var id: ID
+
+        static var blank: Self { Self(id: .zero) }
+        mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.field(&id) }
     }
 
     /// The node has too little disk space for new work, so it must not become a leader.
     var isDiskFull = false
+    /// See `ClientReach`.
+    var isUnreached = false
+    var isUntried = false
     /// The schema of the entries that the node writes and reads. All nodes of a cluster must have the same one.
     var schema: UInt16
     /// The directory version that this node has applied. Zero if the node has no replica of the directory.
@@ -47,6 +61,10 @@ struct NodeNotice: WireStruct, Equatable {
     var echo: MonotonicTime?
     var leads: [Leadership]
     var hashes: [StateHash]
+    /// The nodes that the sender is connected to.
+    var links: [Listed<NodeID>] = []
+    /// The accounts that the sender keeps sending to the receiver: see `Redirects`.
+    var redirected: [Listed<ParticipantID>] = []
 
     static let blank = NodeNotice(
         schema: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
@@ -61,5 +79,9 @@ struct NodeNotice: WireStruct, Equatable {
         try coder.field(&echo)
         try coder.list(&leads, countAs: UInt16.self, "leaderships", atMost: Int(UInt16.max))
         try coder.list(&hashes, countAs: UInt16.self, "state hashes", atMost: Int(UInt16.max))
+        try coder.list(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
+        try coder.list(&redirected, countAs: UInt16.self, "redirected accounts", atMost: Redirects.most)
+        try coder.field(&isUnreached, "notice of clients that are cut off")
+        try coder.field(&isUntried, "notice of a node without clients")
     }
 }

@@ -19,8 +19,9 @@ final class Subscriptions {
     private static let paceOfFrame = MonotonicTime.Span(nanoseconds: 300_000)
     /// How often each feed says how far this node has looked.
     private static let beat = MonotonicTime.Span.seconds(1)
-    /// A replica that has heard no leader for this long leaves its subscribers to others.
-    private static let patience = MonotonicTime.Span.seconds(2)
+    /// A replica that has heard no leader or no quorum for this long leaves its subscribers to others. It is longer
+    /// than an ordinary election, and leaves a bank half of its second to answer through another replica.
+    private static let patience = MonotonicTime.Span.milliseconds(400)
 
     private(set) var audiences: Audiences
     /// The live feeds that have lines for the next frame.
@@ -106,12 +107,18 @@ final class Subscriptions {
     /// Whether this replica learns what is committed, so that it can tell others.
     private func hearsAll(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
-        return !group.lacksState && group.raft.halted == nil && group.stuckSince == nil
-            && engine.now - (group.leaderlessSince ?? engine.now) < Self.patience
+        guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
+        func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.patience } ?? false }
+        // A leader that is cut off goes on for a while, and so do the followers on its side. The links tell sooner.
+        let quorum = Quorum.outcome(of: group.raft.membership) {
+            $0.node == engine.me.node || isRecent(engine.peer($0.node)?.heardAt)
+        }
+        return quorum == .won && (group.isLeader || isRecent(group.raft.leaderHeardAt))
     }
 
-    /// Runs once a second.
+    /// Runs at every heartbeat.
     func watch(in engine: Engine) {
+        guard engine.linkWatch.mayJudge(engine.now) else { return }
         for shard in engine.groups.clearing where !shard.feeds.isEmpty && !hearsAll(shard, in: engine) {
             for feed in shard.feeds.all { leave(feed, "this replica hears no leader: ask another one", in: engine) }
         }

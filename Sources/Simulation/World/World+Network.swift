@@ -2,7 +2,7 @@ import ClearingModel
 import Engine
 import Wire
 
-/// The connection between two nodes. The second node, which has the larger id, opens it.
+/// The connection that the second node opens to the first one. Both nodes dial, so each pair has two of these.
 struct PeerLink {
     var first: Int
     var second: Int
@@ -33,7 +33,11 @@ extension World {
     func dial(_ index: Int) {
         links[index].isWaiting = false
         let link = links[index]
-        guard machines[link.second].isUp, link.wire == nil else { return }
+        guard let caller = machines[link.second].engine, link.wire == nil else { return }
+        if caller.isConnected(to: machines[link.first].node) {
+            links[index].failures = 0
+            return redial(index, after: 500_000)
+        }
         links[index].attempt += 1
         if network.isCut(link.first, link.second) {
             // Nobody answers, so the attempt times out.

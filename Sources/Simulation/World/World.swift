@@ -115,7 +115,9 @@ public final class World {
         simulatedOperator = SimulatedOperator(parameters: parameters, seed: random.next())
         cutOffs = SimulatedCutOffs(parameters: parameters, seed: seed ^ 0xC07_0FF)
         for second in 0..<parameters.nodes {
-            for first in 0..<second { links.append(PeerLink(first: first, second: second)) }
+            for first in 0..<parameters.nodes where first != second {
+                links.append(PeerLink(first: first, second: second))
+            }
         }
         victims = Self.victims(parameters, &random)
         let recent = RecentPayments()

@@ -213,19 +213,38 @@ struct SubscriptionTests {
         #expect(!whole.missesSome && whole.lines == listener.lines)
     }
 
-    @Test("is left by a replica that hears no leader")
-    func cutOff() throws {
+    enum Cut: CaseIterable { case follower, leader, followerFromLeader }
+
+    @Test("is left by a replica that is cut off, while a bank still has time to answer", arguments: Cut.allCases)
+    func cutOff(_ cut: Cut) throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
-        let follower = try SnapshotTests.follower(cluster)
-        let listener = Listener(scenario, [.regulator("r")], from: Subscribe.now, at: follower)
+        let leader = try #require(cluster.leader(of: shard))
+        let node = cut == .leader ? leader : try SnapshotTests.follower(cluster)
+        let listener = Listener(scenario, [.regulator("r")], from: Subscribe.now, at: node)
         cluster.run(milliseconds: 3_000)
         #expect(listener.refusal == nil && listener.frames > 2)
-        for other in cluster.machines where other.node != follower {
-            cluster.cut.insert([other.node, follower].sorted())
+        let others = cut == .followerFromLeader ? [leader] : cluster.machines.map(\.node).filter { $0 != node }
+        cluster.silent = Set(others.map { [$0, node].sorted() })
+        cluster.expect(listener.refusal?.code == .unavailable, within: 460)
+        // It takes nobody else, also just after it has stepped down as the leader.
+        for _ in 0..<10 {
+            let next = Listener(scenario, [.regulator("r")], from: Subscribe.now, at: node)
+            #expect(next.refusal?.code == .unavailable)
+            cluster.run(milliseconds: 100)
         }
-        cluster.run(milliseconds: 6_000)
-        #expect(listener.refusal?.code == .unavailable)
+    }
+
+    @Test("stays during an ordinary election", arguments: [false, true])
+    func election(isSilent: Bool) throws {
+        let scenario = try Scenario(shards: 1)
+        let cluster = scenario.cluster
+        let leader = try #require(cluster.leader(of: shard))
+        let others = cluster.machines.map(\.node).filter { $0 != leader }
+        let listeners = others.map { Listener(scenario, [.regulator("r")], from: Subscribe.now, at: $0) }
+        if isSilent { cluster.silent = Set(others.map { [$0, leader].sorted() }) } else { cluster.kill(leader) }
+        cluster.run(milliseconds: 2_000)
+        #expect(listeners.allSatisfy { $0.refusal == nil && $0.frames > 1 })
     }
 
     // MARK: - Bad requests

@@ -1,0 +1,28 @@
+import ClearingModel
+
+extension Engine {
+    /// Why no other node may stop yet, one line for each reason, with what to do. Empty = this node is ready: it has
+    /// all its replicas, and each of them counts, has heard a leader in this process, and has caught up.
+    public var unreadiness: [String] {
+        guard isRunning else { return ["recovering or stopping"] }
+        let replicas = groups.all.compactMap { group -> String? in
+            let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
+            if let out = out(group.shard) { return "\(name): \(out.why); do: \(out.advice)" }
+            if group.catchUp.isLevel(now: now) { return nil }
+            return "\(name): \(group.raft.leaderIsLive ? "it still catches up" : "it hears no leader yet"); do: wait"
+        }
+        return replicas
+            + unmetMembers.map {
+                "node \($0.node) runs, but is not connected: \($0.absence ?? "?"); do: check names and addresses"
+            }
+    }
+
+    /// The nodes that share a shard with this one and are connected to others, but that this process has never met. Two
+    /// nodes that have both moved may know only each other's old address. They are no quorum if the third one stops.
+    private var unmetMembers: [Peer] {
+        peers.filter { peer in
+            peer.heardAt == nil && peers.contains { $0.notice?.links.contains(.init(id: peer.node)) ?? false }
+                && groups.all.contains { $0.memberNodes.contains(peer.node) }
+        }
+    }
+}
