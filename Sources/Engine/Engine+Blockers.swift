@@ -72,6 +72,7 @@ extension Blocker {
     fileprivate init(_ fill: TableFill) {
         let (kind, refused, advice): (Kind, String, String) =
             switch fill.table {
+            case .days: (.daysUnsettled, "", "suanpan window cut-off; suanpan settle")
             case .reservations: (.reservationsFull, "payments that ask a bank", "find the banks that do not answer")
             case .refunds: (.refundsFull, "refunds", "give money back with payouts, until old days leave the table")
             case .ordinals: (.ordinalsFull, "all payments", Self.newCluster)
@@ -81,6 +82,10 @@ extension Blocker {
             case .merchants: (.merchantsFull, "new merchants", "plan a second cluster")
             }
         let percent = min(Int(fill.ratio * 100), 100)
-        self.init(kind, "the table of \(fill.table) is \(percent)% full, and at 100% it refuses \(refused)", do: advice)
+        let why =
+            fill.table == .days
+            ? "old business days are not settled, so they stay and fill the disks"
+            : "the table of \(fill.table) is \(percent)% full, and at 100% it refuses \(refused)"
+        self.init(kind, why, do: advice)
     }
 }

@@ -7,20 +7,22 @@ extension DirectoryFile {
     /// More new rows than this are only counted. Every changed row is shown.
     private static let shownAdditions = 10
 
-    /// Gives rows without a status the one that their record has now. Otherwise a file that only changes limits would
-    /// end every suspension.
-    public mutating func keepStatuses(of present: [DirectoryChange]) {
+    /// Gives rows without a status or a cap the one that their record has now. Otherwise a file that only changes
+    /// limits would end every suspension, and lift every cap.
+    public mutating func keepRestrictions(of present: [DirectoryChange]) {
         let known = Self.byKey(present)
-        for position in withoutStatus {
+        for (position, named) in named.enumerated() {
             switch (changes[position], known[Self.key(changes[position])]) {
             case (.participant(var new), .participant(let old)?):
-                new.status = old.status
+                if !named.contains("status") { new.status = old.status }
                 changes[position] = .participant(new)
             case (.permission(var new), .permission(let old)?):
-                new.status = old.status
+                if !named.contains("status") { new.status = old.status }
+                if !named.contains("dailyCap") { new.dailyCap = old.dailyCap }
+                if !named.contains("reservedCap") { new.reservedCap = old.reservedCap }
                 changes[position] = .permission(new)
             case (.merchant(var new), .merchant(let old)?):
-                new.status = old.status
+                if !named.contains("status") { new.status = old.status }
                 changes[position] = .merchant(new)
             default: break
             }

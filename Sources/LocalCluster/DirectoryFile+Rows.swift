@@ -7,7 +7,8 @@ struct RowReader {
     let names: [String]
     let fields: [CSVTable.Field]
     private(set) var faults: [CSVTable.Fault] = []
-    var hasStatus: Bool { field("status") != nil }
+    /// The columns in which the row has a value.
+    var named: Set<String> { Set(names.filter { field($0) != nil }) }
     /// Names the participant, permission or merchant of the row, also if other fields are wrong.
     private(set) var key: String?
 

@@ -18,8 +18,8 @@ public struct DirectoryFile: Sendable {
     public var changes: [DirectoryChange]
     /// For each change, its line in the file.
     public var lines: [Int]
-    /// The positions of the changes whose rows name no status.
-    var withoutStatus: [Int] = []
+    /// For each change, the columns in which its row has a value.
+    var named: [Set<String>] = []
 
     static let participantColumns = ["id", "kind", "status", "currency", "limit", "answerMs"]
     static let permissionColumns = [
@@ -106,7 +106,7 @@ public struct DirectoryFile: Sendable {
                 }
             }
             if let change {
-                if !reader.hasStatus { withoutStatus.append(changes.count) }
+                named.append(reader.named)
                 changes.append(change)
                 lines.append(row[0].line)
             }

@@ -3,7 +3,7 @@ public struct Blocker: Codable, Hashable, Sendable {
     /// The gravest first. The raw value is in JSON, and in the label `reason` of `suanpan_shard_blocked`.
     public enum Kind: String, Codable, CaseIterable, Sendable {
         case clockAheadOfLog, ordinalsUsedUp
-        case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused
+        case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused, daysUnsettled
         case ledgerTimeAhead, clockJumpIgnored
         case reservationsFull, refundsFull, ordinalsFull, windowsFull, participantsFull, permissionsFull, merchantsFull
 

@@ -61,8 +61,8 @@ struct ParticipantsImport: ParsableCommand {
             this column, every payment must ask it. 'reservedCap' is the most that the participant may keep reserved \
             of one debtor (default: ten times 'maximumAmount').
 
-            The command shows what it changes. A row without a status keeps the present one, and no import ends a \
-            default.
+            The command shows what it changes. A row without a status or a cap keeps the present one, and no import \
+            ends a default.
             """)
     @OptionGroup var location: DirectoryOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
@@ -82,7 +82,7 @@ struct ParticipantsImport: ParsableCommand {
         let present: [DirectoryChange] =
             existing.participants.map { .participant($0) } + existing.permissions.map { .permission($0) }
             + merchants.map { .merchant($0) }
-        contents.keepStatuses(of: present)
+        contents.keepRestrictions(of: present)
         Console.out(contents.differences(from: present).joined(separator: "\n"))
         if dryRun { return Console.note("nothing was imported, because of --dry-run") }
         // No shard has to hear of merchants.

@@ -51,12 +51,19 @@ struct DirectoryFileTests {
         let present = [DirectoryChange.participant(suspended), .participant(other)]
         let text = "id,kind,status,currency,limit\n1,bank,,156,5\n2,bank,active,156,6\n3,bank,,156,0\n"
         var file = try DirectoryFile(text: text, file: "p.csv")
-        file.keepStatuses(of: present)
+        file.keepRestrictions(of: present)
         #expect(
             file.differences(from: present) == [
                 "participant 1: stays in default", "participant 2: status suspended → active",
                 "participant 2: limit 5 → 6", "participant 3: new", "3 rows: 1 new, 1 changed, 1 unchanged",
             ])
+        let strict = DirectoryChange.permission(
+            Permission(
+                instructing: ParticipantID(2), debtors: .every(.bank), maximumAmount: 9, unaskedUpTo: 0, dailyCap: 5,
+                reservedCap: 1, status: .blocked))
+        file = try DirectoryFile(text: "instructing,debtors,kinds,maximumAmount\n2,every bank,payments,9\n", file: "m")
+        file.keepRestrictions(of: [strict])
+        #expect(file.changes == [strict])
     }
 
     @Test func permissions() throws {

@@ -254,13 +254,13 @@ extension Authority {
 
 extension FeedLine {
     /// Who must hear of the line. Payer and payee book accepted payments. Rejections concern who instructed them, and
-    /// the bank that was asked. The debtor hears of every reservation and its end. A `queryOrVoid` may be such an end.
+    /// the bank that was asked. The debtor hears of every reservation and its end, but of no `queryOrVoid`: anybody
+    /// can send one with any debtor, and could flood its feed.
     fileprivate var hearers: FeedFilter {
         switch decision.outcome {
         case .accepted: .results
         case .reserved: [.questions, .reservations]
-        case _ where payment.act?.isEnd == true: [.instructed, .questions, .reservations]
-        default: payment.kind == .queryOrVoid ? [.instructed, .reservations] : .instructed
+        default: payment.act?.isEnd == true ? [.instructed, .questions, .reservations] : .instructed
         }
     }
 }

@@ -3,7 +3,7 @@ import ClearingModel
 /// How full one of a ledger's bounded tables is.
 public struct TableFill: Hashable, Sendable {
     public enum Table: String, CaseIterable, Sendable {
-        case reservations, refunds, ordinals, windows, participants, permissions, merchants
+        case reservations, refunds, ordinals, windows, participants, permissions, merchants, days
     }
 
     public let table: Table
@@ -21,7 +21,10 @@ extension ShardLedger {
     public var tableFills: [TableFill] {
         // Nobody can ask a bank any more when as many payments wait for it as there are free rows.
         let waiting = (0..<accounts.count).lazy.map { Int(self.accounts.parties[$0].waiting) }.max() ?? 0
+        // Days have no limit but the disk. One late day is usual if windows are settled once a day.
+        let late = closedDays.dropLast(options.retainedClosedDays).count { $0.lastWindow > windowState.settled }
         return [
+            TableFill(.days, late, of: 2),
             TableFill(.reservations, reservations.count + waiting, of: options.reservations),
             TableFill(.refunds, refunds.roomTaken, of: options.refundedPayments),
             TableFill(.ordinals, nextOrdinal.rawValue, of: Ordinal.count),

@@ -28,7 +28,6 @@ public struct FeedInterest: Sendable, CustomStringConvertible {
         if wants(.instructed, record.id.instructing) { return true }
         if outcome.isAccepted { return wants(.debits, record.id.debtor) || wants(.credits, record.creditor) }
         // The asked party does not hear of voided payments, because a `queryOrVoid` does not name it.
-        if record.kind == .queryOrVoid { return watches }
         return record.act?.isEnd == true && (watches || wants(.questions, record.askedParty))
     }
 

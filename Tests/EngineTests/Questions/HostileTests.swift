@@ -46,7 +46,7 @@ struct HostileTests {
         .asking(Instruction.asksCreditor, timeout: 6_000)
     }
 
-    @Test("reserves nothing unseen, and the debtor sees how each reservation ends")
+    @Test("reserves nothing unseen, and cannot flood the debtor with void ids")
     func seen() throws {
         let listener = Listener(scenario, [.participant(payer)], filter: .reservations, from: Subscribe.now)
         let records = [
@@ -54,7 +54,7 @@ struct HostileTests {
         ]
         for record in records { _ = try decide(record, as: hostile) }
         cluster.run(milliseconds: 50)
-        #expect(listener.lines.map(\.payment) == records)
+        #expect(listener.lines.map(\.payment) == records.filter { $0.kind != .queryOrVoid })
         let late = Listener(scenario, [.participant(payer)], filter: .reservations, from: .zero)
         let other = Listener(scenario, [.participant(payee)], from: .zero)
         cluster.run(milliseconds: 50)

@@ -34,6 +34,7 @@ struct MarkerTests {
             restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
             slots: SlotMap(shardCount: 1), shardCount: 1, options: options)
         #expect(driver.ledger.retainedDays == Array(days[...2]) && !driver.ledger.isExpired(days[0]))
+        #expect(driver.ledger.tableFills.first { $0.table == .days }?.ratio == 1)
         driver.hear(open: 3, settled: 1)
         pass(days[3])
         #expect(driver.ledger.retainedDays == Array(days[2...3]))
