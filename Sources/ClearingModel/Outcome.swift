@@ -235,11 +235,14 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
     case tooManySubscriptions = 15
     /// The node has no place for a connection, and closes it.
     case tooManyConnections = 16
+    /// The leader's clock is days ahead of its log, and no operator has confirmed the date.
+    case dateNotConfirmed = 17
 
     /// Whether the same request, unchanged, may succeed later or on another node.
     public var isTransient: Bool {
         switch self {
-        case .notLeader, .overloaded, .diskFull, .unavailable, .shuttingDown, .tooManyConnections: true
+        case .notLeader, .overloaded, .diskFull, .unavailable, .shuttingDown, .tooManyConnections, .dateNotConfirmed:
+            true
         default: false
         }
     }
@@ -253,6 +256,7 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
         case .notLeader, .unavailable, .shuttingDown: "no leader"
         case .overloaded: "too much load"
         case .diskFull: "disk full"
+        case .dateNotConfirmed: "the date waits for 'suanpan calendar confirm'"
         case .tooManyConnections: "too many connections"
         default: name
         }

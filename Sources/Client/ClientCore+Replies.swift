@@ -137,7 +137,7 @@ extension ClientCore {
         if refusal.code == .diskFull { routes[route].fullDisk = (connections[connection].node, now) }
         enqueue(slot, front: true)
         let asked = Int(refusal.retryAfterMilliseconds)
-        if refusal.code == .overloaded || routes[route].isFixed {
+        if refusal.code == .overloaded || refusal.code == .dateNotConfirmed || routes[route].isFixed {
             let wait = asked > 0 ? MonotonicTime.Span.milliseconds(UInt64(min(asked, 10_000))) : pause(1)
             routes[route].holdUntil = max(routes[route].holdUntil, now + wait)
         } else if routes[route].leader == Route.unknown || routes[route].leader == connections[connection].node {

@@ -45,7 +45,7 @@ extension Engine {
     func refusesForDate(_ reply: ReplyAddress, _ group: Group) -> Bool {
         guard group.awaitsDate(in: self) else { return false }
         let blocker = clockAheadOfLog(of: group)
-        refuse(reply, shard: group.shard, .unavailable, message: "\(blocker.why): \(blocker.advice)")
+        refuse(reply, shard: group.shard, .dateNotConfirmed, message: "\(blocker.why): \(blocker.advice)")
         return true
     }
 

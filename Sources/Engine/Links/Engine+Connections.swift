@@ -104,7 +104,7 @@ extension Engine {
         switch code {
         case .overloaded, .unavailable: refusal.retryAfterMilliseconds = 20
         case .notLeader where refusal.leader == nil: refusal.retryAfterMilliseconds = 10
-        case .diskFull: refusal.retryAfterMilliseconds = 1_000
+        case .diskFull, .dateNotConfirmed: refusal.retryAfterMilliseconds = 1_000
         default: break
         }
         send(refusal, to: reply)
