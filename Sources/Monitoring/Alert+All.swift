@@ -69,7 +69,7 @@ extension Alert {
         Alert(
             name: "ClockAheadOfLog", severity: .critical, condition: blocked("clockAheadOfLog"),
             summary: "The clock is days ahead of the log of shard {{ $labels.shard }}. Its payments wait.",
-            remedy: "If the date is wrong, set the clocks. If it is right: suanpan calendar confirm"),
+            remedy: "If the date is wrong, set the clocks. If it is right: suanpan calendar confirm --date YYYYMMDD"),
         Alert(
             name: "LedgerTimeAhead", severity: .warning,
             condition: "max by (cluster) (suanpan_shard_ledger_time_ahead_seconds) > 2", lasts: "10s",

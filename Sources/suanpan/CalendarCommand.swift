@@ -126,14 +126,15 @@ struct CalendarConfirm: ParsableCommand {
         commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
         discussion: "The shards then close all earlier business days, for good. So check the date first.")
     @OptionGroup var location: DirectoryOptions
-    @Option(help: "Today in the calendar's zone, as YYYYMMDD. The default is from this machine's clock.")
-    var date: String?
+    @Option(help: "Today in the calendar's zone, as YYYYMMDD. Look at a calendar, not at these clocks.")
+    var date: String
 
     func run() throws {
+        guard let today = BusinessDay(compactText: date) else {
+            throw FlagError("--date '\(date)': give a date, as in 20261123")
+        }
         let client = try Access.asOperator(location.directory)
         defer { client.close() }
-        guard let today = date.map({ BusinessDay(compactText: $0) }) ?? client.topology.calendar.day(at: Clocks.wall())
-        else { throw FlagError("--date '\(date ?? "")': give a date, as in 20261123") }
         let deadline = Deadline(seconds: 30)
         for shard in client.topology.placements.map(\.shard) {
             while try !confirm(today, to: shard, client) {

@@ -14,7 +14,9 @@ extension RealProcesses {
             5002,2,9002,5462,Closed Shop,Hangzhou,suspended
 
             """)
-        #expect(try cluster.mustRun(["participants", "import", file]).out .hasSuffix("2 new, 0 changed, 0 unchanged\nimported 2 merchants\n"))
+        #expect(
+            try cluster.mustRun(["participants", "import", file]).out.hasSuffix(
+                "2 new, 0 changed, 0 unchanged\nimported 2 merchants\n"))
         let listed = try cluster.mustRun(["participants", "list", "--merchants", "--csv"]).out
         #expect(listed.contains(#"5001,2,9001,5462,"Li ""Nan"", Tea","杭州",active"#), "\(listed)")
 

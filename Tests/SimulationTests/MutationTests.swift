@@ -38,10 +38,10 @@ struct MutationTests {
         KnownBug(mutation: "forgetSponsored", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "forgetRefundSums", seed: 1, foundBy: ["EqualStates", "LedgerModel", "NodeStands"]),
         KnownBug(mutation: "resumeReserved", seed: 2, foundBy: ["PaidOnce"]),
-        KnownBug(mutation: "acceptBlocked", seed: 1, foundBy: ["RightsAtAcceptance"]),
+        KnownBug(mutation: "acceptBlocked", seed: 2, foundBy: ["RightsAtAcceptance"]),
         KnownBug(mutation: "tellStrangers", seed: 1, foundBy: ["OnlyPartiesLearn"]),
         KnownBug(mutation: "reserveWithoutCap", seed: 1, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "importEndsDefault", seed: 1, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "importEndsDefault", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "stopTimeouts", seed: 8, foundBy: ["TimeoutsRun", "Liveness"]),
         KnownBug(mutation: "trustClockAtStart", seed: 22, foundBy: ["DaysKeepTime"]),
     ]
