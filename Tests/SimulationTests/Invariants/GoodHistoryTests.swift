@@ -7,10 +7,10 @@ import Testing
 /// Whatever a correct cluster goes through, the checker stays silent, and has looked at everything.
 @Suite("The checker, told of a correct cluster")
 struct GoodHistoryTests {
-    /// Nobody subscribes here, no window is cut off, no money is given back, and no payment resumed.
+    /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, and no stranger answers.
     private static let unused = [
         "HeardPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
-        "MoneyAtCentralBank", "RefundsWithinPayment", "PaidOnce",
+        "MoneyAtCentralBank", "RefundsWithinPayment", "PaidOnce", "OnlyPartiesLearn",
     ]
 
     private func expectValid(
