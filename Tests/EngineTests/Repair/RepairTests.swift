@@ -317,11 +317,13 @@ final class TestPeer {
         client = TestClient([.node(replica.node)])
         self.cluster = cluster
         self.machine = machine
+        var topology = cluster.topology
+        topology.retainedDays = machine.engine!.configuration.ledgerOptions.retainedClosedDays
         cluster.connect(
             client, to: machine.node,
             hello: Hello(
                 cluster: cluster.topology.cluster, side: .peer, replica: replica, name: "test",
-                digest: TopologyDigest(cluster.topology)))
+                digest: TopologyDigest(topology)))
     }
 
     func send(_ type: FrameType, _ body: [UInt8]) {
