@@ -69,7 +69,8 @@ extension RealProcesses {
         #expect(types == Dictionary(uniqueKeysWithValues: Metric.allCases.map { ($0.rawValue, $0.kind.rawValue) }))
         // Nothing is broken, and a node that leads no shard does not compare clocks.
         let silent = Metric.allCases.filter { !seen.isSuperset(of: $0.samples) }
-        #expect(silent.allSatisfy { [.activeFaults, .clockOffset, .shardBlocked].contains($0) }, "no values: \(silent)")
+        #expect(
+            silent.allSatisfy { [.activeFaults, .clockOffset, .shardBlocked].contains($0) }, "no values: \(silent)")
 
         try eventually("the node is ready") { try HTTP.get("/healthz", port: port).status == 200 }
         #expect(try HTTP.get("/status", port: port).headers.contains("application/json"))

@@ -1,6 +1,6 @@
 import Testing
 
-/// A bug put in on purpose, and the seed at which a sweep from 1 finds it (docs/SIMULATION.md, "A test of the tests").
+/// A bug put in on purpose, and the seed at which its search begins (docs/SIMULATION.md, "A test of the tests").
 struct KnownBug: Sendable, CustomTestStringConvertible {
     var mutation: String
     var seed: UInt64
@@ -24,7 +24,8 @@ struct MutationTests {
         KnownBug(
             mutation: "repairTruncates", seed: 8,
             foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "DoubtHasReason"]),
-        KnownBug(mutation: "cutBelowSynced", seed: 58, foundBy: ["NothingGoesBack", "DurableRecords"]),
+        KnownBug(
+            mutation: "cutBelowSynced", seed: 69, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnMajority"]),
         KnownBug(mutation: "changeMembershipEarly", seed: 113, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),

@@ -250,6 +250,9 @@ struct ScenarioTests {
         let story = run(away + days, seed: 3, seconds: 45) {
             $0.nodes = 5
             $0.replicas = 5
+            // A day is forgotten only when it is settled.
+            $0.hasSettlement = true
+            $0.schedule = 1
         }
         expectValid(story)
         let (begun, installed) = (story.lines("snapshot begins "), story.lines("snapshot in force "))
