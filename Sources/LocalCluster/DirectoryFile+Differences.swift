@@ -45,8 +45,9 @@ extension DirectoryFile {
             if !fields.isEmpty { changed += 1 }
             if case .participant(let one) = old, one.isInDefault { lines.append("\(key): stays in default") }
         }
-        let same = changes.count - added - changed
-        return lines + ["\(changes.count.counted("row")): \(added) new, \(changed) changed, \(same) unchanged"]
+        let counts =
+            "\(added.grouped) new, \(changed.grouped) changed, \((changes.count - added - changed).grouped) unchanged"
+        return lines + ["\(changes.count.counted("row")): \(counts)"]
     }
 
     private static func byKey(_ records: [DirectoryChange]) -> [String: DirectoryChange] {
