@@ -13,7 +13,8 @@ public struct FeedFilter: OptionSet, Hashable, Sendable {
     public static let instructed = FeedFilter(rawValue: 4)
     /// Payments that wait for the participant's answer, and how they ended if they were not accepted.
     public static let questions = FeedFilter(rawValue: 8)
-    /// Every reservation of the participant's money, whomever it asks, and how it ended if it was not accepted.
+    /// Every reservation of the participant's money, whomever it asks, and how it ended if it was not accepted. As with
+    /// questions, an end by the sender's `queryOrVoid` is not told.
     public static let reservations = FeedFilter(rawValue: 16)
     /// What became of payments.
     public static let results: FeedFilter = [.debits, .credits, .instructed]

@@ -15,7 +15,7 @@ struct SubscribeCommand: ParsableCommand {
         discussion: """
             These are the payments that it pays, receives or has instructed. With --questions, the command also shows \
             what a bank hears: the payments that wait for its answer, every reservation of its money, and how they \
-            ended.
+            ended. If the sender makes a payment void, the bank does not hear of it.
 
             At the end, the command says how to continue from the same place. With --json, each payment has a \
             'cursor' that --from takes.
