@@ -1,4 +1,4 @@
-// The console's page (docs/decisions/0016-console.md). The server draws everything. This script puts the parts in their
+// The console's page (docs/internals/decisions/0016-console.md). The server draws everything. This script puts the parts in their
 // place, opens the dialog with the faults, and sends orders.
 
 const part = id => document.getElementById(id);

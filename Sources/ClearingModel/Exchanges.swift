@@ -1,4 +1,4 @@
-// Two payments exchange one currency for another. docs/PROTOCOL.md, "Exchanging currencies", lists their fields.
+// Two payments exchange one currency for another. docs/reference/protocol.md, "Exchanging currencies", lists their fields.
 //
 //   price      payer, in CNY ──▶ FX provider, in CNY      asks the provider, and says what the payee gets
 //   delivery   FX provider, in EUR ──▶ payee              asks the provider too, and names the price

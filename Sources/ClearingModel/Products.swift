@@ -1,5 +1,5 @@
 // Some kinds of records have a related id, or fields that mean something else than in a plain payment.
-// docs/PROTOCOL.md, "Products", lists them.
+// docs/reference/protocol.md, "Products", lists them.
 
 extension Instruction {
     /// Gives back a part of an accepted payment, or all of it. The money goes to the account that has paid.

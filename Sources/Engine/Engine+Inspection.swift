@@ -11,7 +11,7 @@ public struct GroupInspection: Equatable, Sendable {
     /// The last committed entry and the last applied entry.
     public var commit: LogIndex
     public var applied: LogIndex
-    /// A hash over all applied entries (docs/ENTRIES.md). 0 for the directory, which has no such hash.
+    /// A hash over all applied entries (docs/reference/entries.md). 0 for the directory, which has no such hash.
     public var runningHash: UInt64
     /// The directory version that the group has applied completely.
     public var directoryVersion: DirectoryVersion

@@ -41,7 +41,7 @@ struct Shares {
 }
 
 extension Engine {
-    /// How full each shared limit of the engine is, from 0 to 1. The names are those of docs/OPERATIONS.md.
+    /// How full each shared limit of the engine is, from 0 to 1. The names are those of docs/operating/runbook.md.
     /// O(shards × accounts), so too slow for every turn.
     public var limitFills: [(name: String, fill: Double)] {
         [

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// One fault, as a scenario, a command or a button causes it. The catalogue is in docs/CHAOS.md.
+/// One fault, as a scenario, a command or a button causes it. The catalogue is in docs/operating/chaos.md.
 public enum Fault: Hashable, Sendable {
     /// The processes end at once. They start again when the fault is over.
     case kill(Target)

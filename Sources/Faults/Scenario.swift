@@ -1,4 +1,4 @@
-/// A test of a cluster under load: what is broken, when, and what is expected. docs/CHAOS.md has the file format.
+/// A test of a cluster under load: what is broken, when, and what is expected. docs/operating/chaos.md has the file format.
 ///
 ///     load ──▶ calm (`Load.steady`) ──▶ faults, each with its beginning and its end ──▶ everything heals ──▶ audit
 ///

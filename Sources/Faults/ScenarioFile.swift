@@ -2,7 +2,7 @@ import ClearingModel
 import Settings
 import Text
 
-/// Reads scenarios, which are YAML. docs/CHAOS.md describes the format by example.
+/// Reads scenarios, which are YAML. docs/operating/chaos.md describes the format by example.
 public enum ScenarioFile {
     private static let example = """
         version: 1

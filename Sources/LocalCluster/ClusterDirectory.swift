@@ -37,7 +37,7 @@ public struct ClusterDirectory: Hashable, Sendable {
     public func nodeFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.yaml" }
     public func dataDirectory(_ node: NodeID) -> String { "\(nodeDirectory(node))/data" }
     func hasData(_ node: NodeID) -> Bool { !(FileStore.names(dataDirectory(node)) ?? []).isEmpty }
-    /// Whether the node has begun its log, the segments of docs/LOG.md.
+    /// Whether the node has begun its log, the segments of docs/reference/log.md.
     func hasLog(_ node: NodeID) -> Bool {
         (FileStore.names(dataDirectory(node)) ?? []).contains { $0.hasPrefix("segment-") }
     }
@@ -78,7 +78,7 @@ public struct ClusterDirectory: Hashable, Sendable {
     }
 
     /// Whether the nodes run on other machines. Then this machine knows them only through their answers
-    /// (docs/OPERATIONS.md, "Not on one machine").
+    /// (docs/operating/runbook.md, "Not on one machine").
     public func isElsewhere() throws(LaunchError) -> Bool {
         let isOneMachine = try topology().isOneMachine
         return try state().running.isEmpty && !isOneMachine

@@ -30,7 +30,7 @@ extension Launcher {
         if !elsewhere.isEmpty {
             faults.append(
                 "not IP addresses of this machine: \(elsewhere.joined(separator: ", ")). 'suanpan cluster create' "
-                    + "makes the files for other machines. docs/OPERATIONS.md, \"Not on one machine\", says how to "
+                    + "makes the files for other machines. docs/operating/runbook.md, \"Not on one machine\", says how to "
                     + "start their nodes")
         }
         if !faults.isEmpty { throw .configuration(faults.joined(separator: "\n")) }

@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// Sizes, magic numbers and small helpers for all file formats. docs/LOG.md describes these formats.
+/// Sizes, magic numbers and small helpers for all file formats. docs/reference/log.md describes these formats.
 enum Layout {
     static let alignment = Limits.groupAlignment
     /// A device loses at least this many bytes at a time.

@@ -21,7 +21,7 @@ import Raft
 ///
 ///  append ──▶ ShardLog, StagedRecords ──▶ flush ──▶ GroupsInFlight: write, sync ──▶ .durable(through:)
 /// ```
-/// docs/LOG.md describes every byte. The log is not thread-safe, so only one thread may use it at a time.
+/// docs/reference/log.md describes every byte. The log is not thread-safe, so only one thread may use it at a time.
 public struct NodeLog {
     /// The version in the headers of all files. It changes with every format in the directory, also with
     /// `EntryHeader.schema`. Groups have their own version.

@@ -97,7 +97,7 @@ extension Alert {
         Alert(
             name: "LimitFull", severity: .warning, condition: "suanpan_limit_fill_ratio > 0.8", lasts: "1m",
             summary: "Clients nearly fill the limit {{ $labels.limit }} of node {{ $labels.node }}.",
-            remedy: "Look the limit up in docs/OPERATIONS.md: What clients may use."),
+            remedy: "Look the limit up in docs/operating/runbook.md: What clients may use."),
     ]
 
     private static let nodes = [

@@ -8,7 +8,7 @@ struct Alert: Sendable {
         case warning
     }
 
-    /// In Prometheus, "Suanpan" stands before it. docs/OPERATIONS.md has a row with this name.
+    /// In Prometheus, "Suanpan" stands before it. docs/operating/runbook.md has a row with this name.
     let name: String
     let severity: Severity
     /// In PromQL.

@@ -50,7 +50,7 @@ extension Dashboard {
         Panel(
             title: "Refused requests a second", form: .areas,
             series: ["{{reason}}": "sum by (reason) (rate(suanpan_refusals_total\(here)[\(interval)])) > 0"],
-            help: "Nothing was decided. docs/OPERATIONS.md explains the reasons: \"Payments are refused\"."),
+            help: "Nothing was decided. docs/operating/runbook.md explains the reasons: \"Payments are refused\"."),
         Panel(
             title: "Fill of shared limits", unit: "percentunit", alarm: .from(0.8),
             series: ["{{limit}}": "max by (limit) (suanpan_limit_fill_ratio\(here))"],

@@ -39,7 +39,7 @@ public enum PrometheusFiles {
                         annotations:
                           summary: \(alert.summary.json)
                           remedy: \(complete(remedy).json)
-                          runbook: "docs/OPERATIONS.md#\(alert.name)"
+                          runbook: "docs/operating/runbook.md#\(alert.name)"
 
                 """
         }

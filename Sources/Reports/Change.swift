@@ -30,7 +30,7 @@ public struct Change: Sendable {
 
     public var effect: Effect {
         let larger = max(first, second)
-        // Results of the same program differ by up to a third (docs/PERFORMANCE.md).
+        // Results of the same program differ by up to a third (docs/concepts/performance.md).
         let isNoise = aim != .zero && larger.isFinite && abs(second - first) <= larger / 3
         if first == second || isNoise { return .same }
         return (second < first) == (aim != .high) ? .better : .worse

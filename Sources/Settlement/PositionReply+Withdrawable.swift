@@ -2,7 +2,7 @@ import ClearingModel
 import Wire
 
 extension PositionReply {
-    /// How much the participant can withdraw now, by the rules of docs/ENTRIES.md, "Cash".
+    /// How much the participant can withdraw now, by the rules of docs/reference/entries.md, "Cash".
     ///
     /// `nil` = the reply does not tell it. The participant is indirect, or it sponsors others. Their payments count
     /// too, and are in other replies.

@@ -8,7 +8,7 @@ public enum WindowOrder: Hashable, Sendable {
     case cutOff(WindowID)
     /// The central bank has booked this window. It must be the one after the last settled window, and not open.
     ///
-    /// `digest` names what was booked: it is a hash of the reports of all shards (docs/ENTRIES.md, "Hashes").
+    /// `digest` names what was booked: it is a hash of the reports of all shards (docs/reference/entries.md, "Hashes").
     case settled(WindowID, digest: UInt64)
     /// The leader of the directory cuts off by itself: at midnight of the calendar, and then every so many seconds.
     /// 0 = only by hand.

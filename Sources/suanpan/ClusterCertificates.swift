@@ -17,7 +17,7 @@ struct ClusterCertificates: ParsableCommand {
             """,
         discussion: """
             After each change, the nodes read their files again, and the command waits for them. Payments continue. \
-            Nodes on other machines need the new files first: docs/OPERATIONS.md, "Certificates", says which.
+            Nodes on other machines need the new files first: docs/operating/runbook.md, "Certificates", says which.
 
             The column 'authority' tells authorities apart. While one replaces another, there are two of them.
 

@@ -7,7 +7,7 @@ struct ClusterCreate: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create",
         abstract: "Make the topology, certificates and node files of a new cluster, and start nothing.",
-        discussion: "For nodes on several machines, docs/OPERATIONS.md says what to copy where.")
+        discussion: "For nodes on several machines, docs/operating/runbook.md says what to copy where.")
 
     @OptionGroup var location: DirectoryOptions
     @OptionGroup var cluster: NewClusterOptions
@@ -28,7 +28,7 @@ struct ClusterCreate: ParsableCommand {
         try launcher.create(request, isForHere: false)
         let next =
             try directory.isElsewhere()
-            ? "docs/OPERATIONS.md, \"Not on one machine\", says what to copy to which machine"
+            ? "docs/operating/runbook.md, \"Not on one machine\", says what to copy to which machine"
             : "'suanpan cluster up\(directory.flag)' starts it"
         Console.out("the cluster's files are in \(directory.root). \(next)")
     }

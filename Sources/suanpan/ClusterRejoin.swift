@@ -70,7 +70,7 @@ struct ClusterRejoin: ParsableCommand {
         if try launcher.directory.isElsewhere() {
             throw LaunchError.usage(
                 "node \(node) runs on another machine: prepare its new disk there, start it, and give this command its "
-                    + "--incarnation (docs/OPERATIONS.md, \"Not on one machine\")")
+                    + "--incarnation (docs/operating/runbook.md, \"Not on one machine\")")
         }
         let goesOn = try launcher.checkRejoin(id, wipe: wipe)
         if !asFault { try launcher.takeFromFaults([id]) }

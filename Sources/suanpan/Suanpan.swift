@@ -8,7 +8,7 @@ struct Suanpan: ParsableCommand {
         discussion: """
             Every command that shows data prints it as JSON with --json: 'suanpan audit --json > audit.json'.
 
-            In bash, this line lets the Tab key complete commands (docs/OPERATIONS.md has it for zsh):
+            In bash, this line lets the Tab key complete commands (docs/operating/runbook.md has it for zsh):
               source <(suanpan --generate-completion-script bash)
 
             Exit codes: 0 ok or valid, 1 failed or invalid, 2 unknown, 3 void (the generator was the limit), \

@@ -5,7 +5,7 @@ import Wire
 
 // Streams of credits that start again.
 extension AuditedCluster {
-    /// The section that restarts the credits to a shard, byte by byte as in docs/ENTRIES.md.
+    /// The section that restarts the credits to a shard, byte by byte as in docs/reference/entries.md.
     static func restart(to destination: Int, number: UInt64) -> [UInt8] {
         [6, 0, 0, 0, 8, 0, 0, 0, UInt8(destination), 0, 0, 0, UInt8(number), 0, 0, 0]
     }

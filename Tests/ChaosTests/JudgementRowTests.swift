@@ -2,7 +2,7 @@ import Chaos
 import Faults
 import Testing
 
-/// The definitions of docs/CHAOS.md, with figures at their edges.
+/// The definitions of docs/operating/chaos.md, with figures at their edges.
 @Suite("What a fault has done")
 struct JudgementRowTests {
     private func row(_ change: (inout RunRecord) -> Void) -> Judgement.Row { JudgementSample.judged(change).rows[0] }

@@ -210,7 +210,7 @@ extension LocalCluster {
             authority: authority, issued: try authority.issue([holder], cluster: id, validity: .days(-1, 1)))
     }
 
-    /// A client's hello, by docs/PROTOCOL.md.
+    /// A client's hello, by docs/reference/protocol.md.
     func hello(_ cluster: ClusterID) -> [UInt8] {
         func bytes(_ value: some FixedWidthInteger) -> [UInt8] { withUnsafeBytes(of: value.littleEndian, Array.init) }
         let version = UInt16(FrameHeader.version)

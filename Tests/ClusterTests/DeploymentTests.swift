@@ -37,9 +37,9 @@ extension RealProcesses {
         let unit = Self.settings(cluster.text("../systemd/suanpan-node@.service"))
         let start = try #require(unit["ExecStart"]).split(separator: " ").map(String.init)
         #expect(start[0] == "/usr/local/bin/suanpan")
-        // The node file stands where docs/OPERATIONS.md puts it.
+        // The node file stands where docs/operating/runbook.md puts it.
         let config = try #require(start.last)
-        let manual = try String(contentsOfFile: "\(Self.repository)/docs/OPERATIONS.md", encoding: .utf8)
+        let manual = try String(contentsOfFile: "\(Self.repository)/docs/operating/runbook.md", encoding: .utf8)
         #expect(manual.contains(config.replacingOccurrences(of: "%i", with: "3")))
         #expect(unit["ReadWritePaths"] == "/var/lib/suanpan")
 

@@ -38,7 +38,7 @@ struct MonitoringTests {
 
     /// Each alert links to its row.
     @Test func theManualExplainsEveryAlert() throws {
-        let rows = try text("docs/OPERATIONS.md").matches(of: /\| <a name="([A-Za-z]+)">([A-Za-z]+)<\/a> \|/)
+        let rows = try text("docs/operating/runbook.md").matches(of: /\| <a name="([A-Za-z]+)">([A-Za-z]+)<\/a> \|/)
         #expect(rows.allSatisfy { $0.1 == $0.2 })
         #expect(rows.map { String($0.1) }.sorted() == Self.names.sorted())
         let links = Self.alerts.matches(of: /"docs\/OPERATIONS\.md#([A-Za-z]+)"/).map { String($0.1) }

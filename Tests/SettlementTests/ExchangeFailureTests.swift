@@ -137,7 +137,7 @@ private struct Trial {
     }
 }
 
-/// Decides the records of an exchange as docs/ENTRIES.md says.
+/// Decides the records of an exchange as docs/reference/entries.md says.
 private struct ModelLedger {
     private struct Payment {
         /// The last record that has decided something.

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Finds its way in a segment's bytes by docs/LOG.md, so that tests can damage what they mean to damage.
+/// Finds its way in a segment's bytes by docs/reference/log.md, so that tests can damage what they mean to damage.
 public struct SegmentAnatomy {
     public struct Group {
         public var offset: Int

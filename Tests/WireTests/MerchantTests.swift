@@ -25,7 +25,7 @@ struct MerchantTests {
         }
     }
 
-    @Test("are looked up as docs/PROTOCOL.md says")
+    @Test("are looked up as docs/reference/protocol.md says")
     func example() throws {
         var writer = WireWriter()
         DirectoryListRequest(.merchants, cursor: 5_000, maximumItems: 1).encode(request: 14, into: &writer)

@@ -3,15 +3,15 @@ import Foundation
 import Testing
 import Wire
 
-/// Holds the examples and tables of docs/PROTOCOL.md against the code.
-@Suite("docs/PROTOCOL.md")
+/// Holds the examples and tables of docs/reference/protocol.md against the code.
+@Suite("docs/reference/protocol.md")
 struct ProtocolDocumentTests {
     let text: String
 
     init() throws {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
-        text = try String(contentsOf: root.appendingPathComponent("docs/PROTOCOL.md"), encoding: .utf8)
+        text = try String(contentsOf: root.appendingPathComponent("docs/reference/protocol.md"), encoding: .utf8)
     }
 
     /// The bytes of the block that begins with "```hex NAME".

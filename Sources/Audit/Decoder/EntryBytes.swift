@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The first 64 bytes of a data entry's payload (docs/ENTRIES.md, "Header").
+/// The first 64 bytes of a data entry's payload (docs/reference/entries.md, "Header").
 struct EntryHead {
     static let size = 64
     /// Also the schema of states and of parts of the index.

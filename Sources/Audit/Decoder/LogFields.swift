@@ -1,6 +1,6 @@
 import ClearingModel
 
-// The fixed structures in a node's data directory. They are decoded from the description in docs/LOG.md alone.
+// The fixed structures in a node's data directory. They are decoded from the description in docs/reference/log.md alone.
 
 /// A place in a node's log: segment number × 2³² + offset.
 struct LogPlace: Comparable, CustomStringConvertible {
@@ -116,7 +116,7 @@ struct GroupHeader {
     }
 }
 
-/// One record of the log, without its payload. docs/LOG.md describes the fields.
+/// One record of the log, without its payload. docs/reference/log.md describes the fields.
 public struct WrittenRecord: Sendable {
     static let size = 64
 

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// A record in an entry, field by field (docs/PROTOCOL.md, "submit").
+/// A record in an entry, field by field (docs/reference/protocol.md, "submit").
 struct RecordBytes {
     /// What does not belong to the body: the act in word 5, and bytes 54 and 55 in word 6.
     private static let actBits: UInt64 = 0x00E0_0000_0000_0000

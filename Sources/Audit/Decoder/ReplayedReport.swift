@@ -34,7 +34,7 @@ public struct ReplayedRow: Hashable, Sendable {
 public struct ReplayedReport: Hashable, Sendable {
     public let window: WindowID
     public let rows: [ReplayedRow]
-    /// Of all bytes of the report, as defined in docs/ENTRIES.md.
+    /// Of all bytes of the report, as defined in docs/reference/entries.md.
     public let hash: UInt64
 
     init(window: WindowID, rows: [ReplayedRow], key: SipKey) {

@@ -47,7 +47,7 @@ public struct DurableVote: Hashable, Sendable {
     public init() {}
 }
 
-/// The log of one shard, as the records of one node describe it (docs/LOG.md, "Replaying").
+/// The log of one shard, as the records of one node describe it (docs/reference/log.md, "Replaying").
 struct ReplicaLog {
     /// If a gap has more entries than this, the record is broken.
     static let maximumGap: UInt64 = 1 << 26
@@ -172,7 +172,7 @@ struct ReplicaLog {
 
     /// A record tells that the log ends at `index` with an entry of this term. If the last entry here has another term,
     /// then a truncation and the entries after it were lost. All entries that are not known to be committed may then be
-    /// wrong (docs/LOG.md, "Replaying").
+    /// wrong (docs/reference/log.md, "Replaying").
     private mutating func end(at index: UInt64, _ term: UInt64) -> Bool {
         if index < last { truncate(from: index + 1, after: term) }
         if isStarted, endTerm != term { distrust(through: last) }

@@ -33,7 +33,7 @@ final class FileWindow {
     }
 }
 
-/// Reads the groups of one segment in order, without the segment's table (docs/LOG.md, "Scanning a segment without its
+/// Reads the groups of one segment in order, without the segment's table (docs/reference/log.md, "Scanning a segment without its
 /// table").
 ///
 /// It keeps its position and continues there when the file has grown.

@@ -39,7 +39,7 @@ public struct AuditInput: Sendable {
 ///                                                     └─ RefundCheck: was more refunded than paid?
 /// ```
 /// The audit shares only `ClearingModel` and the checksum with the program that wrote the logs. It reads the formats as
-/// docs/LOG.md and docs/ENTRIES.md describe them. It does not write, lock or create anything.
+/// docs/reference/log.md and docs/reference/entries.md describe them. It does not write, lock or create anything.
 public enum Auditor {
     /// Audits a live or stopped cluster. The directories are read twice. The second reading is needed on a live
     /// cluster: it completes the data that the first one needs (see `Replay`).

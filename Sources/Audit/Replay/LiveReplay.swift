@@ -94,7 +94,7 @@ public final class LiveReplay {
 
     // MARK: Results of the model
 
-    /// The running hash after the last applied entry, as defined in docs/ENTRIES.md.
+    /// The running hash after the last applied entry, as defined in docs/reference/entries.md.
     public func runningHash(of shard: ShardID) -> UInt64 { shard.isDirectory ? 0 : model(shard).runningHash }
 
     /// The record at a place; `nil` if no applied entry has it.

@@ -122,7 +122,7 @@ extension ShardModel {
     }
 }
 
-/// The rules for one record, in the order of docs/ENTRIES.md.
+/// The rules for one record, in the order of docs/reference/entries.md.
 struct RecordRule {
     /// A daily sum to which a payment belongs.
     private struct Cap {

@@ -1,6 +1,6 @@
 import ClearingModel
 
-// Streams of credits that begin again (docs/decisions/0015-credits-start-again.md).
+// Streams of credits that begin again (docs/internals/decisions/0015-credits-start-again.md).
 
 extension ShardModel.Outgoing {
     /// Begins again. The credits of unconfirmed batches leave again after the totals, so they are not in the totals.

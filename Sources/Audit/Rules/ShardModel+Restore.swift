@@ -1,6 +1,6 @@
 import ClearingModel
 
-// If the oldest entries are deleted, the replay starts from the state of a checkpoint (docs/ENTRIES.md, "State"). The
+// If the oldest entries are deleted, the replay starts from the state of a checkpoint (docs/reference/entries.md, "State"). The
 // audit cannot check what happened before, and the report says so.
 
 extension ByteReader {

@@ -1,7 +1,7 @@
 import ClearingModel
 
 extension ShardModel {
-    /// docs/ENTRIES.md, "The time shift".
+    /// docs/reference/entries.md, "The time shift".
     func shiftTimeouts(by shift: Int64) {
         func add(to time: inout UInt64) {
             let sum = Int128(time) + Int128(shift)

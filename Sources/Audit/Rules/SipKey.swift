@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// SipHash-1-3 (Aumasson and Bernstein, 2012). Credit batches and fingerprints use it (docs/ENTRIES.md).
+/// SipHash-1-3 (Aumasson and Bernstein, 2012). Credit batches and fingerprints use it (docs/reference/entries.md).
 ///
 /// This code is separate from the ledger's, so that an error in one of them is noticed.
 struct SipKey {

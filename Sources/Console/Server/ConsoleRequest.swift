@@ -24,7 +24,7 @@ struct ConsoleRefusal: Error {
     }
 }
 
-/// What a request asks for. The table in docs/decisions/0016-console.md has the whole list.
+/// What a request asks for. The table in docs/internals/decisions/0016-console.md has the whole list.
 enum ConsoleRequest {
     case page
     case style

@@ -19,7 +19,7 @@ public struct ConsoleLimits: Sendable {
     public init() {}
 }
 
-/// The web page on which people watch a cluster and break it. docs/decisions/0016-console.md lists the requests.
+/// The web page on which people watch a cluster and break it. docs/internals/decisions/0016-console.md lists the requests.
 ///
 /// ```
 ///  browser ──▶ ConsoleConnection ──▶ ConsoleService ──questions, orders──▶ ConsoleSource

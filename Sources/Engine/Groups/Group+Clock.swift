@@ -2,7 +2,7 @@ import ClearingModel
 import Raft
 import Wire
 
-/// When a leader may use its clock (docs/decisions/0019-timeouts-and-clocks.md).
+/// When a leader may use its clock (docs/internals/decisions/0019-timeouts-and-clocks.md).
 extension Group {
     var lastLedgerTime: WallTime { clearing?.ledger.lastLedgerTime ?? directory!.ledger.lastLedgerTime }
 

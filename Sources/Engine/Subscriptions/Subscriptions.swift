@@ -4,7 +4,7 @@ import Ledger
 import Raft
 import Wire
 
-/// Tells participants and regulators of payments, and banks of questions. docs/decisions/0010-subscriptions.md says why
+/// Tells participants and regulators of payments, and banks of questions. docs/internals/decisions/0010-subscriptions.md says why
 /// it works like this.
 ///
 /// ```

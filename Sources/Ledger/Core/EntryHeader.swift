@@ -3,7 +3,7 @@ import Wire
 
 /// The first 64 bytes of every data entry's payload. They contain what the shard adds to the submitted records.
 ///
-/// Integers are little endian; docs/ENTRIES.md has the table. After the header come `recordCount` records of 128 bytes
+/// Integers are little endian; docs/reference/entries.md has the table. After the header come `recordCount` records of 128 bytes
 /// each. Then come `sectionCount` sections, which have `sectionBytes` bytes together. Nothing else follows.
 public struct EntryHeader: Hashable, Sendable {
     public static let size = 64

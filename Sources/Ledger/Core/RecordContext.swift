@@ -58,7 +58,7 @@ struct RecordContext {
         return flags &- 1 < 2 && time &- 1 < UInt64(Limits.longestTimeout)
     }
 
-    /// Changes nothing. The first rule that applies gives the outcome. docs/ENTRIES.md, "Records", lists the rules in
+    /// Changes nothing. The first rule that applies gives the outcome. docs/reference/entries.md, "Records", lists the rules in
     /// their order.
     ///
     /// - Parameter needsAmount: whether the amount must not be 0.

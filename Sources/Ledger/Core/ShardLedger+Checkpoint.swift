@@ -25,7 +25,7 @@ extension ShardLedger {
     /// A hash of the whole encoded state. The state has only the counts and digests of the index. Cost: O(state).
     public var stateHash: UInt64 { hashKey.hash(encodeState()) }
 
-    /// Encodes the state. All replicas produce the same bytes. docs/ENTRIES.md, "State", describes them.
+    /// Encodes the state. All replicas produce the same bytes. docs/reference/entries.md, "State", describes them.
     public func encodeState() -> Slab {
         let reportBytes = reports.reduce(0) { $0 + $1.bytes.count }
         let paymentBytes = reservations.count * 145 + refunds.count * RefundSums.rowBytes

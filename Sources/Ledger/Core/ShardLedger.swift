@@ -50,7 +50,7 @@ public struct LedgerOptions: Hashable, Sendable {
 ///
 /// The same entries give the same state on every replica, byte for byte (`stateHash`). For this reason the ledger never
 /// reads a clock, a disk or a random source. The ledger is a class with one owner and is never copied, because the
-/// index is large. docs/ENTRIES.md has the rules and the formats.
+/// index is large. docs/reference/entries.md has the rules and the formats.
 public final class ShardLedger {
     public let shard: ShardID
     public let cluster: ClusterID

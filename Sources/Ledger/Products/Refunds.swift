@@ -145,7 +145,7 @@ struct RefundSums {
 
     // MARK: State
 
-    /// docs/ENTRIES.md, "State", describes the bytes.
+    /// docs/reference/entries.md, "State", describes the bytes.
     func encode(into writer: inout WireWriter) {
         writer.u32(UInt32(count))
         // There may be thousands of rows, so they are copied in one piece.

@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-// The reservations in an encoded state. docs/ENTRIES.md, "State", describes the bytes.
+// The reservations in an encoded state. docs/reference/entries.md, "State", describes the bytes.
 extension ShardLedger {
     func encodeReservations(_ writer: inout WireWriter) {
         writer.u32(UInt32(reservations.count))

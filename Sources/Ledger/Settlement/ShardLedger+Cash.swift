@@ -8,7 +8,7 @@ import ClearingModel
 // pay 110. But if it withdrew more than 20, it could not settle window 1.
 
 extension ShardLedger {
-    /// Decides a deposit or a withdrawal. docs/ENTRIES.md, "Cash", lists the rules in their order.
+    /// Decides a deposit or a withdrawal. docs/reference/entries.md, "Cash", lists the rules in their order.
     func decideCash(_ record: Instruction) -> Outcome {
         if record.amount == 0 { return .amountZero }
         if record.amount > Limits.maximumAmount { return .amountOverLimit }

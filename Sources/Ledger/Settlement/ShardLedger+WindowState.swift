@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-// The windows in an encoded state. docs/ENTRIES.md, "State", describes the bytes.
+// The windows in an encoded state. docs/reference/entries.md, "State", describes the bytes.
 extension ShardLedger {
     func encodeWindows(_ writer: inout WireWriter) {
         writer.id(windowState.open)

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Damage before a synced address is corruption, and never a torn tail (docs/LOG.md, "Scanning a segment").
+/// Damage before a synced address is corruption, and never a torn tail (docs/reference/log.md, "Scanning a segment").
 struct DurableRecords: Invariant {
     static let rule =
         "synced data is never overwritten, and every group is written completely and with correct checksums (LOG.md)"

@@ -41,7 +41,7 @@ public struct FeedInterest: Sendable, CustomStringConvertible {
 struct HeardPayments: Invariant {
     static let rule =
         "a subscriber hears each payment that concerns it, once and in the order of the log, whatever replica tells "
-        + "it; only a question that is over may be missing (docs/PROTOCOL.md, \"Subscriptions\")"
+        + "it; only a question that is over may be missing (docs/reference/protocol.md, \"Subscriptions\")"
     private(set) var tally = Tally()
     /// How many closed business days the cluster keeps.
     private let closedDays: Int

@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// With rules A and B of the ledger (docs/ENTRIES.md), a participant that may owe nothing cannot fail its settlement.
+/// With rules A and B of the ledger (docs/reference/entries.md), a participant that may owe nothing cannot fail its settlement.
 /// Rule A: no credit of a later window counts early. Rule B: a withdrawal leaves enough for each window.
 struct PrefundedOnly: Invariant {
     static let rule = "a participant whose limit was always 0 never has a due, and never less than 0 available"

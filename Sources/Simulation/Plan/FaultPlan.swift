@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// All kinds of faults that the simulator causes on purpose (see docs/SIMULATION.md). A kind that means the same as one
+/// All kinds of faults that the simulator causes on purpose (see docs/internals/simulation.md). A kind that means the same as one
 /// in scenarios has its name (`Fault.Kind`).
 ///
 /// The order of the cases decides what a seed draws.

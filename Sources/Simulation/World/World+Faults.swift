@@ -251,7 +251,7 @@ extension World {
 
     /// Chooses other nodes whose disks may be damaged or wiped, but only after the present ones are completely
     /// repaired. So only a minority of replicas is ever affected at the same time
-    /// (docs/decisions/0003-fault-budget.md).
+    /// (docs/internals/decisions/0003-fault-budget.md).
     private func moveVictims(_ fault: PlannedFault) {
         var random = SeededRandom(seed: fault.seed ^ 0x71C7_1A50)
         guard !parameters.isBeyondBudget, random.oneIn(2), victims.allSatisfy({ isWhole(machines[$0]) }) else { return }

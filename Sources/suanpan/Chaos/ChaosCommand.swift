@@ -15,7 +15,7 @@ struct ChaosCommand: ParsableCommand {
             For example, this kills the busiest node three times, and writes a report:
               suanpan chaos run cluster/scenarios/leader-killed-under-load.yaml
 
-            docs/CHAOS.md explains faults, scenarios and reports.
+            docs/operating/chaos.md explains faults, scenarios and reports.
             """,
         subcommands: [ChaosRunCommand.self, ChaosPlan.self, ChaosCheck.self, ChaosDoctor.self])
 }

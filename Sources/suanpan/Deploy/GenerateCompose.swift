@@ -8,7 +8,7 @@ import Text
 struct GenerateCompose: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "compose", abstract: "Write a file for Docker Compose: all nodes on this machine, in containers.",
-        discussion: "docs/OPERATIONS.md, \"Docker Compose\", says which addresses the nodes need.")
+        discussion: "docs/operating/runbook.md, \"Docker Compose\", says which addresses the nodes need.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {

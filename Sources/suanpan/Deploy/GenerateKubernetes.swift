@@ -8,7 +8,7 @@ struct GenerateKubernetes: ParsableCommand {
         commandName: "kubernetes", abstract: "Write files for Kubernetes: one StatefulSet for each data centre.",
         discussion: """
             The nodes' addresses must be the names of their pods. If they are not, the command shows the lines for the \
-            topology file. docs/OPERATIONS.md, "Kubernetes", says what to type.
+            topology file. docs/operating/runbook.md, "Kubernetes", says what to type.
             """)
     @OptionGroup var options: GenerateOptions
     @Option(help: "The container image, with its registry. Default: suanpan:VERSION") var image: String?

@@ -5,7 +5,7 @@ import LocalCluster
 struct GenerateSystemd: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "systemd", abstract: "Write a unit file, and the file of each node.",
-        discussion: "docs/OPERATIONS.md, \"Not on one machine\", says what to copy to which machine.")
+        discussion: "docs/operating/runbook.md, \"Not on one machine\", says what to copy to which machine.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {

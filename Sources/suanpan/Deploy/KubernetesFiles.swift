@@ -155,7 +155,7 @@ struct KubernetesFiles {
                   containers:
                     - name: node
                       image: \(image.json)
-                      # A new disk waits for an operator, who prepares it (docs/OPERATIONS.md). Nothing does this by
+                      # A new disk waits for an operator, who prepares it (docs/operating/runbook.md). Nothing does this by
                       # itself: a node that has lost its disk must not come back as the same replica.
                       command: \(["sh", "-c", start].json)
                       env:
@@ -179,7 +179,7 @@ struct KubernetesFiles {
                     name: disk
                   spec:
                     accessModes: [ReadWriteOnce]
-                    # docs/OPERATIONS.md, "How long payments are kept", says how much your payments need.
+                    # docs/operating/runbook.md, "How long payments are kept", says how much your payments need.
                     resources:
                       requests: {storage: 100Gi}
 

@@ -8,7 +8,7 @@ import Monitoring
 struct GeneratePrometheus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prometheus", abstract: "Write prometheus.yml: Prometheus collects the metrics of all nodes.",
-        discussion: "docs/OPERATIONS.md, \"Alarms\", says how to use it.")
+        discussion: "docs/operating/runbook.md, \"Alarms\", says how to use it.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -23,7 +23,7 @@ struct GeneratePrometheus: ParsableCommand {
 struct GenerateAlerts: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "alerts", abstract: "Write alerts.yml: when Prometheus calls somebody, and what to do then.",
-        discussion: "docs/OPERATIONS.md, \"Alarms\", explains each alert.")
+        discussion: "docs/operating/runbook.md, \"Alarms\", explains each alert.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -41,7 +41,7 @@ struct GenerateAlerts: ParsableCommand {
 struct GenerateGrafana: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "grafana", abstract: "Write grafana.json: a dashboard for Grafana's import dialog.",
-        discussion: "docs/OPERATIONS.md, \"Alarms\", says how to use it.")
+        discussion: "docs/operating/runbook.md, \"Alarms\", says how to use it.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {

@@ -19,7 +19,7 @@ struct PlanCommand: ParsableCommand {
             The result stays in a file. It answers new questions without a new measurement:
               suanpan plan --from RUN.json --growth 50%
 
-            docs/PLANNING.md explains the flags and the answer.
+            docs/operating/capacity-planning.md explains the flags and the answer.
 
             Exit codes: 0 enough for --peak, 1 not enough, 2 the results differ too much or the run ended early, \
             3 void (the cluster carries at least this much), 130 interrupted. Ctrl-C prints what is known so far.

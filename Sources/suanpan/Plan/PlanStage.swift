@@ -16,7 +16,7 @@ final class PlanStage {
     static let shape = Scenario.Cluster()
     /// The nodes together may use this part of the processors. The rest is for the load, and for the kernel's own work.
     private static let nodesPart = 0.7
-    /// What a payment takes on each node that keeps it, with a reserve (docs/PERFORMANCE.md).
+    /// What a payment takes on each node that keeps it, with a reserve (docs/concepts/performance.md).
     private static let bytesPerPayment = (disk: 220.0, memory: 35.0)
     private static let memoryReserve = 512.0 * 1_048_576
 

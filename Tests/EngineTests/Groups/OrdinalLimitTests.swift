@@ -20,7 +20,7 @@ struct OrdinalLimitTests {
         withUnsafeBytes(of: value.littleEndian) { bytes.replaceSubrange(offset..<offset + $0.count, with: $0) }
     }
 
-    /// Changes the next ordinal in a checkpoint's state, and the checksums over it (docs/LOG.md, docs/ENTRIES.md).
+    /// Changes the next ordinal in a checkpoint's state, and the checksums over it (docs/reference/log.md, docs/reference/entries.md).
     private func setNextOrdinal(_ ordinal: UInt64, _ bytes: inout [UInt8]) {
         put(ordinal, &bytes, at: 4_096 + 48)
         let length = (0..<8).reduce(0) { $0 | Int(bytes[72 + $1]) << (8 * $1) }

@@ -3,7 +3,7 @@ import Ledger
 import TestKit
 import Testing
 
-/// docs/ENTRIES.md: the rules of "Records" for questions and answers, and which records end a reservation.
+/// docs/reference/entries.md: the rules of "Records" for questions and answers, and which records end a reservation.
 @Suite("Questions and answers")
 struct AnswerTests {
     private let driver = ReservationTests.driver()

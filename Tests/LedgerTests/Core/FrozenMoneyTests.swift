@@ -3,7 +3,7 @@ import Ledger
 import TestKit
 import Testing
 
-/// docs/ENTRIES.md, "Ends" and rules 8 and 15.
+/// docs/reference/entries.md, "Ends" and rules 8 and 15.
 @Suite("An institution that reserves the money of a bank")
 struct FrozenMoneyTests {
     /// What an operator may do while a payment waits.

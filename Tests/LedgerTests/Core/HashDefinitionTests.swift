@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/ENTRIES.md, "Hashes", written down a second time from the page.
+/// docs/reference/entries.md, "Hashes", written down a second time from the page.
 @Suite("Hashes as the page defines them")
 struct HashDefinitionTests {
     static func step(_ hash: UInt64, _ word: UInt64) -> UInt64 {

@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/ENTRIES.md, "What reserving does" and "Ends".
+/// docs/reference/entries.md, "What reserving does" and "Ends".
 @Suite("A payment that waits for an answer")
 struct ReservationTests {
     /// Banks 1 to 5 with 1,000 each, a participant that bank 1 sponsors, and institution 6, which may debit the banks.

@@ -3,7 +3,7 @@ import Ledger
 import TestKit
 import Testing
 
-/// docs/ENTRIES.md, "Questions", and the days that wait for answers.
+/// docs/reference/entries.md, "Questions", and the days that wait for answers.
 @Suite("A bank that does not answer")
 struct SilentPartyTests {
     private let driver = ReservationTests.driver()

@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/decisions/0015-credits-start-again.md.
+/// docs/internals/decisions/0015-credits-start-again.md.
 @Suite("Credits that begin again")
 struct CreditRestartTests {
     @Test(

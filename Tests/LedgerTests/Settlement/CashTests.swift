@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/ENTRIES.md, "Cash".
+/// docs/reference/entries.md, "Cash".
 @Suite("Deposits and withdrawals")
 struct CashTests {
     /// Banks 1 and 2 with a limit of 1,000, bank 3 without one, a participant that bank 1 sponsors, regulator 7, and

@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/ENTRIES.md, "Applying an entry of the directory".
+/// docs/reference/entries.md, "Applying an entry of the directory".
 @Suite("Orders about windows")
 struct WindowOrderTests {
     private let driver = DirectoryDriver()

@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/ENTRIES.md, "Closing and folding windows".
+/// docs/reference/entries.md, "Closing and folding windows".
 @Suite("Windows of a shard")
 struct WindowTests {
     @Test("close when all other shards have sent their credits; the reports add up to 0")

@@ -62,7 +62,7 @@ import Wire
         let header = honest.disk.bytes(.segment(1))[model.offset..<model.offset + 188]
         header.withUnsafeBytes { forged.raw($0) }
         var bytes = forged.bytes
-        /// `docs/LOG.md`: the group's address is at 32, its number at 40, and the length at 64.
+        /// `docs/reference/log.md`: the group's address is at 32, its number at 40, and the length at 64.
         func put(_ value: UInt64, at offset: Int, _ count: Int = 8) {
             for i in 0..<count { bytes[offset + i] = UInt8(truncatingIfNeeded: value >> UInt64(8 * i)) }
         }
