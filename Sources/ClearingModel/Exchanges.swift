@@ -29,7 +29,7 @@ extension Instruction {
         for order: ExchangeOrder, timeout: UInt16
     ) -> Instruction {
         var price = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: currency, creditor: receiver)
-        price.flags = asksCreditor
+        price.flags = creditorAuthorises
         price.timeoutOrReason = timeout
         price.merchant = UInt64(order.payee.rawValue) | UInt64(order.provider.rawValue) << 32
         price.reference = order.amount
@@ -38,7 +38,7 @@ extension Instruction {
 
     /// What this payment orders. `nil` = it is no price.
     public var order: ExchangeOrder? {
-        guard kind == .gatewayPayment, flags == Self.asksCreditor, reference > 0 else { return nil }
+        guard kind == .gatewayPayment, flags == Self.creditorAuthorises, reference > 0 else { return nil }
         let payee = ParticipantID(UInt32(truncatingIfNeeded: merchant))
         let provider = ParticipantID(UInt32(truncatingIfNeeded: merchant >> 32))
         guard payee != .none, provider != .none else { return nil }
@@ -57,7 +57,7 @@ extension Instruction {
         var delivery = Instruction(
             id: id.delivery(by: order.provider), kind: .payout, amount: order.amount, currency: currency,
             creditor: order.payee)
-        delivery.flags = Self.asksDebtor
+        delivery.flags = Self.debtorAuthorises
         delivery.timeoutOrReason =
             min(timeoutOrReason, Limits.longestTimeout - Self.deliveryReserve) + Self.deliveryReserve
         delivery.debtorAccount = id.parties
@@ -69,7 +69,7 @@ extension Instruction {
 
     /// The price for which an FX provider makes this payment. `nil` = it is no delivery.
     public var priceID: TransactionID? {
-        guard kind == .payout, flags == Self.asksDebtor else { return nil }
+        guard kind == .payout, flags == Self.debtorAuthorises else { return nil }
         var price = TransactionID.none
         price.parties = debtorAccount
         price.dayAndSequence = reference

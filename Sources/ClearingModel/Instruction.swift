@@ -119,15 +119,15 @@ public struct Instruction: Hashable, Sendable {
     @inlinable public var act: Act? { Act(rawValue: kindCode >> 5) }
 
     /// The participant that must agree before money moves; `nil` = nobody is asked.
-    @inlinable public var askedParty: ParticipantID? {
+    @inlinable public var authoriser: ParticipantID? {
         switch flags {
-        case Self.asksDebtor: id.debtor
-        case Self.asksCreditor: creditor
+        case Self.debtorAuthorises: id.debtor
+        case Self.creditorAuthorises: creditor
         default: nil
         }
     }
-    public static let asksDebtor: UInt8 = 1
-    public static let asksCreditor: UInt8 = 2
+    public static let debtorAuthorises: UInt8 = 1
+    public static let creditorAuthorises: UInt8 = 2
 
     /// The answer yes to this reserved payment: the same bytes with another act. For a signing, use
     /// `accepting(agreement:)`.
@@ -177,7 +177,7 @@ extension Instruction {
     /// Business rules (amounts, dates, participants) are not checked here. Only apply decides them.
     @inlinable
     public var fault: RecordFault? {
-        guard let kind, let act, flags <= Self.asksCreditor else { return .notSupported }
+        guard let kind, let act, flags <= Self.creditorAuthorises else { return .notSupported }
         guard kind.isPlain else { return faultOfOthers(kind, act) }
         guard relatedID == .none, !id.isNote else { return .notSupported }
         if id.debtor == .none || id.instructing == .none { return .malformed }
@@ -193,7 +193,7 @@ extension Instruction {
             return timeoutOrReason > 0 && timeoutOrReason <= Limits.longestTimeout ? nil : .malformed
         case .accept, .expire: return flags != 0 ? nil : .malformed
         // A debtor that is asked says no instead.
-        case .cancel: return flags == Self.asksCreditor ? nil : .malformed
+        case .cancel: return flags == Self.creditorAuthorises ? nil : .malformed
         case .reject: return flags != 0 && reason != nil ? nil : .malformed
         // No payment has this act.
         case .note: return .notSupported

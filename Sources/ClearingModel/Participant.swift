@@ -23,26 +23,26 @@ public struct Participant: Hashable, Sendable {
     /// Largest amount that the participant may owe, in minor units.
     public var limit: UInt64
     /// How long the participant may take to answer a question, in units of 100 ms. Nobody may give it less time.
-    public var answerTime: UInt16
+    public var responseTimeout: UInt16
     /// It could not pay what was due at a settlement. Whatever its status, it can neither pay nor withdraw money.
     /// Only `DirectoryChange.defaulted` changes this. A change that replaces the participant leaves it as it is.
     public var isInDefault: Bool
 
     public init(
         id: ParticipantID, kind: ParticipantKind, status: ParticipantStatus = .active, currency: UInt16,
-        limit: UInt64, answerTime: UInt16 = Participant.usualAnswerTime, isInDefault: Bool = false
+        limit: UInt64, responseTimeout: UInt16 = Participant.defaultResponseTimeout, isInDefault: Bool = false
     ) {
         self.id = id
         self.kind = kind
         self.status = status
         self.currency = currency
         self.limit = limit
-        self.answerTime = answerTime
+        self.responseTimeout = responseTimeout
         self.isInDefault = isInDefault
     }
 
     /// One second.
-    public static let usualAnswerTime: UInt16 = 10
+    public static let defaultResponseTimeout: UInt16 = 10
 }
 
 /// The state of a permission. Permissions are never deleted.
@@ -69,7 +69,7 @@ public struct Permission: Hashable, Sendable {
     public var maximumAmount: UInt64
     /// Largest single amount that may be debited without a question to the debtor's bank; 0 = always ask. The outcome
     /// of a larger payment that does not ask the bank is `confirmationRequired`.
-    public var unaskedUpTo: UInt64
+    public var floorLimit: UInt64
     /// Largest sum that is accepted for one debtor and business day, in minor units; 0 = no limit.
     public var dailyCap: UInt64
     /// Largest sum of one debtor's money that the instructing participant may keep reserved at a time, in minor units.
@@ -77,18 +77,18 @@ public struct Permission: Hashable, Sendable {
     public var status: PermissionStatus
 
     /// - Parameters:
-    ///   - unaskedUpTo: `nil` = the maximum amount, so the bank is never asked.
+    ///   - floorLimit: `nil` = the maximum amount, so the bank is never asked.
     ///   - reservedCap: `nil` = ten times the maximum amount.
     public init(
         instructing: ParticipantID, debtors: Debtors, kinds: InstructionKinds = .payments, maximumAmount: UInt64,
-        unaskedUpTo: UInt64? = nil, dailyCap: UInt64 = 0, reservedCap: UInt64? = nil,
+        floorLimit: UInt64? = nil, dailyCap: UInt64 = 0, reservedCap: UInt64? = nil,
         status: PermissionStatus = .active
     ) {
         self.instructing = instructing
         self.debtors = debtors
         self.kinds = kinds
         self.maximumAmount = maximumAmount
-        self.unaskedUpTo = unaskedUpTo ?? maximumAmount
+        self.floorLimit = floorLimit ?? maximumAmount
         self.dailyCap = dailyCap
         self.reservedCap = reservedCap ?? 10 * min(maximumAmount, Limits.maximumAmount)
         self.status = status

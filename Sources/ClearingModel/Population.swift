@@ -42,9 +42,9 @@ public struct Population: Hashable, Sendable {
     /// - Parameters:
     ///   - count: number of participants, at least `minimumCount`.
     ///   - seed: decides the order of the smaller banks.
-    ///   - asksBanks: whether institutions must ask the debtor's bank for payments above `smallAmount`. Otherwise they
+    ///   - banksAuthorise: whether institutions must ask the debtor's bank for payments above `smallAmount`. Otherwise they
     ///     never have to.
-    public static func generate(count: Int = 3_000, seed: UInt64 = 1, asksBanks: Bool = false) -> Population {
+    public static func generate(count: Int = 3_000, seed: UInt64 = 1, banksAuthorise: Bool = false) -> Population {
         precondition(
             count >= minimumCount && count <= Limits.maximumParticipants,
             "a generated population has \(minimumCount) to \(Limits.maximumParticipants) participants")
@@ -72,7 +72,7 @@ public struct Population: Hashable, Sendable {
             permissions: institutions.map {
                 Permission(
                     instructing: $0.participant, debtors: .every(.bank), maximumAmount: Limits.maximumAmount,
-                    unaskedUpTo: asksBanks ? smallAmount : nil, reservedCap: Limits.maximumAmount)
+                    floorLimit: banksAuthorise ? smallAmount : nil, reservedCap: Limits.maximumAmount)
             },
             instructing: institutions, banks: banks)
     }

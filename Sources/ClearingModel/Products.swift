@@ -36,7 +36,7 @@ extension Instruction {
         var signing = Instruction(id: id, kind: .sign, amount: amount, currency: currency, creditor: creditor)
         signing.maximumAmount = maximumAmount
         signing.validUntil = validUntil
-        signing.flags = asksDebtor
+        signing.flags = debtorAuthorises
         signing.timeoutOrReason = timeout
         return signing
     }
@@ -78,7 +78,7 @@ extension Instruction {
             "the related id of a refund is the original payment, and the refund goes to the debtor of the original"
         case .refund where id.instructing != id.debtor:
             "only the participant that was paid sends a refund: it is the debtor and the instructing participant"
-        case .sign where flags != Self.asksDebtor: "a signing always asks the debtor's bank"
+        case .sign where flags != Self.debtorAuthorises: "a signing always asks the debtor's bank"
         case .sign where relatedID.sequence != 0: "a signing has no related id, and zeros in bytes 26 to 31"
         case .sign where (agreement != 0) != (act == .accept):
             "the bank's yes to a signing has the number of the agreement, and no other record of the signing has one"

@@ -73,20 +73,20 @@ struct RowReader {
             fault("currency", DirectoryFault.invalidCurrency.message)
         }
         let limit = number("limit", atLeast: 0, atMost: Limits.maximumParticipantLimit)
-        let answerTime = answerTime()
+        let responseTimeout = responseTimeout()
         if let id, let kind, (id.sponsor != nil) != (kind == .indirect) {
             fault("id", DirectoryFault.invalidID.message)
         }
         guard faults.isEmpty, let id, let kind, let status, let currency, let limit else { return nil }
         return Participant(
-            id: id, kind: kind, status: status, currency: UInt16(currency), limit: limit, answerTime: answerTime)
+            id: id, kind: kind, status: status, currency: UInt16(currency), limit: limit, responseTimeout: responseTimeout)
     }
 
     /// In units of 100 ms.
-    private mutating func answerTime() -> UInt16 {
+    private mutating func responseTimeout() -> UInt16 {
         guard field("answerMs") != nil,
             let milliseconds = number("answerMs", atLeast: 0, atMost: UInt64(Limits.longestTimeout) * 100)
-        else { return Participant.usualAnswerTime }
+        else { return Participant.defaultResponseTimeout }
         if milliseconds % 100 != 0 { fault("answerMs", "\(milliseconds) is no multiple of 100") }
         return UInt16(milliseconds / 100)
     }
@@ -98,17 +98,17 @@ struct RowReader {
         if let instructing, let debtors { key = Self.key(instructing, debtors) }
         let kinds = kinds()
         let maximumAmount = number("maximumAmount", atLeast: 1, atMost: Limits.maximumAmount)
-        let unaskedUpTo = optional("unaskedUpTo", atMost: Limits.maximumAmount)
+        let floorLimit = optional("floorLimit", atMost: Limits.maximumAmount)
         let dailyCap = optional("dailyCap", atMost: Limits.maximumParticipantLimit)
         let reservedCap =
             field("reservedCap") == nil
             ? nil : number("reservedCap", atLeast: 0, atMost: Limits.maximumParticipantLimit)
         let status: PermissionStatus? = field("status") == nil ? .active : name("status")
-        guard faults.isEmpty, let instructing, let debtors, let maximumAmount, let unaskedUpTo, let dailyCap, let status
+        guard faults.isEmpty, let instructing, let debtors, let maximumAmount, let floorLimit, let dailyCap, let status
         else { return nil }
         return Permission(
             instructing: instructing, debtors: debtors, kinds: kinds, maximumAmount: maximumAmount,
-            unaskedUpTo: unaskedUpTo, dailyCap: dailyCap, reservedCap: reservedCap, status: status)
+            floorLimit: floorLimit, dailyCap: dailyCap, reservedCap: reservedCap, status: status)
     }
 
     private mutating func debtors() -> Permission.Debtors? {
@@ -184,7 +184,7 @@ extension DirectoryFile {
     public static func csv(_ participants: [Participant]) -> String {
         participants.reduce(into: participantColumns.joined(separator: ",") + "\n") { text, one in
             text += "\(one.id),\(one.kind),\(one.status),\(one.currency),\(one.limit)"
-            text += ",\(Int(one.answerTime) * 100)\n"
+            text += ",\(Int(one.responseTimeout) * 100)\n"
         }
     }
 
@@ -193,7 +193,7 @@ extension DirectoryFile {
             let names = InstructionKind.allCases.filter { one.kinds.contains(InstructionKinds($0)) }.map { "\($0)" }
             let kinds = one.kinds == .payments ? "payments" : names.joined(separator: "+")
             text += "\(one.instructing),\(RowReader.text(one.debtors)),\(kinds),\(one.maximumAmount)"
-            text += ",\(one.unaskedUpTo),\(one.dailyCap),\(one.reservedCap),\(one.status)\n"
+            text += ",\(one.floorLimit),\(one.dailyCap),\(one.reservedCap),\(one.status)\n"
         }
     }
 

@@ -8,12 +8,12 @@ import Wire
 ///
 /// ```
 /// id,kind,status,currency,limit,answerMs
-/// instructing,debtors,kinds,maximumAmount,unaskedUpTo,dailyCap,reservedCap,status
+/// instructing,debtors,kinds,maximumAmount,floorLimit,dailyCap,reservedCap,status
 /// merchant,acquirer,account,category,name,city,status
 /// ```
-/// Money is in minor units. The columns `status`, `answerMs`, `unaskedUpTo` and both caps are optional. `debtors` is a
+/// Money is in minor units. The columns `status`, `answerMs`, `floorLimit` and both caps are optional. `debtors` is a
 /// participant, or `every` and a kind, such as `every bank`. `kinds` is `payments`, or names joined by `+`. Without
-/// `unaskedUpTo`, every payment must ask the debtor's bank.
+/// `floorLimit`, every payment must ask the debtor's bank.
 public struct DirectoryFile: Sendable {
     public var changes: [DirectoryChange]
     /// For each change, its line in the file.
@@ -23,7 +23,7 @@ public struct DirectoryFile: Sendable {
 
     static let participantColumns = ["id", "kind", "status", "currency", "limit", "answerMs"]
     static let permissionColumns = [
-        "instructing", "debtors", "kinds", "maximumAmount", "unaskedUpTo", "dailyCap", "reservedCap", "status",
+        "instructing", "debtors", "kinds", "maximumAmount", "floorLimit", "dailyCap", "reservedCap", "status",
     ]
     static let merchantColumns = ["merchant", "acquirer", "account", "category", "name", "city", "status"]
 

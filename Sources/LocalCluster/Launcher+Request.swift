@@ -10,11 +10,11 @@ extension Launcher {
         /// participants. So the launcher, the import and the load agree without a file.
         let population: Population?
         /// Whether the cluster has simulated banks, and larger payments of generated participants must ask them.
-        let asksBanks: Bool
+        let banksAuthorise: Bool
 
         public init(
             plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", participants: Int,
-            asksBanks: Bool = false
+            banksAuthorise: Bool = false
         ) throws(FlagError) {
             let possible = Population.minimumCount...Limits.maximumParticipants
             guard participants == 0 || possible.contains(participants) else {
@@ -24,7 +24,7 @@ extension Launcher {
             self.plan = plan
             self.allowFaults = allowFaults
             self.logLevel = logLevel
-            self.asksBanks = asksBanks
+            self.banksAuthorise = banksAuthorise
             population = participants == 0 ? nil : Population.generate(count: participants)
         }
 

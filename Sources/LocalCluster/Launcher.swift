@@ -81,7 +81,7 @@ public struct Launcher {
             cluster: topology.cluster.description, nodes: nodes, allowFaults: request.allowFaults,
             participants: request.population?.participants.count ?? 0)
         state.owner = ProcessIdentity.current
-        if request.asksBanks { state.banks = ClusterState.Banks() }
+        if request.banksAuthorise { state.banks = ClusterState.Banks() }
         try FileStore.replace(directory.unfinishedFile, with: state.encoded(), mode: 0o600)
         let participants = request.population?.certified ?? []
         progress("making certificates for every node and \(participants.count) participants")

@@ -73,7 +73,7 @@ public struct ExchangeBook: Sendable {
                 hear(line, outcome, of: payment.id, as: \.price)
             } else if let price = payment.priceID, currencies[payment.id.debtor] != nil {
                 hear(line, outcome, of: price, as: \.delivery)
-            } else if outcome == .reserved, let asked = payment.askedParty, currencies[asked] != nil {
+            } else if outcome == .reserved, let asked = payment.authoriser, currencies[asked] != nil {
                 // A provider that leaves a question unanswered counts as silent.
                 refusals.append(payment.rejecting(.debitRefused))
             } else if payment.kind == .refund, outcome == .accepted {

@@ -50,7 +50,7 @@ public struct PaymentLines: Sendable {
         }
         append("  ")
         bytes.append(contentsOf: outcomes[Int(decision.outcomeCode)])
-        if let asked = payment.askedParty, let answer = Self.answer(payment, decision.outcome) {
+        if let asked = payment.authoriser, let answer = Self.answer(payment, decision.outcome) {
             append("; ", UInt64(asked.rawValue))
             append(answer)
         }
@@ -67,7 +67,7 @@ public struct PaymentLines: Sendable {
         bytes.append(contentsOf: outcomeFields[Int(decision.outcomeCode)])
         append(", ")
         bytes.append(contentsOf: kindFields[Int(payment.kindCode)])
-        if let asked = payment.askedParty {
+        if let asked = payment.authoriser {
             append(", \"asked\": ", UInt64(asked.rawValue))
         } else {
             append(", \"asked\": null")

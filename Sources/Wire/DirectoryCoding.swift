@@ -14,8 +14,8 @@ extension Participant: WireStruct {
         try coder.field(&status, "participant status")
         try coder.field(&currency)
         try coder.field(&limit)
-        try coder.field(&answerTime)
-        try coder.check(answerTime <= Limits.longestTimeout, "participant answer time", answerTime)
+        try coder.field(&responseTimeout)
+        try coder.check(responseTimeout <= Limits.longestTimeout, "participant answer time", responseTimeout)
         try coder.field(&isInDefault, "participant default")
     }
 }
@@ -47,7 +47,7 @@ extension Permission: WireStruct {
         }
         try coder.field(&kinds, "permission kinds")
         try coder.field(&maximumAmount)
-        try coder.field(&unaskedUpTo)
+        try coder.field(&floorLimit)
         try coder.field(&dailyCap)
         try coder.field(&reservedCap)
     }

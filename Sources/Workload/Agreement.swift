@@ -84,7 +84,7 @@ public struct Agreement: Hashable, Sendable {
 extension Instruction {
     /// Whether this is a debit that asks the payer's bank, and whose agreement the bank has to look up.
     var needsAgreement: Bool {
-        kind == .agreementDebit && flags == Self.asksDebtor
+        kind == .agreementDebit && flags == Self.debtorAuthorises
             && (debtorAccount == 0 || agreement != Agreement.earlierNumber(account: debtorAccount))
     }
 }

@@ -52,22 +52,22 @@ public struct BankBehaviour: Hashable, Sendable {
     }
 
     /// - Parameter seconds: when the question came, in seconds from the start of the banks.
-    public func answers(to question: Instruction, at seconds: Double) -> BankAnswers {
-        if let silence, silence.contains(seconds) { return BankAnswers() }
-        if isPlain { return BankAnswers(first: BankAnswer()) }
+    public func answers(to question: Instruction, at seconds: Double) -> BankResponses {
+        if let silence, silence.contains(seconds) { return BankResponses() }
+        if isPlain { return BankResponses(first: BankResponse()) }
         let id = question.id
         let parties = UInt64(id.debtor.rawValue) << 32 | UInt64(id.instructing.rawValue)
         var random = SeededRandom(seed: seed ^ parties ^ id.dayAndSequence)
         let drawn = reason(random.fraction())
-        var first = BankAnswer(
+        var first = BankResponse(
             reason: drawn.flatMap { $0.canRefuse(question) ? $0 : nil }, delayMilliseconds: delay(&random))
         if random.fraction() < late { first.delayMilliseconds = Self.tooLate(question) }
         let dice = random.fraction()
-        guard dice < contradicting + repeated else { return BankAnswers(first: first) }
+        guard dice < contradicting + repeated else { return BankResponses(first: first) }
         var second = first
         second.delayMilliseconds += Self.pause
         if dice < contradicting { second.reason = first.reason == nil ? .debitRefused : nil }
-        return BankAnswers(first: first, second: second)
+        return BankResponses(first: first, second: second)
     }
 
     private func reason(_ dice: Double) -> Outcome? {
@@ -93,7 +93,7 @@ public struct BankBehaviour: Hashable, Sendable {
 
     /// Half a second after the time of the payment. A bank always has its own answer time, which is usually one second.
     private static func tooLate(_ question: Instruction) -> UInt64 {
-        UInt64(max(question.timeoutOrReason, Participant.usualAnswerTime)) * 100 + 500
+        UInt64(max(question.timeoutOrReason, Participant.defaultResponseTimeout)) * 100 + 500
     }
 }
 
@@ -110,12 +110,12 @@ extension Outcome {
 }
 
 /// What a bank says to one question.
-public struct BankAnswers: Hashable, Sendable {
+public struct BankResponses: Hashable, Sendable {
     /// `nil` = the bank does not answer.
-    public var first: BankAnswer?
-    public var second: BankAnswer?
+    public var first: BankResponse?
+    public var second: BankResponse?
 
-    public init(first: BankAnswer? = nil, second: BankAnswer? = nil) {
+    public init(first: BankResponse? = nil, second: BankResponse? = nil) {
         self.first = first
         self.second = second
     }
@@ -127,7 +127,7 @@ public struct BankAnswers: Hashable, Sendable {
     }
 }
 
-public struct BankAnswer: Hashable, Sendable {
+public struct BankResponse: Hashable, Sendable {
     /// Why the bank says no; `nil` = it says yes.
     public var reason: Outcome?
     /// From the question to the answer.

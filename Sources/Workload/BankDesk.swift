@@ -61,7 +61,7 @@ struct BankDesk {
     }
 
     /// The yes to a signing. The bank stores the agreement before it says yes.
-    private func sign(_ line: FeedLine, _ answers: BankAnswers) throws(LoadError) -> Instruction {
+    private func sign(_ line: FeedLine, _ answers: BankResponses) throws(LoadError) -> Instruction {
         var agreement = Agreement(signing: line.payment, at: line.decision)
         if let first = answers.first, first.reason == nil { agreement = try agreements.add(agreement) }
         return line.payment.accepting(agreement: agreement.number)
@@ -76,7 +76,7 @@ struct BankDesk {
     /// - Parameter yes: the record with which the bank says yes.
     @inline(__always)
     private mutating func give(
-        _ answer: BankAnswer, _ yes: Instruction, to question: Instruction, lane: Int, at milliseconds: UInt64
+        _ answer: BankResponse, _ yes: Instruction, to question: Instruction, lane: Int, at milliseconds: UInt64
     ) {
         let record = if let reason = answer.reason { question.rejecting(reason) } else { yes }
         if answer.delayMilliseconds == 0 {

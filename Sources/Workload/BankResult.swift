@@ -28,7 +28,7 @@ public struct BankResult: Hashable, Sendable {
 
     /// Counts a question. `answer` is the first answer to it.
     @inline(__always)
-    mutating func asked(_ answer: BankAnswer?) {
+    mutating func asked(_ answer: BankResponse?) {
         questions += 1
         guard let answer else {
             ignored += 1

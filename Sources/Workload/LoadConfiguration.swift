@@ -10,9 +10,9 @@ public struct LoadConfiguration: Sendable {
     public var plan: LoadPlan
     public var mix = LoadMix.transfers
     public var credits = LoadCredits.mixed
-    public var questions = LoadQuestions.mixed
+    public var questions = LoadAuthorisations.mixed
     /// How long a bank may take to answer, in units of 100 ms.
-    public var questionTimeout = LoadQuestions.usualTimeout
+    public var questionTimeout = LoadAuthorisations.usualTimeout
     /// What payers do after a failure, if the load asks banks. Their next payments are a part of the plan's rate. With
     /// `nil`, all payers give up.
     public var payers: PayerBehaviour?

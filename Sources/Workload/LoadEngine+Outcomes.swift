@@ -57,7 +57,7 @@ extension LoadEngine {
             }
             statistics.answered(completion.result, shard: Int(shard.rawValue), now)
             // After `reserved` the payment stays open. If it is not open any more, a line has overtaken this reply.
-            if asksBanks, completion.result.isReserved || openPayments.end(completion.id) == nil { continue }
+            if banksAuthorise, completion.result.isReserved || openPayments.end(completion.id) == nil { continue }
             ended(completion.id, completion.result, shard, intended: intended, elapsed)
         }
         for (identity, news) in output.feeds { hear(news, identity: Int(identity), elapsed) }

@@ -40,7 +40,7 @@ extension LoadEngine {
     /// Whether no bank has answered since the last report, although a payment waits longer than a bank usually takes.
     private func areBanksSilent(_ now: MonotonicTime) -> Bool {
         guard bankAnswers == 0, let sent = openPayments.oldestSent else { return false }
-        return (now - start).nanoseconds > sent + UInt64(Participant.usualAnswerTime) * 100_000_000
+        return (now - start).nanoseconds > sent + UInt64(Participant.defaultResponseTimeout) * 100_000_000
     }
 
     func finish(_ now: MonotonicTime) {

@@ -30,7 +30,7 @@ final class LoadEngine: ClientDriverOwner {
     let kept: KeptJournal?
     var acceptances: AcceptanceLog.Writer?
     /// Whether some payments ask banks. Only then the load subscribes, and keeps a list of its open payments.
-    let asksBanks: Bool
+    let banksAuthorise: Bool
     var openPayments = OpenPayments()
     /// `nil` = nobody goes on after a failed payment.
     var payers: Payers?
@@ -91,8 +91,8 @@ final class LoadEngine: ClientDriverOwner {
         self.series = series
         self.kept = kept
         self.generator = generator
-        asksBanks = generator.asksBanks
-        payers = generator.asksBanks ? configuration.payers.map { Payers($0, seed: configuration.seed) } : nil
+        banksAuthorise = generator.banksAuthorise
+        payers = generator.banksAuthorise ? configuration.payers.map { Payers($0, seed: configuration.seed) } : nil
         self.finished = finished
         schedule = LoadSchedule(plan: configuration.plan)
         let shards = configuration.topology.placements.count
@@ -109,7 +109,7 @@ final class LoadEngine: ClientDriverOwner {
 
     func begin() {
         phase = .connecting(since: Clocks.monotonic())
-        if asksBanks { subscribe() }
+        if banksAuthorise { subscribe() }
         driver.start()
     }
 
@@ -121,7 +121,7 @@ final class LoadEngine: ClientDriverOwner {
 
     func driverTurn(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         acceptances?.turn(now)
-        if asksBanks, isTick { endOverdue(now) }
+        if banksAuthorise, isTick { endOverdue(now) }
         switch phase {
         case .connecting(let since):
             let ready = driver.core.readyConnections
@@ -216,7 +216,7 @@ final class LoadEngine: ClientDriverOwner {
     }
 
     /// The client limits only the requests without a reply. A payment that waits for its bank has had its reply.
-    private var hasRoom: Bool { !asksBanks || outstanding < configuration.maximumPending }
+    private var hasRoom: Bool { !banksAuthorise || outstanding < configuration.maximumPending }
 
     @inline(__always)
     private func make(_ intended: UInt64, _ elapsed: UInt64, _ now: MonotonicTime) {
@@ -241,7 +241,7 @@ final class LoadEngine: ClientDriverOwner {
         if configuration.batch == 1 {
             let taken = driver.submit(payment, identity: identity, deadline: now + timeout, token: intended, now: now)
             count(taken: taken, id: payment.id, now)
-            if taken, asksBanks { awaitOutcome(of: payment, intended: intended, sent: elapsed) }
+            if taken, banksAuthorise { awaitOutcome(of: payment, intended: intended, sent: elapsed) }
         } else {
             let shard = configuration.topology.slots.route(payment.id)
             let lane = lanes.add(payment, identity: identity, shard: shard, intended, opened: elapsed)
@@ -293,7 +293,7 @@ final class LoadEngine: ClientDriverOwner {
         outstanding += taken
         lanes.sent(batch, taken: taken)
         for _ in 0..<taken { statistics.sent(shard: lanes.shard(lane), now) }
-        guard asksBanks else { return }
+        guard banksAuthorise else { return }
         let elapsed = (now - start).nanoseconds
         for position in 0..<taken {
             awaitOutcome(of: records[position], intended: lanes.batches[batch].intended[position], sent: elapsed)

@@ -14,7 +14,7 @@ public enum LoadMix: String, Sendable, CaseIterable {
 }
 
 /// Which payments ask the debtor's bank before money moves.
-public enum LoadQuestions: String, Sendable, CaseIterable {
+public enum LoadAuthorisations: String, Sendable, CaseIterable {
     /// Those that the `LoadMix` names.
     case mixed = "mix"
     /// All of them. The debtor of a payout or refund is the institution that sends it, so the institution asks itself.
@@ -88,8 +88,8 @@ public struct PaymentGenerator {
     /// - Returns: `nil` if no certificate names an institution of the population.
     public init?(
         population: Population, identities: [[ParticipantID]], mix: LoadMix, credits: LoadCredits = .mixed,
-        slots: SlotMap = SlotMap(shardCount: 1), questions: LoadQuestions = .mixed,
-        questionTimeout: UInt16 = LoadQuestions.usualTimeout, signing: LoadSigning? = nil, seed: UInt64,
+        slots: SlotMap = SlotMap(shardCount: 1), questions: LoadAuthorisations = .mixed,
+        questionTimeout: UInt16 = LoadAuthorisations.usualTimeout, signing: LoadSigning? = nil, seed: UInt64,
         day: BusinessDay, sequence: UInt64
     ) {
         let played = population.instructing.compactMap { one in
@@ -129,7 +129,7 @@ public struct PaymentGenerator {
     public var canCredit: Bool { choice?.isPossible ?? true }
 
     /// Whether some of the payments ask a bank.
-    public var asksBanks: Bool { asksForPayouts || asksForOthers }
+    public var banksAuthorise: Bool { asksForPayouts || asksForOthers }
 
     /// Draws the next step. A new payment is in `instruction`.
     @inline(__always)
@@ -179,7 +179,7 @@ public struct PaymentGenerator {
         instruction.currency = kind == .payout ? institutionCurrencies[position] : bankCurrencies[bankPosition]
         instruction.kindCode = kind.rawValue
         let isAsking = kind == .payout ? asksForPayouts : asksForOthers
-        instruction.flags = isAsking ? Instruction.asksDebtor : 0
+        instruction.flags = isAsking ? Instruction.debtorAuthorises : 0
         instruction.timeoutOrReason = isAsking ? questionTimeout : 0
         instruction.purpose = UInt16(truncatingIfNeeded: 5_000 + bits % 1_000)
         instruction.debtorAccount = bits | 1
@@ -280,7 +280,7 @@ public struct PaymentGenerator {
         let id = newID(debtor: original.creditor, instructing: original.creditor)
         instruction = .refund(original.amount, of: original, id: id)
         if asksForPayouts {
-            instruction.flags = Instruction.asksDebtor
+            instruction.flags = Instruction.debtorAuthorises
             instruction.timeoutOrReason = questionTimeout
         }
         return identity

@@ -29,7 +29,7 @@ struct BankCommand: ParsableCommand {
     @OptionGroup var location: DirectoryOptions
     @Option(help: "Who answers: 'all' (without FX providers), or numbers as in 104,105.") var participants = "all"
     @Option(help: "Who of them does not answer, as in 104,105.") var except: String?
-    @OptionGroup var answers: BankAnswerOptions
+    @OptionGroup var answers: BankResponseOptions
     @Flag(help: "Also answer the questions that wait already. The nodes look through all kept payments for that.")
     var fromStart = false
     @Flag(
@@ -50,7 +50,7 @@ struct BankCommand: ParsableCommand {
         let directory = location.directory
         let behaviour = try answers.behaviour()
         if attached { ClusterBanks(directory: directory, behaviour: behaviour).run() }
-        let seconds = try duration.map { try BankAnswerOptions.seconds($0, flag: "for") }
+        let seconds = try duration.map { try BankResponseOptions.seconds($0, flag: "for") }
         let banks = try banks(in: directory)
         var configuration = BankConfiguration(
             topology: try directory.topology(), identities: try Access.bureaus(for: banks, directory),
@@ -102,7 +102,7 @@ struct BankCommand: ParsableCommand {
 }
 
 /// How the banks answer.
-struct BankAnswerOptions: ParsableArguments {
+struct BankResponseOptions: ParsableArguments {
     @Option(help: "Half of the answers take no longer than this; 0 = they leave at once (default 60ms).")
     var latency: String?
     @Option(help: "99% of the answers take no longer than this (default 200ms, or as --latency).")

@@ -76,6 +76,6 @@ struct NewClusterOptions: ParsableArguments {
         }
         return try Launcher.Request(
             plan: plan, allowFaults: allowFaults, logLevel: logLevel ?? "info", participants: participants ?? 3_000,
-            asksBanks: !unasked)
+            banksAuthorise: !unasked)
     }
 }

@@ -27,7 +27,7 @@ struct DemoCommand: ParsableCommand {
         Console.out("Suanpan demo: \(Host.description)")
         Console.out("Six nodes and the load share these cores; a real cluster has one machine for each.\n")
         let cluster = try ScratchCluster(
-            directory, maker: .demo, TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2"), asksBanks: true)
+            directory, maker: .demo, TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2"), banksAuthorise: true)
         do {
             page.start(beside: cluster.launcher)
             let times = try cluster.start()

@@ -49,8 +49,8 @@ struct DemoPayment {
         var outcomes: [String] = []
         while outcomes.count < 5 {
             var payment = try newPayment(client, from: debtor, to: institution)
-            payment.flags = Instruction.asksDebtor
-            payment.timeoutOrReason = LoadQuestions.usualTimeout
+            payment.flags = Instruction.debtorAuthorises
+            payment.timeoutOrReason = LoadAuthorisations.usualTimeout
             let question = try submit(payment, client, expecting: .reserved)
             guard let end = Deadline(seconds: 10).await(every: 5, { subscribers.end }) else {
                 throw LaunchError.failed("nobody has heard how payment \(payment.id) ended")

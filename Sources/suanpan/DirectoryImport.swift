@@ -9,7 +9,7 @@ enum DirectoryImport {
     static func generated(in directory: ClusterDirectory, launcher: Launcher) throws {
         let state = try directory.state()
         guard state.participants > 0, state.importedVersion == nil else { return }
-        let population = Population.generate(count: state.participants, asksBanks: state.banks != nil)
+        let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil)
         Console.note(
             "importing \(population.participants.count) participants, \(population.permissions.count) permissions")
         let version = try send(

@@ -47,7 +47,7 @@ struct LoadCommand: ParsableCommand {
             Which payments ask the debtor's bank: mix (those that --mix says), always or never. If the cluster has no \
             simulated banks, first start 'suanpan bank'.
             """,
-        completion: .list(LoadQuestions.allCases.map(\.rawValue)))
+        completion: .list(LoadAuthorisations.allCases.map(\.rawValue)))
     var ask = "mix"
     @OptionGroup var resuming: PayerOptions
     @OptionGroup var newPayers: LoadSigningOptions
@@ -67,7 +67,7 @@ struct LoadCommand: ParsableCommand {
         }
         let chosenMix = mix.flatMap { LoadMix(rawValue: $0) }
         if let mix, chosenMix == nil { throw FlagError("--mix '\(mix)': give transfers or clearing") }
-        guard let questions = LoadQuestions(rawValue: ask) else {
+        guard let questions = LoadAuthorisations(rawValue: ask) else {
             throw FlagError("--ask '\(ask)': give mix, always or never")
         }
         guard let credits = LoadCredits(rawValue: credits) else {

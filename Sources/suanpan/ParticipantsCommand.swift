@@ -53,11 +53,11 @@ struct ParticipantsImport: ParsableCommand {
             The first line names the columns. Participants:
               id,kind,status,currency,limit,answerMs
             Permissions:
-              instructing,debtors,kinds,maximumAmount,unaskedUpTo,dailyCap,reservedCap,status
+              instructing,debtors,kinds,maximumAmount,floorLimit,dailyCap,reservedCap,status
             Merchants:
               merchant,acquirer,account,category,name,city,status
 
-            Money is in minor units. Above the amount in 'unaskedUpTo', a payment must ask the debtor's bank. Without \
+            Money is in minor units. Above the amount in 'floorLimit', a payment must ask the debtor's bank. Without \
             this column, every payment must ask it. 'reservedCap' is the most that the participant may keep reserved \
             of one debtor (default: ten times 'maximumAmount').
 
@@ -151,14 +151,14 @@ struct ParticipantsSet: ParsableCommand {
         completion: .list(ParticipantStatus.allCases.map { "\($0)" }))
     var status: String?
     @Option(help: "Largest net debit position, in minor units.") var limit: UInt64?
-    @Option(help: "How long it may take to answer a question about a payment, as in 2s.") var answerTime: String?
+    @Option(help: "How long it may take to answer a question about a payment, as in 2s.") var responseTimeout: String?
     @Flag(help: "Also issue a certificate in the cluster's directory, so that it can instruct from here.")
     var certificate = false
     @Flag(help: "It has paid what its collateral paid for it: it may pay and withdraw again.") var endDefault = false
 
     func run() throws {
-        let answerTime = try self.answerTime.map { try parseAnswerTime($0) }
-        let isChange = status != nil || limit != nil || answerTime != nil
+        let responseTimeout = try self.responseTimeout.map { try parseResponseTimeout($0) }
+        let isChange = status != nil || limit != nil || responseTimeout != nil
         guard isChange || endDefault || certificate else {
             throw FlagError("nothing to set: give --status, --limit, --answer-time, --end-default or --certificate")
         }
@@ -187,7 +187,7 @@ struct ParticipantsSet: ParsableCommand {
             guard isChange || endDefault else { return }
         }
         changed.limit = limit ?? changed.limit
-        changed.answerTime = answerTime ?? changed.answerTime
+        changed.responseTimeout = responseTimeout ?? changed.responseTimeout
         let changes: [DirectoryChange] =
             (isChange ? [.participant(changed)] : []) + (endDefault ? [.defaulted(id, false)] : [])
         try Launcher.local(directory).apply(changes)

@@ -31,7 +31,7 @@ struct ParticipantsReservations: ParsableCommand {
             return id == wanted ?? id && id.instructing.rawValue == instructing ?? id.instructing.rawValue
         }
         guard cancel else { return show(open, as: "reserved") }
-        let records = open.filter { $0.payment.flags == Instruction.asksCreditor }.map(\.payment.cancelling)
+        let records = open.filter { $0.payment.flags == Instruction.creditorAuthorises }.map(\.payment.cancelling)
         let client = try Access.asOperator(location.directory)
         defer { client.close() }
         var ended: [FeedLine] = []

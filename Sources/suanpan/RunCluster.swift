@@ -21,16 +21,16 @@ struct RunCluster {
         if scenario.cluster == nil { try Self.requireGates(scenario, existing) }
         try self.init(
             scenario.cluster, in: scenario.cluster == nil ? existing : folder.cluster, maker: .chaos,
-            asksBanks: scenario.load.mix == LoadMix.clearing.rawValue)
+            banksAuthorise: scenario.load.mix == LoadMix.clearing.rawValue)
     }
 
     /// - Parameters:
     ///   - shape: of a new cluster. With `nil`, the cluster in `directory` is taken.
-    ///   - asksBanks: whether a new cluster has simulated banks.
+    ///   - banksAuthorise: whether a new cluster has simulated banks.
     ///   - cpus: how many processors each node of a new cluster may use; `nil` = as many as it needs.
     init(
         _ shape: Scenario.Cluster?, in directory: ClusterDirectory, maker: ScratchCluster.Maker,
-        asksBanks: Bool = false, cpus: Double? = nil
+        banksAuthorise: Bool = false, cpus: Double? = nil
     ) throws {
         self.directory = directory
         var launcher = Launcher(directory: directory, format: DataFormat.write) { Console.note("    \($0)") }
@@ -40,7 +40,7 @@ struct RunCluster {
             Console.note("making a cluster of \(shape.nodes) nodes in \(directory.root)")
             let plan = try TopologyPlan(
                 nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
-            let new = try ScratchCluster(directory, maker: maker, plan, asksBanks: asksBanks)
+            let new = try ScratchCluster(directory, maker: maker, plan, banksAuthorise: banksAuthorise)
             own = new
             topology = new.topology
             watchdog = try Watchdog(launcher, purges: true)

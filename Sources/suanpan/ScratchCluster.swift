@@ -51,8 +51,8 @@ struct ScratchCluster {
 
     /// Makes the cluster, but does not start it. Other commands that choose ports wait until `start` has ended.
     ///
-    /// - Parameter asksBanks: whether it has simulated banks, and larger payments must ask them.
-    init(_ directory: ClusterDirectory, maker: Maker, _ plan: TopologyPlan, asksBanks: Bool = false) throws {
+    /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments must ask them.
+    init(_ directory: ClusterDirectory, maker: Maker, _ plan: TopologyPlan, banksAuthorise: Bool = false) throws {
         self.directory = directory
         self.maker = maker
         var launcher = Launcher(directory: directory, format: DataFormat.write) { _ in }
@@ -60,7 +60,7 @@ struct ScratchCluster {
         self.launcher = launcher
         population = Population.generate(count: Self.participants)
         let request = try Launcher.Request(
-            plan: plan, allowFaults: maker != .bench, participants: Self.participants, asksBanks: asksBanks)
+            plan: plan, allowFaults: maker != .bench, participants: Self.participants, banksAuthorise: banksAuthorise)
         ports = try PortLock(.interruptible(directory))
         try launcher.create(request)
         if !maker.hasOwnDirectory {

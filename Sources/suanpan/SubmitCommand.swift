@@ -48,9 +48,9 @@ struct SubmitCommand: ParsableCommand {
     @Option(help: "Instead of --debtor and --instructing, the whole id: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE.")
     var id: String?
     @Flag(help: "Ask the debtor's bank. The payment is accepted only if the bank says yes.") var ask = false
-    @Flag(help: "Ask the creditor's side instead.") var askCreditor = false
+    @Flag(help: "Ask the creditor's side instead.") var authoriseCreditor = false
     @Option(help: "How long the asked side may take, as in 3s. Its own answer time counts if that is longer.")
-    var answerTime: String?
+    var responseTimeout: String?
     @Option(help: "If somebody is asked: how long to wait for the outcome, as in 5s (default: not at all).")
     var wait: String?
     @Option(help: "Seconds to wait for the cluster's reply.") var timeout = 10.0
@@ -114,15 +114,15 @@ struct SubmitCommand: ParsableCommand {
 
     /// Who is asked, and how long it may take: the payment's flags and its time for the answer.
     private func question() throws(FlagError) -> (flags: UInt8, time: UInt16) {
-        if ask, askCreditor { throw FlagError("give --ask or --ask-creditor, not both") }
-        guard ask || askCreditor else {
-            if answerTime != nil { throw FlagError("--answer-time goes with --ask or --ask-creditor") }
+        if ask, authoriseCreditor { throw FlagError("give --ask or --ask-creditor, not both") }
+        guard ask || authoriseCreditor else {
+            if responseTimeout != nil { throw FlagError("--answer-time goes with --ask or --ask-creditor") }
             return (0, 0)
         }
-        let flags = ask ? Instruction.asksDebtor : Instruction.asksCreditor
+        let flags = ask ? Instruction.debtorAuthorises : Instruction.creditorAuthorises
         // With the shortest time, the participant's own answer time counts.
-        guard let answerTime else { return (flags, 1) }
-        return (flags, try parseAnswerTime(answerTime))
+        guard let responseTimeout else { return (flags, 1) }
+        return (flags, try parseResponseTimeout(responseTimeout))
     }
 
     /// The flags that the payment still needs.
@@ -149,7 +149,7 @@ func checkAmount(_ amount: UInt64?, flag: String = "amount") throws(FlagError) {
 }
 
 /// Reads a time for an answer. Returns it in units of 100 ms.
-func parseAnswerTime(_ text: String) throws(FlagError) -> UInt16 {
+func parseResponseTimeout(_ text: String) throws(FlagError) -> UInt16 {
     let units = ((LoadPlan.seconds(text) ?? 0) * 10).rounded()
     guard (1...Double(Limits.longestTimeout)).contains(units) else {
         throw FlagError("--answer-time '\(text)': give 100ms to 10m, as in 2s")
@@ -167,7 +167,7 @@ func parseWait(_ text: String) throws(FlagError) -> Double {
 
 extension Instruction {
     /// Lets the payment ask the debtor's bank. With the shortest time, the bank's own answer time counts.
-    mutating func askBank() { (flags, timeoutOrReason) = (Self.asksDebtor, 1) }
+    mutating func askBank() { (flags, timeoutOrReason) = (Self.debtorAuthorises, 1) }
 }
 
 extension SuanpanClient {
@@ -199,7 +199,7 @@ extension SuanpanClient {
         _ payment: Instruction, patience: Double = 0, hint: String = "Ctrl-C ends the wait, not the payment"
     ) throws -> RecordResult {
         let result = try submit([payment])[0].result
-        guard case .decided(let decision) = result, decision.outcome == .reserved, let asked = payment.askedParty else {
+        guard case .decided(let decision) = result, decision.outcome == .reserved, let asked = payment.authoriser else {
             return result
         }
         Console.note("\(payment.id)  waits for the answer of participant \(asked)" + (patience > 0 ? "; \(hint)" : ""))

@@ -48,7 +48,7 @@ struct LedgerRuleTests {
                             Permission(
                                 instructing: ParticipantID(1 + UInt32(random.below(4))),
                                 debtors: .one(cluster.population.participants[bank].id), maximumAmount: 45_000,
-                                unaskedUpTo: random.below(2) == 0 ? nil : random.below(45_000),
+                                floorLimit: random.below(2) == 0 ? nil : random.below(45_000),
                                 dailyCap: random.below(4) == 0 ? 0 : 90_000,
                                 status: PermissionStatus(rawValue: UInt8(1 + random.below(3)))!))
                     })

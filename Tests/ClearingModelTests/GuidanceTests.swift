@@ -28,7 +28,7 @@ struct GuidanceTests {
         var payment = Instruction(
             id: Self.id(104, 1), kind: .qrMerchantPresented, amount: 2_500, currency: 156, creditor: ParticipantID(9))
         (payment.merchant, payment.reference, payment.agreement, payment.acceptBy) = (5, 6, 77, 1_000)
-        (payment.flags, payment.timeoutOrReason) = (Instruction.asksDebtor, 30)
+        (payment.flags, payment.timeoutOrReason) = (Instruction.debtorAuthorises, 30)
         // The log has only the bank's answer.
         let next = payment.rejecting(.accountLacksMoney).resumed(as: Self.id(104, 2))
         var wanted = payment

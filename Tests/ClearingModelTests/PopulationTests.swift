@@ -38,10 +38,10 @@ struct PopulationTests {
     }
 
     @Test("larger payments ask a bank, if the cluster has banks", arguments: [false, true])
-    func questions(asksBanks: Bool) {
-        let permissions = Population.generate(asksBanks: asksBanks).permissions
-        let amount = asksBanks ? Population.smallAmount : Limits.maximumAmount
-        #expect(permissions.allSatisfy { $0.unaskedUpTo == amount && $0.maximumAmount == Limits.maximumAmount })
+    func questions(banksAuthorise: Bool) {
+        let permissions = Population.generate(banksAuthorise: banksAuthorise).permissions
+        let amount = banksAuthorise ? Population.smallAmount : Limits.maximumAmount
+        #expect(permissions.allSatisfy { $0.floorLimit == amount && $0.maximumAmount == Limits.maximumAmount })
     }
 
     @Test("limits last")

@@ -86,7 +86,7 @@ extension RealProcesses {
 
     @Test(arguments: ["classic", "one-step"])
     func newPayersSignAndPay(way: String) throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, asksBanks: true, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, "--replicas", "1")
         defer { cluster.end() }
         let load = try cluster.run("load", "--signing", way, "--rate", "300", "--duration", "4s", "--json")
         let payers = try #require(load.json["signing"] as? [String: Any], "\(load)")

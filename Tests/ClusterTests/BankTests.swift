@@ -14,7 +14,7 @@ extension RealProcesses {
             var payment = Instruction(
                 id: Payment(sequence: UInt64(number)).id, kind: .gatewayPayment, amount: 5_200, currency: 156,
                 creditor: ParticipantID(2))
-            payment.flags = Instruction.asksDebtor
+            payment.flags = Instruction.debtorAuthorises
             payment.timeoutOrReason = 50
             return payment
         }
@@ -36,7 +36,7 @@ extension RealProcesses {
     @Test func anOperatorFreesMoneyThatAnInstitutionKeepsReserved() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        let header = "instructing,debtors,kinds,maximumAmount,unaskedUpTo,reservedCap\n"
+        let header = "instructing,debtors,kinds,maximumAmount,floorLimit,reservedCap\n"
         try cluster.mustRun([
             "participants", "import", cluster.file("m.csv", header + "1,17,payments,9000,9000,16000\n"),
         ])
@@ -124,7 +124,7 @@ extension LocalCluster {
 /// The simulated banks that belong to a cluster.
 extension RealProcesses {
     @Test func aClusterHasBanks() throws {
-        let cluster = try LocalCluster.up(nodes: 3, shards: 2, asksBanks: true)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 2, banksAuthorise: true)
         defer { cluster.end() }
         let status = try cluster.run("cluster", "status")
         #expect(status.out.contains("\nbanks  30 participants answer questions\n"), "\(status)")
@@ -147,7 +147,7 @@ extension RealProcesses {
     }
 
     @Test func theBanksComeAndGoWithTheCluster() throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, asksBanks: true, "--replicas", "1")
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, "--replicas", "1")
         defer { cluster.end() }
         var last: pid_t?
         func expectNewBanks() throws {

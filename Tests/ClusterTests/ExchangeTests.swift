@@ -6,7 +6,7 @@ import Testing
 extension RealProcesses {
     @Test func aPayerAndAPayeeWithTwoCurrencies() throws {
         // The simulated banks must leave the provider's questions to the provider.
-        let cluster = try LocalCluster.up(nodes: 3, shards: 3, asksBanks: true)
+        let cluster = try LocalCluster.up(nodes: 3, shards: 3, banksAuthorise: true)
         defer { cluster.end() }
         let strangers = try cluster.exchange()
         #expect(strangers.code == 1 && strangers.error.contains("there is no participant 33"), "\(strangers)")

@@ -114,14 +114,14 @@ final class LocalCluster {
 
     /// A running cluster, every shard with a leader and every participant known.
     ///
-    /// - Parameter asksBanks: whether it has simulated banks, and larger payments must ask them.
+    /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments must ask them.
     static func up(
-        nodes: Int = 3, shards: Int = 4, diskMegabytes: Int? = nil, ownNetwork: Bool = false, asksBanks: Bool = false,
+        nodes: Int = 3, shards: Int = 4, diskMegabytes: Int? = nil, ownNetwork: Bool = false, banksAuthorise: Bool = false,
         _ flags: String...
     ) throws -> LocalCluster {
         let numbers =
             ["--nodes", "\(nodes)", "--shards", "\(shards)", "--participants", "30"]
-            + (asksBanks ? [] : ["--unasked"])
+            + (banksAuthorise ? [] : ["--unasked"])
         var attempts = 3
         while true {
             let cluster = try LocalCluster(diskMegabytes: diskMegabytes, ownNetwork: ownNetwork)

@@ -188,7 +188,7 @@ extension LocalCluster {
         }
         for (name, header, rows) in [
             ("participants.csv", "id,kind,currency,limit\n", participants),
-            ("permissions.csv", "instructing,debtors,kinds,maximumAmount,unaskedUpTo\n", permissions),
+            ("permissions.csv", "instructing,debtors,kinds,maximumAmount,floorLimit\n", permissions),
         ] {
             try mustRun(["participants", "import", try file(name, header + rows.joined())])
         }

@@ -31,12 +31,12 @@ struct DirectoryFileTests {
             Participant(id: ParticipantID(7), kind: .paymentInstitution, currency: 156, limit: 0),
             Participant(
                 id: ParticipantID(1 << 20 | 1_001), kind: .indirect, status: .suspended, currency: 156, limit: 10,
-                answerTime: 20),
+                responseTimeout: 20),
         ]
         #expect(file.changes == expected.map { .participant($0) })
         #expect(try DirectoryFile(text: DirectoryFile.csv(expected), file: "p.csv").changes == file.changes)
         let slow = try DirectoryFile(text: "id,kind,currency,limit,answerMs\n7,bank,156,5,2500\n", file: "p.csv")
-        let bank = Participant(id: ParticipantID(7), kind: .bank, currency: 156, limit: 5, answerTime: 25)
+        let bank = Participant(id: ParticipantID(7), kind: .bank, currency: 156, limit: 5, responseTimeout: 25)
         #expect(slow.changes == [.participant(bank)])
         #expect(try DirectoryFile(text: DirectoryFile.csv([bank]), file: "p.csv").changes == slow.changes)
         // Columns may stand in another order, with CRLF, quotes and notes.
@@ -59,7 +59,7 @@ struct DirectoryFileTests {
             ])
         let strict = DirectoryChange.permission(
             Permission(
-                instructing: ParticipantID(2), debtors: .every(.bank), maximumAmount: 9, unaskedUpTo: 0, dailyCap: 5,
+                instructing: ParticipantID(2), debtors: .every(.bank), maximumAmount: 9, floorLimit: 0, dailyCap: 5,
                 reservedCap: 1, status: .blocked))
         file = try DirectoryFile(text: "instructing,debtors,kinds,maximumAmount\n2,every bank,payments,9\n", file: "m")
         file.keepRestrictions(of: [strict])
@@ -71,7 +71,7 @@ struct DirectoryFileTests {
             Permission(instructing: ParticipantID(7), debtors: .every(.bank), maximumAmount: 1_000_000),
             Permission(
                 instructing: ParticipantID(7), debtors: .one(ParticipantID(1_001)),
-                kinds: [InstructionKinds(.payout), InstructionKinds(.gatewayPayment)], maximumAmount: 5, unaskedUpTo: 0,
+                kinds: [InstructionKinds(.payout), InstructionKinds(.gatewayPayment)], maximumAmount: 5, floorLimit: 0,
                 dailyCap: 50, reservedCap: 0, status: .blocked),
         ]
         let file = try DirectoryFile(text: DirectoryFile.csv(permissions), file: "m.csv")
@@ -79,7 +79,7 @@ struct DirectoryFileTests {
         // Without the optional columns every payment must ask the bank.
         let short = "instructing,debtors,kinds,maximumAmount\n7,every bank,payments,1000000\n"
         var strict = permissions[0]
-        strict.unaskedUpTo = 0
+        strict.floorLimit = 0
         #expect(try DirectoryFile(text: short, file: "m.csv").changes == [.permission(strict)])
     }
 

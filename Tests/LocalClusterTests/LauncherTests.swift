@@ -25,10 +25,10 @@ import Testing
         return launcher
     }
 
-    private func request(asksBanks: Bool = false) throws -> Launcher.Request {
+    private func request(banksAuthorise: Bool = false) throws -> Launcher.Request {
         try Launcher.Request(
             plan: TopologyPlan(nodes: 3, shards: 2, replicas: 3, sites: "3x1"), allowFaults: true, participants: 30,
-            asksBanks: asksBanks)
+            banksAuthorise: banksAuthorise)
     }
 
     private func mode(_ path: String) -> Int? {
@@ -522,7 +522,7 @@ import Testing
 
     @Test func theBanksRunAsLongAsANode() throws {
         let launcher = launcher()
-        try launcher.create(try request(asksBanks: true))
+        try launcher.create(try request(banksAuthorise: true))
         try launcher.start(foreground: true)
         let first = try #require(try directory.state().banks?.process)
         #expect(temporary.read("cluster/banks.log") != nil)
@@ -544,7 +544,7 @@ import Testing
 
     @Test func banksThatEndAreToldAndStayAway() throws {
         let launcher = launcher()
-        try launcher.create(try request(asksBanks: true))
+        try launcher.create(try request(banksAuthorise: true))
         try launcher.start(foreground: true)
         var ended: Set<ClusterProgram> = []
         try directory.update { $0.banks?.answering = 30 }

@@ -43,7 +43,7 @@ extension Instruction {
     /// - Parameters:
     ///   - party: the flag that says who is asked.
     ///   - timeout: how long the asked party may take, in units of 100 ms.
-    public func asking(_ party: UInt8 = Instruction.asksDebtor, timeout: UInt16 = 10) -> Instruction {
+    public func asking(_ party: UInt8 = Instruction.debtorAuthorises, timeout: UInt16 = 10) -> Instruction {
         var payment = self
         payment.flags = party
         payment.timeoutOrReason = timeout

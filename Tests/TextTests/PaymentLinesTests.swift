@@ -37,7 +37,7 @@ struct PaymentLinesTests {
     }
 
     @Test func twoPayments() {
-        let asking = payment(kindCode: Act.accept.rawValue << 5 | 1, flags: Instruction.asksDebtor, number: 1)
+        let asking = payment(kindCode: Act.accept.rawValue << 5 | 1, flags: Instruction.debtorAuthorises, number: 1)
         let void = Instruction.queryOrVoid(asking.id)
         let text = written {
             $0.appendText(asking, decision(Outcome.accepted.rawValue))
@@ -98,7 +98,7 @@ struct PaymentLinesTests {
     }
 
     private func answer(_ payment: Instruction, _ decision: Decision) -> String {
-        guard let asked = payment.askedParty else { return "" }
+        guard let asked = payment.authoriser else { return "" }
         if decision.outcome == .reserved { return "; \(asked) is asked" }
         if [.debtorTimeout, .creditorTimeout].contains(decision.outcome) { return "" }
         return [Act.accept: "; \(asked): yes", .reject: "; \(asked): no"][payment.act ?? .payment] ?? ""
@@ -109,7 +109,7 @@ struct PaymentLinesTests {
         let fields: JSONObject = [
             "id": "\(payment.id)", "outcome": name, "isoReason": decision.outcome?.isoReason,
             "kind": payment.kind.map { "\($0)" }, "act": payment.act.map { "\($0)" },
-            "asked": payment.askedParty?.rawValue, "amount": payment.amount, "currency": payment.currency,
+            "asked": payment.authoriser?.rawValue, "amount": payment.amount, "currency": payment.currency,
             "creditor": payment.creditor.rawValue, "reference": payment.reference, "agreement": payment.agreement,
             "related": payment.relatedPayment.map { "\($0)" }, "shard": decision.shard.rawValue,
             "index": decision.index, "slot": decision.slot, "window": decision.window.rawValue,

@@ -25,7 +25,7 @@ enum Samples {
     static let permissions = [
         Permission(
             instructing: ParticipantID(7), debtors: .every(.bank), kinds: .plain, maximumAmount: 5_000,
-            unaskedUpTo: 300, dailyCap: 1 << 40),
+            floorLimit: 300, dailyCap: 1 << 40),
         Permission(
             instructing: ParticipantID(8), debtors: .one(ParticipantID(104)), kinds: InstructionKinds(.payout),
             maximumAmount: 1, status: .blocked),

@@ -41,7 +41,7 @@ struct ProtocolDocumentTests {
         payment.agreement = 77
         #expect(try example("submit") == frame { Submit.encode(request: 5, shard: ShardID(3), payment, into: &$0) })
         var asked = payment
-        asked.flags = Instruction.asksDebtor
+        asked.flags = Instruction.debtorAuthorises
         asked.timeoutOrReason = 30
         let answer = frame { Submit.encode(request: 5, shard: ShardID(3), asked.accepting, into: &$0) }
         #expect(try example("answer") == answer)

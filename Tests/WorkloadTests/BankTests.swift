@@ -7,7 +7,7 @@ import Workload
 struct BankTests {
     private func question(_ sequence: UInt64, time: UInt16 = 30) -> Instruction {
         var question = payment(17, 2, 5_200, sequence: sequence, instructing: 1)
-        question.flags = Instruction.asksDebtor
+        question.flags = Instruction.debtorAuthorises
         question.timeoutOrReason = time
         (question.debtorAccount, question.agreement) = (9, Agreement.earlierNumber(account: 9))
         return question
@@ -15,7 +15,7 @@ struct BankTests {
 
     @Test("without settings, a bank says yes at once")
     func plain() {
-        #expect(BankBehaviour().answers(to: question(1), at: 0) == BankAnswers(first: BankAnswer()))
+        #expect(BankBehaviour().answers(to: question(1), at: 0) == BankResponses(first: BankResponse()))
     }
 
     @Test("answers have the shares and delays of the settings, and the same question gets the same answers")
@@ -28,7 +28,7 @@ struct BankTests {
         let all = (0..<count).map { behaviour.answers(to: question(UInt64($0)), at: 1) }
         #expect(all[7] == behaviour.answers(to: question(7), at: 9))
 
-        func expect(_ share: Double, _ matches: (BankAnswers) -> Bool) {
+        func expect(_ share: Double, _ matches: (BankResponses) -> Bool) {
             let found = Double(all.filter(matches).count) / Double(count)
             #expect(abs(found - share) < 0.005, "\(found) instead of \(share)")
         }
@@ -63,7 +63,7 @@ struct BankTests {
     func silence() {
         var behaviour = BankBehaviour()
         behaviour.silence = 10..<20
-        let isSilent = [9.9, 10, 19.9, 20].map { behaviour.answers(to: question(1), at: $0) == BankAnswers() }
+        let isSilent = [9.9, 10, 19.9, 20].map { behaviour.answers(to: question(1), at: $0) == BankResponses() }
         #expect(isSilent == [false, true, true, false])
     }
 

@@ -8,7 +8,7 @@ struct GeneratorTests {
     static var everybody: [[ParticipantID]] { population.instructing.map { [$0.participant] } }
 
     static func generator(
-        _ identities: [[ParticipantID]] = everybody, mix: LoadMix = .transfers, questions: LoadQuestions = .mixed,
+        _ identities: [[ParticipantID]] = everybody, mix: LoadMix = .transfers, questions: LoadAuthorisations = .mixed,
         seed: UInt64 = 1
     ) throws -> PaymentGenerator {
         try #require(
@@ -145,9 +145,9 @@ struct GeneratorTests {
                 payment.amount > 0 && payment.currency == Population.currency
                 && payment.creditor.rawValue <= UInt32(Limits.maximumParticipants)
             let answers = BankBehaviour.usual.answers(to: payment, at: 0)
-            guard isValid, payment.askedParty == nil || answers.first?.reason == nil else { continue }
+            guard isValid, payment.authoriser == nil || answers.first?.reason == nil else { continue }
             accepted += 1
-            guard payment.askedParty != nil else { continue }
+            guard payment.authoriser != nil else { continue }
             paid[payment.id] = payment
             generator.accepted(payment.accepting, identity: identity)
         }
@@ -167,8 +167,8 @@ struct GeneratorTests {
     /// The banks reject 4% of the payments that ask them.
     @Test(
         "the clearing mix has queries, duplicates and invalid payments in proportion",
-        arguments: [(LoadQuestions.mixed, 1_300...1_700), (LoadQuestions.none, 4_200...4_800)])
-    func clearing(questions: LoadQuestions, invalid: ClosedRange<Int>) throws {
+        arguments: [(LoadAuthorisations.mixed, 1_300...1_700), (LoadAuthorisations.none, 4_200...4_800)])
+    func clearing(questions: LoadAuthorisations, invalid: ClosedRange<Int>) throws {
         var generator = try Self.generator(mix: .clearing, questions: questions)
         var (queries, duplicates, declines) = (0, 0, 0)
         var seen: Set<TransactionID> = []

@@ -45,7 +45,7 @@ extension ByteReader {
         }
         return Participant(
             id: ParticipantID(id), kind: kind, status: status, currency: try take("a participant's currency"),
-            limit: try take("a participant's limit"), answerTime: try take("a participant's answer time"),
+            limit: try take("a participant's limit"), responseTimeout: try take("a participant's answer time"),
             isInDefault: try flag("a participant's default"))
     }
 
@@ -68,7 +68,7 @@ extension ByteReader {
         return Permission(
             instructing: ParticipantID(instructing), debtors: debtors,
             kinds: InstructionKinds(rawValue: try take("a permission's kinds")),
-            maximumAmount: try take("a permission's maximum"), unaskedUpTo: try take("a permission's amount"),
+            maximumAmount: try take("a permission's maximum"), floorLimit: try take("a permission's amount"),
             dailyCap: try take("a permission's cap"), reservedCap: try take("a permission's cap"), status: status)
     }
 

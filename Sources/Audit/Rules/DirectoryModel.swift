@@ -135,7 +135,7 @@ final class DirectoryModel {
             return max(orders.heldFrom, orders.openedThrough) <= calendar.usualDays(at: time).upperBound.next
         case .participant(let one):
             guard one.id != .none, CurrencyCode(number: one.currency) != nil, one.limit <= 1 << 60,
-                one.answerTime <= 6_000
+                one.responseTimeout <= 6_000
             else { return false }
             if let before = participant(one.id, pending) {
                 guard before.kind == one.kind, before.currency == one.currency else { return false }
@@ -151,7 +151,7 @@ final class DirectoryModel {
                 guard kind != .regulator else { return false }
             }
             return !one.kinds.isEmpty && one.kinds.isSubset(of: .payments)
-                && max(one.maximumAmount, one.unaskedUpTo) <= 1_000_000_000_000
+                && max(one.maximumAmount, one.floorLimit) <= 1_000_000_000_000
                 && max(one.dailyCap, one.reservedCap) <= 1 << 60
         case .merchant(let one):
             return one.id != .zero && one.category <= 9_999 && Self.isLine(one.name, atMost: 60)

@@ -10,14 +10,14 @@ struct Reservation: Equatable {
     /// permission for its kind.
     var cap: UInt8
 
-    var asksDebtor: Bool { payment.flags == 1 }
-    var asked: ParticipantID { asksDebtor ? payment.id.debtor : payment.creditor }
+    var debtorAuthorises: Bool { payment.flags == 1 }
+    var asked: ParticipantID { debtorAuthorises ? payment.id.debtor : payment.creditor }
 }
 
 /// What a shard remembers of the questions to a participant.
 struct Questions: Equatable, BitwiseCopyable {
     /// In units of 100 ms. No payment gives the participant less time.
-    var answerTime: UInt16 = 0
+    var responseTimeout: UInt16 = 0
     /// The ordinal of its last answer that came in time.
     var lastAnswer: UInt64 = 0
     /// The time of the next question; 0 = any time.
@@ -57,7 +57,7 @@ extension ShardModel {
         let asked = accountRows.find(record.flags == 1 ? record.debtor : record.creditor)
         let questions = accounts[asked].questions
         let latest = record.acceptBy == 0 ? UInt64.max : acceptBy(record, day: day)
-        if latest < ledgerTime &+ UInt64(questions.answerTime) * 100_000 { return .acceptByPassed }
+        if latest < ledgerTime &+ UInt64(questions.responseTimeout) * 100_000 { return .acceptByPassed }
         let (debtor, instructing) = (accountRows.find(record.debtor), accountRows.find(record.instructing))
         if instructing != debtor, let row = permission(of: instructing, over: debtor)?.row,
             reservedSums[record.id.parties, default: 0] + Int128(record.amount) > Int128(permissions[row].reservedCap)
@@ -70,7 +70,7 @@ extension ShardModel {
             return record.flags == 1 ? .debtorOffline : .creditorOffline
         }
         if questions.next != 0 { accounts.base[asked].questions.next = ledgerTime &+ Self.pause }
-        let time = max(record.timeoutOrReason, UInt64(questions.answerTime))
+        let time = max(record.timeoutOrReason, UInt64(questions.responseTimeout))
         let deadline = min(ledgerTime &+ time * 100_000, latest)
         hold(Reservation(payment: record.instruction, ordinal: ordinal, deadline: deadline, cap: cap))
         return nil
@@ -144,13 +144,13 @@ extension ShardModel {
 
     /// The table of ends; `nil` if the record cannot end this reservation.
     private static func end(of reservation: Reservation, by record: RecordBytes, isLate: Bool) -> Outcome? {
-        let timeout: Outcome = reservation.asksDebtor ? .debtorTimeout : .creditorTimeout
+        let timeout: Outcome = reservation.debtorAuthorises ? .debtorTimeout : .creditorTimeout
         if record.isQueryOrVoid { return isLate ? timeout : .voided }
         // A signing's agreement number does not belong to the body, but it may be a fault.
         guard record.hasRightOwnFields, record.hasBody(of: reservation.payment) else { return nil }
         switch record.act {
         case 2: return isLate ? timeout : .accepted
-        case 3 where !reservation.asksDebtor: return isLate ? timeout : .voided
+        case 3 where !reservation.debtorAuthorises: return isLate ? timeout : .voided
         case 4: return bankReason(record).map { isLate ? timeout : $0 }
         case 6: return isLate ? timeout : nil
         default: return nil

@@ -79,7 +79,7 @@ extension ShardModel {
         account.decidesHere = Int(topology.slots.route(one.id, sequence: 0).rawValue) == shard
         if one.limit < account.limit { account.wasLowered = true }
         account.limit = one.limit
-        account.questions.answerTime = one.answerTime
+        account.questions.responseTimeout = one.responseTimeout
         if found >= 0 {
             accounts[found] = account
             return false
@@ -91,7 +91,7 @@ extension ShardModel {
 
     func upsert(_ one: Permission) {
         let row = PermissionRow(
-            kinds: one.kinds.rawValue, maximum: one.maximumAmount, unaskedUpTo: one.unaskedUpTo, cap: one.dailyCap,
+            kinds: one.kinds.rawValue, maximum: one.maximumAmount, floorLimit: one.floorLimit, cap: one.dailyCap,
             reservedCap: one.reservedCap, isActive: one.status == .active, isWithdrawn: one.status == .withdrawn)
         switch one.debtors {
         case .one(let debtor): Self.put(row, UInt64(debtor.rawValue), one.instructing, &onePermissions, permissions)

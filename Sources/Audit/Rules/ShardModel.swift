@@ -52,7 +52,7 @@ final class ShardModel {
     struct PermissionRow: BitwiseCopyable {
         var kinds: UInt64
         var maximum: UInt64
-        var unaskedUpTo: UInt64
+        var floorLimit: UInt64
         var cap: UInt64
         var reservedCap: UInt64
         var isActive: Bool

@@ -67,7 +67,7 @@ extension Engine {
             let isAnswer = instruction.act == .accept || instruction.act == .reject
             let cancels = instruction.act == .cancel
             let id = instruction.id
-            let sender = isAnswer ? instruction.askedParty ?? .none : cancels ? id.debtor : id.instructing
+            let sender = isAnswer ? instruction.authoriser ?? .none : cancels ? id.debtor : id.instructing
             guard authority.mayInstruct(sender) || cancels && authority.operatorName != nil else {
                 return (
                     .unauthorised, slot,

@@ -22,7 +22,7 @@ struct Account: BitwiseCopyable {
     var rights: UInt8
     var isInDefault: Bool
     /// In units of 100 ms.
-    var answerTime: UInt16
+    var responseTimeout: UInt16
     /// The row in `AccountTable.funds`; −1 = the participant belongs to another shard.
     var fundsRow: Int32
     var limit: UInt64
@@ -35,12 +35,12 @@ struct Account: BitwiseCopyable {
 
     static let nobody = Account(
         id: 0, sponsorSlot: -1, cell: -1, home: 0, currency: 0, kind: 0, status: 0, rights: 0, isInDefault: false,
-        answerTime: 0, fundsRow: -1, limit: 0, version: 0, available: 0)
+        responseTimeout: 0, fundsRow: -1, limit: 0, version: 0, available: 0)
 
     var participant: Participant {
         Participant(
             id: ParticipantID(id), kind: ParticipantKind(rawValue: kind)!, status: ParticipantStatus(rawValue: status)!,
-            currency: currency, limit: limit, answerTime: answerTime, isInDefault: isInDefault)
+            currency: currency, limit: limit, responseTimeout: responseTimeout, isInDefault: isInDefault)
     }
 
     /// Sets what the participant may do, from its kind, its status and its default.
@@ -89,7 +89,7 @@ final class AccountTable {
         account.status = participant.status.rawValue
         account.isInDefault = participant.isInDefault
         account.limit = participant.limit
-        account.answerTime = participant.answerTime
+        account.responseTimeout = participant.responseTimeout
         account.version = one.version.rawValue
         account.setRights()
         if home == shard { account.rights |= Account.isHome }

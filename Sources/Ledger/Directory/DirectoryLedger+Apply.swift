@@ -188,7 +188,7 @@ extension DirectoryLedger {
             if kind == .regulator { return .unknownDebtor }
         }
         if permission.kinds.isEmpty || !permission.kinds.isSubset(of: .payments) { return .unknownKinds }
-        if max(permission.maximumAmount, permission.unaskedUpTo) > Limits.maximumAmount { return .amountTooLarge }
+        if max(permission.maximumAmount, permission.floorLimit) > Limits.maximumAmount { return .amountTooLarge }
         if max(permission.dailyCap, permission.reservedCap) > Limits.maximumParticipantLimit { return .amountTooLarge }
         let key = PermissionKey(permission)
         if permissionPositions[key] == nil, !new.permissions.contains(key) {

@@ -4,7 +4,7 @@ import ClearingModel
 struct PermissionRow: BitwiseCopyable {
     var kinds: UInt64
     var maximumAmount: UInt64
-    var unaskedUpTo: UInt64
+    var floorLimit: UInt64
     var dailyCap: UInt64
     var reservedCap: UInt64
     var version: UInt64
@@ -15,7 +15,7 @@ struct PermissionRow: BitwiseCopyable {
         key = PermissionKey(one.record)
         kinds = one.record.kinds.rawValue
         maximumAmount = one.record.maximumAmount
-        unaskedUpTo = one.record.unaskedUpTo
+        floorLimit = one.record.floorLimit
         dailyCap = one.record.dailyCap
         reservedCap = one.record.reservedCap
         status = one.record.status.rawValue
@@ -27,7 +27,7 @@ struct PermissionRow: BitwiseCopyable {
             instructing: ParticipantID(key.instructing),
             debtors: key.scope == 0
                 ? .one(ParticipantID(key.value)) : .every(ParticipantKind(rawValue: UInt8(key.value))!),
-            kinds: InstructionKinds(rawValue: kinds), maximumAmount: maximumAmount, unaskedUpTo: unaskedUpTo,
+            kinds: InstructionKinds(rawValue: kinds), maximumAmount: maximumAmount, floorLimit: floorLimit,
             dailyCap: dailyCap, reservedCap: reservedCap, status: PermissionStatus(rawValue: status)!)
     }
 }

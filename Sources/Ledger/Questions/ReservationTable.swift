@@ -22,7 +22,7 @@ struct Reservation {
     var creditor: Int
     var instructing: Int
 
-    var asked: Int { record.flags == Instruction.asksDebtor ? debtor : creditor }
+    var asked: Int { record.flags == Instruction.debtorAuthorises ? debtor : creditor }
 }
 
 /// All reservations of a shard, found by the fingerprint of their id.

@@ -41,21 +41,21 @@ extension ShardLedger {
         _ record: Instruction, _ ordinal: UInt64, _ fingerprint: UInt64, _ payment: CheckedPayment, day: Int,
         _ context: RecordContext
     ) -> Outcome {
-        let asksDebtor = record.flags == Instruction.asksDebtor
-        let asked = asksDebtor ? payment.debtor : payment.creditor
-        let answerTime = accounts.rows.base[asked].answerTime
-        var deadline = context.ledgerTime + UInt64(max(record.timeoutOrReason, answerTime)) * 100_000
+        let debtorAuthorises = record.flags == Instruction.debtorAuthorises
+        let asked = debtorAuthorises ? payment.debtor : payment.creditor
+        let responseTimeout = accounts.rows.base[asked].responseTimeout
+        var deadline = context.ledgerTime + UInt64(max(record.timeoutOrReason, responseTimeout)) * 100_000
         if record.acceptBy != 0 {
             let latest = calendar.start(of: record.id.day).rawValue + UInt64(record.acceptBy) * 1_000
             // Nobody may give a party less time than it needs. Otherwise they could make it look silent.
-            if latest < context.ledgerTime + UInt64(answerTime) * 100_000 { return .acceptByPassed }
+            if latest < context.ledgerTime + UInt64(responseTimeout) * 100_000 { return .acceptByPassed }
             deadline = min(deadline, latest)
         }
         let instructing = context.ids.find(UInt64(record.id.instructing.rawValue))
         if exceedsReservedCap(payment, of: instructing, context) { return .permissionLimitExceeded }
         guard mayAsk(asked, for: instructing, at: context.ledgerTime) else {
             RareEvent.partyOffline.happened()
-            return asksDebtor ? .debtorOffline : .creditorOffline
+            return debtorAuthorises ? .debtorOffline : .creditorOffline
         }
         var cap = Reservation.Cap.none
         if payment.cappedPermission >= 0 {
@@ -168,7 +168,7 @@ extension ShardLedger {
     @inline(never)
     func hearAnswer(_ record: Instruction, _ ordinal: UInt64) {
         guard record.fault == nil, record.act == .accept || record.act == .reject,
-            let party = record.askedParty.flatMap({ accounts.slot(of: $0) })
+            let party = record.authoriser.flatMap({ accounts.slot(of: $0) })
         else { return }
         (accounts.parties.base[party].lastAnswer, accounts.parties.base[party].nextQuestion) = (ordinal, 0)
     }
@@ -213,7 +213,7 @@ extension Reservation {
 
     /// The outcome with which a record ends this reservation; `nil` if it must not end it.
     fileprivate func outcome(of record: Instruction, at time: UInt64) -> Outcome? {
-        let timeout = self.record.flags == Instruction.asksDebtor ? Outcome.debtorTimeout : .creditorTimeout
+        let timeout = self.record.flags == Instruction.debtorAuthorises ? Outcome.debtorTimeout : .creditorTimeout
         let isLate = time > deadline
         switch record.act {
         case .note:

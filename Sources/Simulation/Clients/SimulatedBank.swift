@@ -59,7 +59,7 @@ struct SimulatedBank {
     mutating func heard(_ part: FeedPart, from cursor: FeedCursor, as authority: Authority, at now: UInt64) {
         if planned.isEmpty, pending.isEmpty { self.cursor = cursor }
         for line in part.lines where line.decision.outcome == .reserved {
-            if line.payment.askedParty.map(authority.mayInstruct) == true { asked(line.payment, now) }
+            if line.payment.authoriser.map(authority.mayInstruct) == true { asked(line.payment, now) }
         }
     }
 

@@ -56,7 +56,7 @@ struct SimulatedOperator {
         .permission(
             Permission(
                 instructing: ParticipantID(1), debtors: .one(ParticipantID(bank)), maximumAmount: 9_000,
-                unaskedUpTo: random.within(0...9_000), status: random.pick(PermissionStatus.allCases)))
+                floorLimit: random.within(0...9_000), status: random.pick(PermissionStatus.allCases)))
     }
 
     /// A permission of the hostile participant. It may keep about three debits reserved.
@@ -129,7 +129,7 @@ struct SimulatedOperator {
         let id = ParticipantID(number)
         return Participant(
             id: id, kind: number <= 2 ? .paymentInstitution : .bank, currency: parameters.currency(of: id),
-            limit: parameters.isPrefunded ? 0 : 1 << 50, answerTime: [1, 5, 10, 20][Int(number % 4)])
+            limit: parameters.isPrefunded ? 0 : 1 << 50, responseTimeout: [1, 5, 10, 20][Int(number % 4)])
     }
 
     /// Gives a participant a random limit, unless it may owe nothing.

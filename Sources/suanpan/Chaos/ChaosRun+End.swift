@@ -105,7 +105,7 @@ extension ChaosRun {
     /// Everything that was measured. Stops the cluster if it belongs to the run.
     private func record(_ result: LoadResult) throws -> RunRecord {
         let end = Clocks.monotonic()
-        let asked = OpenQuestions(result.unanswered, cluster)
+        let asked = PendingAuthorisations(result.unanswered, cluster)
         try cluster.stop()
 
         var run = RunRecord(

@@ -59,7 +59,7 @@ struct AgreementSign: ParsableCommand {
         }
         var signing = Instruction.sign(
             id, paying: amount, currency: currency, to: creditor.map { ParticipantID($0) } ?? institution,
-            maximumAmount: maximum, validUntil: validUntil, timeout: LoadQuestions.usualTimeout)
+            maximumAmount: maximum, validUntil: validUntil, timeout: LoadAuthorisations.usualTimeout)
         signing.debtorAccount = account
         let listener = SigningListener(id, client)
         try listener.awaitBeginning(within: timeout)

@@ -32,7 +32,7 @@ struct ExchangePay: ParsableCommand {
     @Option(help: "What the payee gets: a whole number of minor units of its own currency.") var amount: UInt64
     @Option(help: "To try again: the id of the price, as the first try has shown it.") var id: String?
     @Option(help: "How long the provider may take, as in 30s. Its own answer time counts if that is longer.")
-    var answerTime = "10s"
+    var responseTimeout = "10s"
     @Option(help: "Seconds to wait for each reply of the cluster.") var timeout = 10.0
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
@@ -40,7 +40,7 @@ struct ExchangePay: ParsableCommand {
         let given = try id.map { try parseID($0) }
         try checkAmount(price, flag: "price")
         try checkAmount(amount)
-        let time = try parseAnswerTime(answerTime)
+        let time = try parseResponseTimeout(responseTimeout)
         let directory = location.directory
         let reader = try Access.asRegulator(directory, timeoutSeconds: timeout)
         defer { reader.close() }
@@ -52,7 +52,7 @@ struct ExchangePay: ParsableCommand {
             try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: price,
             currency: receiver.currency, to: receiver.id, for: order, timeout: time)
         // When the time is over, the shard may need a moment to end the payment.
-        let patience = Double(max(time, receiver.answerTime)) / 10 + 5
+        let patience = Double(max(time, receiver.responseTimeout)) / 10 + 5
         let plan = "wants to pay \(price), so that participant \(creditor) gets \(amount)"
         let result = try payOnce(payment.id, plan, in: directory) {
             try client.pay(

@@ -51,7 +51,7 @@ struct ResumeCommand: ParsableCommand {
         if let agreement { payment.agreement = agreement }
         if failed.decision.outcome == .confirmationRequired {
             // Without its question, the payee's side could not refuse the payment.
-            guard payment.flags != Instruction.asksCreditor else {
+            guard payment.flags != Instruction.creditorAuthorises else {
                 throw LaunchError.failed(
                     "\(first) asks the payee's side, and no payment asks both sides: participant \(first.debtor) must "
                         + "send it itself")

@@ -41,7 +41,7 @@ struct CentralBankCommand: ParsableCommand {
 
     /// What the flags change.
     private func order() throws -> (inout CentralBank.Behaviour) -> Void {
-        let seconds = try delay.map { try BankAnswerOptions.seconds($0, flag: "delay") }
+        let seconds = try delay.map { try BankResponseOptions.seconds($0, flag: "delay") }
         if let seconds, seconds > 3_600 { throw FlagError("--delay \(delay ?? ""): give at most 1h") }
         if let loseReplies, !(0...100).contains(loseReplies) {
             throw FlagError("--lose-replies \(loseReplies): give 0 to 100")

@@ -43,7 +43,7 @@ struct HostileTests {
         payment(
             payer.rawValue, hostile.rawValue, 100, sequence: number, instructing: hostile.rawValue, day: scenario.day
         )
-        .asking(Instruction.asksCreditor, timeout: 6_000)
+        .asking(Instruction.creditorAuthorises, timeout: 6_000)
     }
 
     @Test("reserves nothing unseen, and cannot flood the debtor with void ids")

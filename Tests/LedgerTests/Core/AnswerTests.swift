@@ -31,7 +31,7 @@ struct AnswerTests {
         let debit = { (amount: UInt64, sequence: UInt64) in payment(1, 2, amount, sequence: sequence, instructing: 6) }
         #expect(driver.decide(debit(100, 1)).outcome == .accepted)
         #expect(driver.decide(debit(101, 2)).outcome == .confirmationRequired)
-        #expect(driver.decide(debit(101, 3).asking(Instruction.asksCreditor)).outcome == .confirmationRequired)
+        #expect(driver.decide(debit(101, 3).asking(Instruction.creditorAuthorises)).outcome == .confirmationRequired)
         #expect(driver.decide(debit(101, 4).asking()).outcome == .reserved)
         #expect(driver.decide(payment(1, 2, 101, sequence: 5)).outcome == .accepted)
     }
@@ -39,31 +39,31 @@ struct AnswerTests {
     struct Time: CustomTestStringConvertible {
         /// In units of 100 ms.
         var timeout: UInt16
-        var answerTime: UInt16
+        var responseTimeout: UInt16
         /// In milliseconds after noon; `nil` = there is none.
         var acceptBy: UInt32?
         /// The last moment for an answer, in milliseconds after noon.
         var last: UInt64
-        var testDescription: String { "time-out \(timeout), answer time \(answerTime), \(last) ms" }
+        var testDescription: String { "time-out \(timeout), answer time \(responseTimeout), \(last) ms" }
     }
 
     @Test(
         "the payment's time-out counts or the bank's answer time, whichever is longer, and never longer than acceptBy",
         arguments: [
-            Time(timeout: 30, answerTime: 10, last: 3_000), Time(timeout: 1, answerTime: 10, last: 1_000),
-            Time(timeout: 30, answerTime: 50, last: 5_000), Time(timeout: 1, answerTime: 0, last: 100),
-            Time(timeout: 30, answerTime: 10, acceptBy: 1_500, last: 1_500),
-            Time(timeout: 30, answerTime: 10, acceptBy: 60_000, last: 3_000),
+            Time(timeout: 30, responseTimeout: 10, last: 3_000), Time(timeout: 1, responseTimeout: 10, last: 1_000),
+            Time(timeout: 30, responseTimeout: 50, last: 5_000), Time(timeout: 1, responseTimeout: 0, last: 100),
+            Time(timeout: 30, responseTimeout: 10, acceptBy: 1_500, last: 1_500),
+            Time(timeout: 30, responseTimeout: 10, acceptBy: 60_000, last: 3_000),
         ])
     func deadline(_ time: Time) {
         let parties: [(flag: UInt8, timedOut: Outcome)] = [
-            (Instruction.asksDebtor, .debtorTimeout), (Instruction.asksCreditor, .creditorTimeout),
+            (Instruction.debtorAuthorises, .debtorTimeout), (Instruction.creditorAuthorises, .creditorTimeout),
         ]
         for (party, timedOut) in parties {
             for isLate in [false, true] {
                 let driver = ReservationTests.driver()
-                var asked = bank(party == Instruction.asksDebtor ? 1 : 2, limit: 1_000)
-                asked.answerTime = time.answerTime
+                var asked = bank(party == Instruction.debtorAuthorises ? 1 : 2, limit: 1_000)
+                asked.responseTimeout = time.responseTimeout
                 driver.load([asked])
                 var question = question.asking(party, timeout: time.timeout)
                 if let acceptBy = time.acceptBy { question.acceptBy = 12 * 3_600_000 + acceptBy }
@@ -84,7 +84,7 @@ struct AnswerTests {
         driver.load(ids.map { bank($0, limit: 1_000) })
         driver.open(testDay)
         let question = { (sequence: UInt64) in
-            payment(debtor, creditor, 300, sequence: sequence).asking(Instruction.asksCreditor)
+            payment(debtor, creditor, 300, sequence: sequence).asking(Instruction.creditorAuthorises)
         }
         let sent = { driver.ledger.creditsInFlight(to: ShardID(2), after: .zero) }
         #expect(driver.decide(question(1), at: noon).outcome == .reserved)
@@ -105,7 +105,7 @@ struct AnswerTests {
         driver.decide(question, at: noon)
         let changes: [(inout Instruction) -> Void] = [
             { $0.amount += 1 }, { $0.creditor = ParticipantID(3) }, { $0.currency = 840 }, { $0.kindCode += 1 },
-            { $0.flags = Instruction.asksCreditor }, { $0.acceptBy = 86_000_000 }, { $0.purpose = 9 },
+            { $0.flags = Instruction.creditorAuthorises }, { $0.acceptBy = 86_000_000 }, { $0.purpose = 9 },
             { $0.debtorAccount = 9 }, { $0.creditorAccount = 9 }, { $0.merchant = 9 }, { $0.reference = 9 },
             { $0.agreement = 9 }, { $0.digest.3 = 9 },
         ]

@@ -29,7 +29,7 @@ struct EntryFormatTests {
             Versioned(
                 version: DirectoryVersion(4),
                 record: Permission(
-                    instructing: ParticipantID(1), debtors: .every(.bank), maximumAmount: 5, unaskedUpTo: 4,
+                    instructing: ParticipantID(1), debtors: .every(.bank), maximumAmount: 5, floorLimit: 4,
                     dailyCap: 6, status: .withdrawn))
         ])
 

@@ -25,8 +25,8 @@ extension ModelLedger {
     }
 
     func deadline(of record: Instruction, _ time: WallTime) -> UInt64 {
-        let answerTime = record.askedParty.flatMap { participants[$0] }?.answerTime ?? 0
-        let deadline = time.rawValue + UInt64(max(record.timeoutOrReason, answerTime)) * 100_000
+        let responseTimeout = record.authoriser.flatMap { participants[$0] }?.responseTimeout ?? 0
+        let deadline = time.rawValue + UInt64(max(record.timeoutOrReason, responseTimeout)) * 100_000
         if record.acceptBy == 0 { return deadline }
         return min(deadline, record.id.day.start(offsetMinutes: 480).rawValue + UInt64(record.acceptBy) * 1_000)
     }
@@ -35,14 +35,14 @@ extension ModelLedger {
     /// instructing participant has sent.
     func isOffline(_ party: ParticipantID, _ instructing: ParticipantID, _ time: WallTime) -> Bool {
         if let known = parties[party], known.nextQuestion > time.rawValue { return true }
-        let waiting = reservations.count { $0.record.askedParty?.direct == party.direct }
+        let waiting = reservations.count { $0.record.authoriser?.direct == party.direct }
         let asking = reservations.count { $0.record.id.instructing.direct == instructing.direct }
         return waiting + asking >= room - reservations.count
     }
 
     mutating func reserve(_ reservation: Reservation, _ time: WallTime) {
         reservations.append(reservation)
-        guard let party = reservation.record.askedParty else { return }
+        guard let party = reservation.record.authoriser else { return }
         if parties[party, default: Party()].nextQuestion != 0 {
             parties[party]?.nextQuestion = time.rawValue + Self.second
         }
@@ -51,7 +51,7 @@ extension ModelLedger {
     /// Ends the reservation of the record's id, and gives the final outcome. `nil` = the record does not end it.
     mutating func end(_ record: Instruction, _ ordinal: UInt64, _ time: WallTime) -> Outcome? {
         guard record.fault == nil, let position = reservations.firstIndex(where: { $0.record.id == record.id }),
-            let party = reservations[position].record.askedParty
+            let party = reservations[position].record.authoriser
         else { return nil }
         let reservation = reservations[position]
         let isLate = time.rawValue > reservation.deadline
@@ -80,7 +80,7 @@ extension ModelLedger {
 
     /// A bank that answers a cancelled payment is not silent.
     mutating func hearAnswer(_ record: Instruction, _ ordinal: UInt64) {
-        guard record.fault == nil, record.act == .accept || record.act == .reject, let party = record.askedParty,
+        guard record.fault == nil, record.act == .accept || record.act == .reject, let party = record.authoriser,
             participants[party] != nil
         else { return }
         parties[party] = Party(lastAnswer: ordinal, nextQuestion: 0)

@@ -166,7 +166,7 @@ struct ModelLedger {
         let midnight = record.id.day.start(offsetMinutes: 480).rawValue
         if record.acceptBy > 0, time.rawValue > midnight + UInt64(record.acceptBy) * 1_000 { return .acceptByPassed }
         let isDue = record.id.day < ClearingCalendar().openDays(at: time).lowerBound
-        if isDue, record.askedParty != nil { return .acceptByPassed }
+        if isDue, record.authoriser != nil { return .acceptByPassed }
         if record.amount == 0, record.kind != .sign { return .amountZero }
         if record.amount > Limits.maximumAmount { return .amountOverLimit }
         guard let debtor = participants[record.id.debtor] else { return .debtorUnknown }
@@ -179,7 +179,7 @@ struct ModelLedger {
         let permission = instructing.id == debtor.id ? nil : permission(for: record, debtor: debtor)
         if let permission {
             if record.amount > permission.maximumAmount { return .permissionLimitExceeded }
-            if record.amount > permission.unaskedUpTo, record.askedParty != debtor.id { return .confirmationRequired }
+            if record.amount > permission.floorLimit, record.authoriser != debtor.id { return .confirmationRequired }
             if permission.dailyCap > 0 {
                 // Sums belong to the pair of instructing participant and debtors, not to one version of the permission.
                 var identity = Permission(
@@ -193,12 +193,12 @@ struct ModelLedger {
         if available(debtor.id) < Int128(record.amount) { return .insufficientFunds }
         if let sponsor = debtor.id.sponsor, available(sponsor) < Int128(record.amount) { return .insufficientFunds }
         if record.kind == .refund, let refusal = refusal(of: record) { return refusal }
-        if record.acceptBy > 0, let party = record.askedParty.flatMap({ participants[$0] }),
-            midnight + UInt64(record.acceptBy) * 1_000 < time.rawValue + UInt64(party.answerTime) * 100_000
+        if record.acceptBy > 0, let party = record.authoriser.flatMap({ participants[$0] }),
+            midnight + UInt64(record.acceptBy) * 1_000 < time.rawValue + UInt64(party.responseTimeout) * 100_000
         {
             return .acceptByPassed
         }
-        if record.askedParty != nil, let permission {
+        if record.authoriser != nil, let permission {
             let held = reservations.map(\.record).filter {
                 $0.id.debtor == debtor.id && $0.id.instructing == instructing.id
             }
@@ -206,12 +206,12 @@ struct ModelLedger {
                 return .permissionLimitExceeded
             }
         }
-        if let party = record.askedParty, isOffline(party, instructing.id, time) {
+        if let party = record.authoriser, isOffline(party, instructing.id, time) {
             return party == debtor.id ? .debtorOffline : .creditorOffline
         }
         if record.kind == .refund { add(record) }
         if let capKey { used[capKey, default: 0] += record.amount }
-        if record.askedParty == nil {
+        if record.authoriser == nil {
             pay(record)
             return .accepted
         }

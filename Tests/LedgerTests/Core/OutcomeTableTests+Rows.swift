@@ -71,7 +71,7 @@ extension OutcomeTableTests {
     /// Payments that ask somebody, and how they end without an answer.
     private static var questions: [Row] {
         let debtor = payment(1, 2, 5, sequence: 1).asking()
-        let creditor = debtor.asking(Instruction.asksCreditor)
+        let creditor = debtor.asking(Instruction.creditorAuthorises)
         let other = payment(1, 2, 5, sequence: 2)
         // The ordinal of the shard's first record is 0, which also stands for "no answer yet". So a payment that asks
         // nobody comes first.
@@ -90,7 +90,7 @@ extension OutcomeTableTests {
                 before: [first, debtor, debtor.expiring]),
             Row(
                 outcome: .creditorOffline, isoReason: "AB08", disposition: .retryable,
-                record: other.asking(Instruction.asksCreditor), before: [first, creditor, creditor.expiring]),
+                record: other.asking(Instruction.creditorAuthorises), before: [first, creditor, creditor.expiring]),
         ]
     }
 

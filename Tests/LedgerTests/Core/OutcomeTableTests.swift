@@ -27,7 +27,7 @@ struct OutcomeTableTests {
             ],
             [
                 Permission(
-                    instructing: ParticipantID(6), debtors: .every(.bank), maximumAmount: 500, unaskedUpTo: 400,
+                    instructing: ParticipantID(6), debtors: .every(.bank), maximumAmount: 500, floorLimit: 400,
                     dailyCap: 600),
                 Permission(instructing: ParticipantID(3), debtors: .one(ParticipantID(1)), maximumAmount: 500),
             ])
@@ -139,7 +139,7 @@ struct OutcomeTableTests {
         #expect(driver.decide(payment(1, 2, 401, sequence: 2, instructing: 6)).outcome == .confirmationRequired)
         #expect(driver.decide(payment(1, 2, 401, sequence: 3)).outcome == .accepted)
         let always = Permission(
-            instructing: ParticipantID(6), debtors: .one(ParticipantID(1)), maximumAmount: 500, unaskedUpTo: 0)
+            instructing: ParticipantID(6), debtors: .one(ParticipantID(1)), maximumAmount: 500, floorLimit: 0)
         driver.load([], [always])
         #expect(driver.decide(payment(1, 2, 1, sequence: 4, instructing: 6)).outcome == .confirmationRequired)
     }

@@ -13,7 +13,7 @@ extension RandomWorld {
             id: id, kind: before?.kind ?? (id.sponsor == nil ? random.pick(kinds) : .indirect),
             status: random.chance(75) ? .active : random.pick(ParticipantStatus.allCases),
             currency: before?.currency ?? (random.chance(90) ? 156 : 840),
-            limit: random.below(random.chance(40) ? 6_000_000 : 60_000), answerTime: UInt16(random.below(30)),
+            limit: random.below(random.chance(40) ? 6_000_000 : 60_000), responseTimeout: UInt16(random.below(30)),
             isInDefault: random.chance(5))
     }
 
@@ -23,7 +23,7 @@ extension RandomWorld {
             instructing: ParticipantID(UInt32(1 + random.below(8))),
             debtors: random.chance(60) ? .every(random.pick(kinds)) : .one(Self.id(UInt32(1 + random.below(40)))),
             kinds: random.chance(70) ? .payments : InstructionKinds(random.pick(InstructionKind.allCases)),
-            maximumAmount: 1 + random.below(4_000), unaskedUpTo: random.chance(50) ? nil : random.below(1_000),
+            maximumAmount: 1 + random.below(4_000), floorLimit: random.chance(50) ? nil : random.below(1_000),
             dailyCap: random.chance(30) ? 1 + random.below(20_000) : 0,
             reservedCap: random.chance(30) ? random.below(3_000) : nil,
             status: random.chance(80) ? .active : random.pick(PermissionStatus.allCases))

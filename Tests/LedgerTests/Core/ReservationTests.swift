@@ -13,7 +13,7 @@ struct ReservationTests {
         let banks = (1...5).map { bank($0, limit: 1_000) }
         let institution = Participant(id: ParticipantID(6), kind: .paymentInstitution, currency: 156, limit: 0)
         let permission = Permission(
-            instructing: ParticipantID(6), debtors: .every(.bank), maximumAmount: 1_000, unaskedUpTo: 100, dailyCap: 600
+            instructing: ParticipantID(6), debtors: .every(.bank), maximumAmount: 1_000, floorLimit: 100, dailyCap: 600
         )
         driver.load(banks + [institution, sponsored(1, by: 1, limit: 500)], [permission])
         driver.open(testDay)

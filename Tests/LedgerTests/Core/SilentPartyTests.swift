@@ -98,7 +98,7 @@ struct SilentPartyTests {
         let driver = ReservationTests.driver(reservations: 90)
         func fill(by sender: UInt32) -> Int {
             (UInt64(1)...90).count {
-                driver.decide(payment(sender, 5, 1, sequence: $0).asking(Instruction.asksCreditor)).outcome == .reserved
+                driver.decide(payment(sender, 5, 1, sequence: $0).asking(Instruction.creditorAuthorises)).outcome == .reserved
             }
         }
         #expect([1, 2, 3].map(fill) == [30, 10, 4])
@@ -108,7 +108,7 @@ struct SilentPartyTests {
     func quotaOfAskers() {
         let driver = ReservationTests.driver(reservations: 8)
         let ask = { (debtor: UInt32, creditor: UInt32, sequence: UInt64) in
-            let question = payment(debtor, creditor, 10, sequence: sequence).asking(Instruction.asksCreditor)
+            let question = payment(debtor, creditor, 10, sequence: sequence).asking(Instruction.creditorAuthorises)
             return driver.decide(question).outcome
         }
         for creditor in UInt32(2)...5 { #expect(ask(1, creditor, UInt64(creditor)) == .reserved) }

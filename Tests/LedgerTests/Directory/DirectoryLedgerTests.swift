@@ -64,7 +64,7 @@ struct DirectoryLedgerTests {
         .permission(
             Permission(
                 instructing: ParticipantID(instructing), debtors: debtors, kinds: kinds, maximumAmount: amount,
-                unaskedUpTo: unasked, dailyCap: cap))
+                floorLimit: unasked, dailyCap: cap))
     }
 
     @Test("every fault, and nothing of a faulty command applied")

@@ -51,7 +51,7 @@ struct RefundTests {
     @Test("money that waits for an answer counts, and comes back with a no")
     func reserved() {
         let driver = driver()
-        let asked = refund(70, 1).asking(Instruction.asksCreditor)
+        let asked = refund(70, 1).asking(Instruction.creditorAuthorises)
         #expect(driver.decide(asked).outcome == .reserved)
         #expect(driver.decide(refund(40, 2)).outcome == .refundExceeded)
         #expect(driver.decide(asked.rejecting(.creditorAccountClosed)).outcome == .creditorAccountClosed)
@@ -66,7 +66,7 @@ struct RefundTests {
     func days() throws {
         let driver = driver(days: 2)
         #expect(driver.decide(refund(60, 1)).outcome == .accepted)
-        let asked = refund(10, 2).asking(Instruction.asksCreditor)
+        let asked = refund(10, 2).asking(Instruction.creditorAuthorises)
         #expect(driver.decide(asked).outcome == .reserved)
         driver.open(testDay.next)
         let content = driver.ledger.encodeCheckpoint()

@@ -68,7 +68,7 @@ struct SigningTests {
         #expect(bytes[0..<8].elementsEqual([5, 0, 0, 0, 0, 1, 0, 0]))
         #expect(bytes[8..<16].elementsEqual([0x2D, 0x51, 0, 0, 0, 0, 0, 0]))
         let changes: [(inout Instruction) -> Void] = [
-            { $0.flags = Instruction.asksCreditor }, { $0.agreement = 1 }, { $0.relatedID.dayAndSequence |= 1 << 16 },
+            { $0.flags = Instruction.creditorAuthorises }, { $0.agreement = 1 }, { $0.relatedID.dayAndSequence |= 1 << 16 },
         ]
         for change in changes {
             var signing = good

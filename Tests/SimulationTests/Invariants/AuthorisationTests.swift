@@ -5,10 +5,10 @@ import Testing
 import Wire
 
 @Suite("The checker, told of payments that ask a bank")
-struct QuestionTests {
+struct AuthorisationTests {
     private func question(_ payments: CheckedPayments, _ number: UInt64) -> Instruction {
         var payment = payments.payment(number, from: 1, to: 7)
-        payment.flags = Instruction.asksDebtor
+        payment.flags = Instruction.debtorAuthorises
         payment.timeoutOrReason = 10
         return payment
     }

@@ -4,7 +4,7 @@ import Testing
 import Wire
 
 @Suite("Questions to banks")
-struct QuestionTests {
+struct AuthorisationTests {
     private let scenario: Scenario
     private let cluster: EngineCluster
     private let shard = ShardID(1)
@@ -20,7 +20,7 @@ struct QuestionTests {
         payee = scenario.participants[1]
         institution = scenario.participants[2]
         let permission = Permission(
-            instructing: institution, debtors: .one(payer), maximumAmount: 1_000_000, unaskedUpTo: 0)
+            instructing: institution, debtors: .one(payer), maximumAmount: 1_000_000, floorLimit: 0)
         scenario.change([.permission(permission)])
         let changes = UInt64(scenario.participants.count) + 1
         try cluster.require(cluster.directoryReached(changes))
@@ -95,7 +95,7 @@ struct QuestionTests {
     @Test("are answered only by those who are asked")
     func strangers() throws {
         let toPayer = debit(1)
-        let toPayee = scenario.payment(2, from: 0, to: 1).asking(Instruction.asksCreditor, timeout: 100)
+        let toPayee = scenario.payment(2, from: 0, to: 1).asking(Instruction.creditorAuthorises, timeout: 100)
         for (question, asked) in [(toPayer, payer), (toPayee, payee)] {
             #expect(scenario.decide(question)?.outcome == .reserved)
             for other in [payer, payee, institution] where other != asked {

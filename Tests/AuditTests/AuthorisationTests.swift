@@ -6,7 +6,7 @@ import Testing
 import Wire
 
 /// Payments that ask a bank. The audit must decide them as the ledger does.
-struct QuestionTests {
+struct AuthorisationTests {
     /// A cluster with daily caps, low limits and an indirect participant, and the banks that answer its questions.
     private func world(seed: UInt64, rounds: Int) -> (AuditedCluster, Banks) {
         let cluster = AuditedCluster(seed: seed, participants: 40, rounds: 0)
@@ -18,7 +18,7 @@ struct QuestionTests {
                 .permission(
                     Permission(
                         instructing: ParticipantID(1 + UInt32(bank % 4)), debtors: .one(cluster.people[bank].id),
-                        maximumAmount: 45_000, unaskedUpTo: 20_000, dailyCap: 150_000))
+                        maximumAmount: 45_000, floorLimit: 20_000, dailyCap: 150_000))
             })
         for shard in 1...cluster.shardCount { cluster.sendDirectory(shard) }
         let banks = Banks(cluster)
@@ -36,7 +36,7 @@ struct QuestionTests {
             Int(cluster.topology.slots.route($0, sequence: 0).rawValue) == shard
         }!
         var one = cluster.payment(from: debtor, to: cluster.people.last { $0.id != debtor }!.id, 777)
-        one.flags = Instruction.asksDebtor
+        one.flags = Instruction.debtorAuthorises
         one.timeoutOrReason = Limits.longestTimeout
         return one
     }
@@ -192,7 +192,7 @@ private final class Banks {
     private func asking(_ payment: Instruction) -> Instruction {
         guard payment.kind != .queryOrVoid, payment.flags == 0, cluster.random.below(4) > 0 else { return payment }
         var asked = payment
-        asked.flags = cluster.random.below(3) == 0 ? Instruction.asksCreditor : Instruction.asksDebtor
+        asked.flags = cluster.random.below(3) == 0 ? Instruction.creditorAuthorises : Instruction.debtorAuthorises
         asked.timeoutOrReason = 1 + UInt16(cluster.random.below(20))
         return cluster.random.below(20) == 0 ? asked.accepting : asked
     }

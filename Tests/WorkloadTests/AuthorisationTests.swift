@@ -7,10 +7,10 @@ import Testing
 import Workload
 
 @Suite("Payments that ask banks", .serialized)
-struct QuestionTests {
+struct AuthorisationTests {
     @Test("the mix says who is asked, unless the load says always or never", arguments: LoadMix.allCases)
     func generated(mix: LoadMix) throws {
-        for questions in LoadQuestions.allCases {
+        for questions in LoadAuthorisations.allCases {
             var generator = try #require(
                 PaymentGenerator(
                     population: GeneratorTests.population, identities: GeneratorTests.everybody, mix: mix,
@@ -25,11 +25,11 @@ struct QuestionTests {
                     case .always: true
                     case .none: false
                     }
-                #expect(payment.askedParty == (isAsked ? payment.id.debtor : nil))
+                #expect(payment.authoriser == (isAsked ? payment.id.debtor : nil))
                 #expect(payment.timeoutOrReason == (isAsked ? 7 : 0) && payment.fault == nil)
                 if isAsked { asked += 1 }
             }
-            #expect(generator.asksBanks == (asked > 0))
+            #expect(generator.banksAuthorise == (asked > 0))
         }
     }
 
