@@ -19,10 +19,10 @@ extension Outcome {
     public var repairedBy: Party? {
         switch self {
         case .accepted, .reserved, .noted, .notReserved, .notFailed: nil
-        case .dayNotOpen, .acceptByPassed, .confirmationRequired, .accountLacksMoney, .debtorAccountClosed,
+        case .dayNotOpen, .acceptByPassed, .confirmationRequired, .accountInsufficientFunds, .debtorAccountClosed,
             .agreementMissing, .agreementExpired, .payerNotVerified:
             .payer
-        case .insufficientFunds, .debtorTimeout, .debtorOffline, .accountBlocked, .accountLimitExceeded, .debitRefused,
+        case .insufficientFunds, .debtorTimeout, .debtorOffline, .accountBlocked, .accountLimitExceeded, .debitDeclined,
             .sameParticipant:
             .debtor
         case .creditorTimeout, .creditorOffline, .creditorAccountClosed: .creditor

@@ -50,7 +50,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     case notRefundable = 35
 
     // Why the asked party said no. The payer's account is meant, not the bank's own position.
-    case accountLacksMoney = 40
+    case accountInsufficientFunds = 40
     case debtorAccountClosed = 41
     case accountBlocked = 42
     case creditorAccountClosed = 43
@@ -59,10 +59,10 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     case agreementExpired = 46
     case payerNotVerified = 47
     /// Another reason, which the bank does not tell.
-    case debitRefused = 48
+    case debitDeclined = 48
 
     /// The reasons that an asked party may give.
-    public static let reasonsOfBanks: ClosedRange<Outcome> = .accountLacksMoney ... .debitRefused
+    public static let reasonsOfBanks: ClosedRange<Outcome> = .accountInsufficientFunds ... .debitDeclined
 
     /// What a participant's system may do with this outcome.
     public enum Disposition: String, Sendable {
@@ -131,7 +131,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
         case .creditorOffline: ("creditorOffline", "AB08", .retryable, .wait)
         case .refundExceeded: ("refundExceeded", "AM09", .final, .none)
         case .notRefundable: ("notRefundable", "FF12", .final, .none)
-        case .accountLacksMoney: ("accountLacksMoney", "AM04", .resumable, .fund)
+        case .accountInsufficientFunds: ("accountInsufficientFunds", "AM04", .resumable, .fund)
         case .debtorAccountClosed: ("debtorAccountClosed", "AC05", .resumable, .rebind)
         case .accountBlocked: ("accountBlocked", "AC06", .resumable, .unlock)
         case .creditorAccountClosed: ("creditorAccountClosed", "AC07", .final, .none)
@@ -139,7 +139,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
         case .agreementMissing: ("agreementMissing", "MD01", .resumable, .sign)
         case .agreementExpired: ("agreementExpired", "MD20", .resumable, .sign)
         case .payerNotVerified: ("payerNotVerified", "BE01", .resumable, .verify)
-        case .debitRefused: ("debitRefused", "AG07", .final, .none)
+        case .debitDeclined: ("debitDeclined", "AG07", .final, .none)
         }
     }
 

@@ -83,10 +83,10 @@ public struct Exchange: Sendable {
     func step(at time: WallTime, _ currencies: [ParticipantID: UInt16]) -> ExchangeBook.Step? {
         guard let price else {
             guard let delivery, delivery.isUrgent(at: time) else { return nil }
-            return .send(delivery.payment.rejecting(.debitRefused))
+            return .send(delivery.payment.rejecting(.debitDeclined))
         }
         guard let delivery else {
-            if price.isUrgent(at: time) { return .send(price.payment.rejecting(.debitRefused)) }
+            if price.isUrgent(at: time) { return .send(price.payment.rejecting(.debitDeclined)) }
             guard price.outcome == .reserved || price.outcome == .accepted, let order = price.payment.order,
                 let currency = currencies[order.provider]
             else { return nil }
@@ -94,9 +94,9 @@ public struct Exchange: Sendable {
         }
         switch (price.outcome, delivery.outcome) {
         case (.reserved, .reserved), (.reserved, .accepted): return .send(price.payment.accepting)
-        case (.reserved, _): return .send(price.payment.rejecting(.debitRefused))
+        case (.reserved, _): return .send(price.payment.rejecting(.debitDeclined))
         case (.accepted, .reserved): return .send(delivery.payment.accepting)
-        case (_, .reserved): return .send(delivery.payment.rejecting(.debitRefused))
+        case (_, .reserved): return .send(delivery.payment.rejecting(.debitDeclined))
         // If the payee has kept a part, a person must decide what to give back: this program may have sent a refund
         // that is still on its way. Only the refund of everything can be sent twice.
         default: return delivery.rest == 0 && price.rest > 0 ? .giveBack(price.rest, of: price.payment) : nil

@@ -75,7 +75,7 @@ public struct ExchangeBook: Sendable {
                 hear(line, outcome, of: price, as: \.delivery)
             } else if outcome == .reserved, let asked = payment.authoriser, currencies[asked] != nil {
                 // A provider that leaves a question unanswered counts as silent.
-                refusals.append(payment.rejecting(.debitRefused))
+                refusals.append(payment.rejecting(.debitDeclined))
             } else if payment.kind == .refund, outcome == .accepted {
                 hearRefund(payment)
             }

@@ -59,7 +59,7 @@ extension Outcome {
         case .unsupported: "correct its program, because the cluster cannot read the payment"
         case .dayClosed: "send the payment with an id of today"
         case .creditorAccountClosed: "name another account of the payee"
-        case .debitRefused: "say why it has refused the payment"
+        case .debitDeclined: "say why it has refused the payment"
         case .refundExceeded: "give back less"
         case .notRefundable: "still give the money back with a payout"
         // It was cancelled.

@@ -49,7 +49,7 @@ public struct Agreement: Hashable, Sendable {
         else { return .agreementMissing }
         switch status {
         case .signing, .active: break
-        case .suspended: return .debitRefused
+        case .suspended: return .debitDeclined
         case .rescinded, .void: return .agreementMissing
         }
         if validUntil != .none, debit.id.day > validUntil { return .agreementExpired }

@@ -34,9 +34,9 @@ public struct BankBehaviour: Hashable, Sendable {
         var behaviour = BankBehaviour()
         (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (60, 200)
         behaviour.rejections = [
-            Rejection(.accountLacksMoney, share: 0.025), Rejection(.accountLimitExceeded, share: 0.005),
+            Rejection(.accountInsufficientFunds, share: 0.025), Rejection(.accountLimitExceeded, share: 0.005),
             Rejection(.accountBlocked, share: 0.003), Rejection(.payerNotVerified, share: 0.003),
-            Rejection(.agreementMissing, share: 0.003), Rejection(.debitRefused, share: 0.001),
+            Rejection(.agreementMissing, share: 0.003), Rejection(.debitDeclined, share: 0.001),
         ]
         return behaviour
     }()
@@ -66,7 +66,7 @@ public struct BankBehaviour: Hashable, Sendable {
         guard dice < contradicting + repeated else { return BankResponses(first: first) }
         var second = first
         second.delayMilliseconds += Self.pause
-        if dice < contradicting { second.reason = first.reason == nil ? .debitRefused : nil }
+        if dice < contradicting { second.reason = first.reason == nil ? .debitDeclined : nil }
         return BankResponses(first: first, second: second)
     }
 
@@ -103,7 +103,7 @@ extension Outcome {
     fileprivate func canRefuse(_ question: Instruction) -> Bool {
         switch self {
         case .agreementMissing, .agreementExpired: question.kind == .agreementDebit && !question.needsAgreement
-        case .accountLacksMoney, .accountLimitExceeded: question.kind != .sign || question.amount > 0
+        case .accountInsufficientFunds, .accountLimitExceeded: question.kind != .sign || question.amount > 0
         default: true
         }
     }

@@ -50,7 +50,7 @@ struct AuthorisationTests {
         #expect(report.payments == UInt64(cluster.accepted))
         #expect(report.reserved == UInt64(banks.waiting.joined().count))
         // The banks have answered in all ways.
-        for outcome in [Outcome.reserved, .voided, .accountLacksMoney, .debtorTimeout, .debtorOffline, .notReserved] {
+        for outcome in [Outcome.reserved, .voided, .accountInsufficientFunds, .debtorTimeout, .debtorOffline, .notReserved] {
             #expect(cluster.journal.contains { $0.contains("\"\(outcome.name)\"") }, "\(outcome)")
         }
     }
@@ -200,8 +200,8 @@ private final class Banks {
     private func answers(_ payment: Instruction) -> [Instruction] {
         switch cluster.random.below(14) {
         case 0...3: return [payment.accepting]
-        case 4: return [payment.rejecting(.accountLacksMoney)]
-        case 5: return [payment.rejecting(.debitRefused), payment.accepting]
+        case 4: return [payment.rejecting(.accountInsufficientFunds)]
+        case 5: return [payment.rejecting(.debitDeclined), payment.accepting]
         case 6: return [.queryOrVoid(payment.id)]
         case 7: return [payment.expiring]
         case 8: return [payment]

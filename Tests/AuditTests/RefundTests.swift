@@ -46,7 +46,7 @@ struct RefundTests {
             #expect(replay.problem == nil && fault == nil)
         }
         try expectEqualState()
-        #expect(decide(asked.rejecting(.debitRefused)) == .debitRefused)
+        #expect(decide(asked.rejecting(.debitDeclined)) == .debitDeclined)
         #expect(decide(refund(40, of: payment)) == .accepted)
         try expectEqualState()
         cluster.checkpointEverywhere(owner)

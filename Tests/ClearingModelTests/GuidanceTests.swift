@@ -30,7 +30,7 @@ struct GuidanceTests {
         (payment.merchant, payment.reference, payment.agreement, payment.acceptBy) = (5, 6, 77, 1_000)
         (payment.flags, payment.timeoutOrReason) = (Instruction.debtorAuthorises, 30)
         // The log has only the bank's answer.
-        let next = payment.rejecting(.accountLacksMoney).resumed(as: Self.id(104, 2))
+        let next = payment.rejecting(.accountInsufficientFunds).resumed(as: Self.id(104, 2))
         var wanted = payment
         (wanted.id, wanted.acceptBy, wanted.timeoutOrReason) = (Self.id(104, 2), 0, 1)
         #expect(next == wanted && next.fault == nil)

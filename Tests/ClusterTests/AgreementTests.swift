@@ -36,7 +36,7 @@ extension RealProcesses {
             #expect(try debit(1, by: unknown) == "agreementMissing", "\(unknown)")
         }
         try cluster.mustRun(["agreement", "suspend", "\(number)"])
-        #expect(try debit(1, by: number) == "debitRefused")
+        #expect(try debit(1, by: number) == "debitDeclined")
         try cluster.mustRun(["agreement", "suspend", "\(number)", "--end"])
         #expect(try debit(1, by: number) == "accepted")
 

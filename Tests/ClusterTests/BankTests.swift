@@ -83,7 +83,7 @@ extension RealProcesses {
         // Bank 18 says yes, and bank 19 says no.
         let banks = [
             try cluster.startBanks("--participants", "18", "--reject", "0"),
-            try cluster.startBanks("--participants", "19", "--reject", "1:accountLacksMoney"),
+            try cluster.startBanks("--participants", "19", "--reject", "1:accountInsufficientFunds"),
         ]
         let yes = try submit(Payment(debtor: 18, sequence: 1, creditor: 2), "--ask", "--wait", "20s")
         #expect(yes.code == 0 && yes.json["outcome"] as? String == "accepted", "\(yes)")
@@ -91,7 +91,7 @@ extension RealProcesses {
         let no = try submit(refused, "--ask", "--wait", "20s")
         #expect(no.code == 1 && no.json["guidance"] as? String == "fund", "\(no)")
         let refusal = try story(refused)
-        #expect(refusal.code == 1 && refusal.out.contains("accountLacksMoney (AM04, resumable)"), "\(refusal)")
+        #expect(refusal.code == 1 && refusal.out.contains("accountInsufficientFunds (AM04, resumable)"), "\(refusal)")
         #expect(refusal.out.contains("said no.\nThe payer can put money into the account, "), "\(refusal)")
         for bank in banks { #expect(bank.isRunning) }
 

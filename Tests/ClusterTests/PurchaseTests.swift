@@ -12,7 +12,7 @@ extension RealProcesses {
         try cluster.giveTimeToAnswer(18...20)
         let banks = [
             try cluster.startBanks("--participants", "18,20", "--reject", "0"),
-            try cluster.startBanks("--participants", "19", "--reject", "1:accountLacksMoney"),
+            try cluster.startBanks("--participants", "19", "--reject", "1:accountInsufficientFunds"),
         ]
         func fail(_ sequence: UInt64) throws -> String {
             let payment = Payment(debtor: 19, sequence: sequence, creditor: 2)
@@ -28,7 +28,7 @@ extension RealProcesses {
         #expect(try cluster.run("transaction", first).out.contains("Then 'suanpan resume \(first)"))
         // The same bank says no again. The next try names the first payment, and goes on with the last one.
         let again = try resume(first).wait()
-        #expect(again.code == 1 && again.json["outcome"] as? String == "accountLacksMoney", "\(again)")
+        #expect(again.code == 1 && again.json["outcome"] as? String == "accountInsufficientFunds", "\(again)")
         let paid = try resume(first, "--from", "18:42").wait()
         let id = try #require(paid.json["id"] as? String)
         #expect(paid.code == 0 && id.hasPrefix("18-1-"), "\(paid)")

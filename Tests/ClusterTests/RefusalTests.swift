@@ -89,7 +89,7 @@ extension RealProcesses {
         (["load", "--rate", "many"], 64, "many"), (["demo", "--rate", "0"], 64, "--rate 0: give 1 to"),
         (["demo", "--seconds", "0"], 64, "--seconds 0: give 3 to"), (["bank", "--silent", "0s-5s"], 69, "cluster up"),
         (["bank", "--participants", "17,x"], 64, "--participants '17,x'"), (["bank", "--late", "2"], 64, "--late"),
-        (["bank", "--reject", "0.1:gift"], 64, "The reasons are accountLacksMoney, "),
+        (["bank", "--reject", "0.1:gift"], 64, "The reasons are accountInsufficientFunds, "),
         (["bank", "--tail", "200ms"], 64, "--latency"), (["bank", "--silent", "20s-10s"], 64, "--silent '20s-10s'"),
         (["submit", "--creditor", "1", "--amount", "-5"], 64, "--amount"),
         (["transaction", "17-1-20269999-1"], 64, "17-1-20269999-1"),

@@ -68,8 +68,8 @@ struct ExchangeTests {
         let provider = Provider()
         provider.hear(price, .reserved)
         provider.hear(delivery, outcome)
-        #expect(provider.steps(at: 1) == [.send(price.rejecting(.debitRefused))])
-        provider.hear(price.rejecting(.debitRefused), .debitRefused)
+        #expect(provider.steps(at: 1) == [.send(price.rejecting(.debitDeclined))])
+        provider.hear(price.rejecting(.debitDeclined), .debitDeclined)
         #expect(provider.states == [.failed] && provider.steps(at: 60) == [])
     }
 
@@ -79,13 +79,13 @@ struct ExchangeTests {
         provider.hear(price, .reserved)
         #expect(provider.steps(at: 8) == [.send(delivery)])
         provider.hear(delivery, .dayNotOpen, at: 8)
-        #expect(provider.steps(at: 9) == [.send(price.rejecting(.debitRefused))])
+        #expect(provider.steps(at: 9) == [.send(price.rejecting(.debitDeclined))])
     }
 
     /// No subscription tells a provider of this. But after a restart, the provider does not hear of the price.
     @Test func thePayerCancelsThePrice() {
         let (told, restarted) = (Provider(), Provider())
-        let no = ExchangeBook.Step.send(delivery.rejecting(.debitRefused))
+        let no = ExchangeBook.Step.send(delivery.rejecting(.debitDeclined))
         for provider in [told, restarted] { provider.hear(delivery, .reserved) }
         told.hear(price.accepting, .voided)
         #expect(told.steps(at: 1) == [no])
@@ -176,7 +176,7 @@ struct ExchangeTests {
         other.merchant = 41 << 32 | 33
         let provider = Provider()
         for question in [stranger, other] { provider.hear(question, .reserved) }
-        let refusals = [stranger, other].map { ExchangeBook.Step.send($0.rejecting(.debitRefused)) }
+        let refusals = [stranger, other].map { ExchangeBook.Step.send($0.rejecting(.debitDeclined)) }
         #expect(provider.steps(at: 1) == refusals && provider.states == [])
     }
 }

@@ -26,18 +26,18 @@ struct RecoveryTests {
         // The shard of bank 18 tells first.
         recoveries.hear([
             Self.failure(ids[4], .accountBlocked), Self.note(ids[4], ids[5]), Self.failure(ids[6], .accountBlocked),
-            feedLine(ids[5], 5_200, to: ParticipantID(2)), Self.failure(ids[7], .debitRefused),
+            feedLine(ids[5], 5_200, to: ParticipantID(2)), Self.failure(ids[7], .debitDeclined),
         ])
         // Payment 0 fails, then 4, and then 5 is accepted. Payment 1 is resumed by 8, and nobody has sent 8.
         recoveries.hear([
-            Self.failure(ids[0], .accountLacksMoney), Self.note(ids[0], ids[4]),
-            Self.failure(ids[1], .accountLacksMoney), Self.note(ids[1], ids[8]),
-            Self.failure(ids[2], .accountLacksMoney),
+            Self.failure(ids[0], .accountInsufficientFunds), Self.note(ids[0], ids[4]),
+            Self.failure(ids[1], .accountInsufficientFunds), Self.note(ids[1], ids[8]),
+            Self.failure(ids[2], .accountInsufficientFunds),
         ])
         #expect(recoveries.lastPayments == [ids[5], ids[8]])
         let rows = recoveries.rows(accepted: [ids[5]])
         #expect(rows.map(\.bank.rawValue) == [17, 18])
-        #expect(rows.map(\.reason) == [.accountLacksMoney, .accountBlocked])
+        #expect(rows.map(\.reason) == [.accountInsufficientFunds, .accountBlocked])
         #expect(rows.map { [$0.failed, $0.resumed, $0.recovered] } == [[3, 2, 1], [1, 0, 0]])
     }
 

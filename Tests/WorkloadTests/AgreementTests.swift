@@ -41,7 +41,7 @@ struct AgreementTests {
         #expect(agreement.refusal(of: debit(day: testDay.next)) == .agreementExpired)
         #expect(self.agreement(maximum: 0, until: .none).refusal(of: debit(501, day: testDay.next)) == nil)
         let answers: [(Agreement.Status, Outcome)] = [
-            (.suspended, .debitRefused), (.rescinded, .agreementMissing), (.void, .agreementMissing),
+            (.suspended, .debitDeclined), (.rescinded, .agreementMissing), (.void, .agreementMissing),
         ]
         for (status, reason) in answers {
             agreement.status = status
@@ -127,8 +127,8 @@ struct AgreementTests {
                 timeout: 10)
             return behaviour.answers(to: signing, at: 0).first?.reason
         }
-        #expect(reason(.agreementMissing, 5) == nil && reason(.accountLacksMoney, 0) == nil)
-        #expect(reason(.accountLacksMoney, 5) == .accountLacksMoney && reason(.accountBlocked, 0) == .accountBlocked)
+        #expect(reason(.agreementMissing, 5) == nil && reason(.accountInsufficientFunds, 0) == nil)
+        #expect(reason(.accountInsufficientFunds, 5) == .accountInsufficientFunds && reason(.accountBlocked, 0) == .accountBlocked)
     }
 }
 

@@ -22,7 +22,7 @@ struct BankTests {
     func shares() {
         var behaviour = BankBehaviour()
         (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (50, 200)
-        behaviour.rejections = [.init(.accountLacksMoney, share: 0.03), .init(.accountBlocked, share: 0.01)]
+        behaviour.rejections = [.init(.accountInsufficientFunds, share: 0.03), .init(.accountBlocked, share: 0.01)]
         (behaviour.contradicting, behaviour.repeated) = (0.02, 0.05)
         let count = 100_000
         let all = (0..<count).map { behaviour.answers(to: question(UInt64($0)), at: 1) }
@@ -32,7 +32,7 @@ struct BankTests {
             let found = Double(all.filter(matches).count) / Double(count)
             #expect(abs(found - share) < 0.005, "\(found) instead of \(share)")
         }
-        expect(0.03) { $0.first?.reason == .accountLacksMoney }
+        expect(0.03) { $0.first?.reason == .accountInsufficientFunds }
         expect(0.01) { $0.first?.reason == .accountBlocked }
         expect(0.96) { $0.first != nil && $0.first?.reason == nil }
         expect(0.02) { $0.second != nil && ($0.second?.reason == nil) != ($0.first?.reason == nil) }

@@ -11,7 +11,7 @@ struct OpenSigningTests {
     private let directory = TemporaryDirectory()
 
     /// The program of bank 17 has stored an agreement, and is gone. The cluster decides the signing a little later.
-    @Test("new banks ask the cluster whether there is an agreement", arguments: [nil, .debitRefused] as [Outcome?])
+    @Test("new banks ask the cluster whether there is an agreement", arguments: [nil, .debitDeclined] as [Outcome?])
     func ends(refusal: Outcome?) throws {
         let cluster = try LoopbackCluster(
             nodes: 1, shards: 1, behaviour: .init(bankTime: .milliseconds(500), firstAnswer: refusal))

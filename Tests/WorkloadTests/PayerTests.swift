@@ -21,7 +21,7 @@ struct PayerTests {
                 .init(.verify, share: 0, seconds: 1)),
             seed: 1)
         let reasons: [Outcome] = [
-            .accountBlocked, .accountLacksMoney, .payerNotVerified, .agreementMissing, .debitRefused,
+            .accountBlocked, .accountInsufficientFunds, .payerNotVerified, .agreementMissing, .debitDeclined,
         ]
         for (sequence, reason) in reasons.enumerated() {
             payers.ended(Self.failed(UInt64(sequence), reason), reason, identity: 4, at: 500)
@@ -42,7 +42,7 @@ struct PayerTests {
     func purchases() {
         var payers = Payers(Self.behaviour(.init(.fund, share: 1, seconds: 0)), seed: 1)
         func fail(_ payment: Instruction) {
-            payers.ended(payment.rejecting(.accountLacksMoney), .accountLacksMoney, identity: 0, at: 0)
+            payers.ended(payment.rejecting(.accountInsufficientFunds), .accountInsufficientFunds, identity: 0, at: 0)
         }
         let payments = (1...4).map { payment(17, 2, 5_200, sequence: $0, instructing: 1).asking() }
         fail(payments[0])
@@ -65,7 +65,7 @@ struct PayerTests {
     @Test("purchases that have failed in the warm-up do not count")
     func warmUp() {
         var payers = Payers(Self.behaviour(.init(.fund, share: 1, seconds: 0)), seed: 1)
-        payers.ended(Self.failed(1, .accountLacksMoney), .accountLacksMoney, identity: 0, at: 0)
+        payers.ended(Self.failed(1, .accountInsufficientFunds), .accountInsufficientFunds, identity: 0, at: 0)
         let next = payment(17, 2, 5_200, sequence: 2, instructing: 1).asking()
         let token = payers.name(next, identity: 0)
         payers.begin()
@@ -80,7 +80,7 @@ struct PayerTests {
     func generated() throws {
         var generator = try GeneratorTests.generator(mix: .clearing)
         var banks: Set<ParticipantID> = []
-        let failed = Self.failed(1, .accountLacksMoney)
+        let failed = Self.failed(1, .accountInsufficientFunds)
         for _ in 0..<100 {
             let same = generator.resume(failed, changesBank: false)
             let other = generator.resume(failed, changesBank: true)

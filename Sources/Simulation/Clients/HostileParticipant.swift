@@ -32,7 +32,7 @@ struct HostileParticipant {
         case 1:
             guard let foreign = workload.recall(), !foreign.id.isNote else { return nil }
             let guess = payment(foreign.id, of: 1)
-            return random.oneIn(2) ? guess.accepting : guess.rejecting(.debitRefused)
+            return random.oneIn(2) ? guess.accepting : guess.rejecting(.debitDeclined)
         default: return nil
         }
     }

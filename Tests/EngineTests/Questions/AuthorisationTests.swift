@@ -71,7 +71,7 @@ struct AuthorisationTests {
         #expect(listeners.map(\.lines) == [[asked, paid], [paid], [paid]])
         #expect(scenario.postedCredits(of: payee) == 100)
 
-        for record in [question, question.accepting, question.rejecting(.debitRefused)] {
+        for record in [question, question.accepting, question.rejecting(.debitDeclined)] {
             let late = try #require(scenario.decide(record))
             #expect(late.outcome == .accepted && late.answer == .duplicate && late.index == accepted.index)
         }
@@ -86,9 +86,9 @@ struct AuthorisationTests {
         let listeners = listenAll()
         let question = debit(1)
         let asked = FeedLine(try #require(scenario.decide(question)), question)
-        let answer = question.rejecting(.accountLacksMoney)
+        let answer = question.rejecting(.accountInsufficientFunds)
         let rejected = FeedLine(try #require(try send(answer, as: payer).decision), answer)
-        #expect(rejected.decision.outcome == .accountLacksMoney)
+        #expect(rejected.decision.outcome == .accountInsufficientFunds)
         #expect(listeners.map(\.lines) == [[asked, rejected], [], [rejected]])
     }
 
@@ -99,7 +99,7 @@ struct AuthorisationTests {
         for (question, asked) in [(toPayer, payer), (toPayee, payee)] {
             #expect(scenario.decide(question)?.outcome == .reserved)
             for other in [payer, payee, institution] where other != asked {
-                for answer in [question.accepting, question.rejecting(.debitRefused)] {
+                for answer in [question.accepting, question.rejecting(.debitDeclined)] {
                     let reply = try send(answer, as: other)
                     #expect(reply.refusal == .unauthorised && reply.decision == nil)
                 }

@@ -50,7 +50,7 @@ struct HostileTests {
     func seen() throws {
         let listener = Listener(scenario, [.participant(payer)], filter: .reservations, from: Subscribe.now)
         let records = [
-            debit(1), debit(1).rejecting(.debitRefused), debit(2), .queryOrVoid(debit(2).id), debit(3),
+            debit(1), debit(1).rejecting(.debitDeclined), debit(2), .queryOrVoid(debit(2).id), debit(3),
         ]
         for record in records { _ = try decide(record, as: hostile) }
         cluster.run(milliseconds: 50)

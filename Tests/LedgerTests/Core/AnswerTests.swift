@@ -110,7 +110,7 @@ struct AnswerTests {
             { $0.agreement = 9 }, { $0.digest.3 = 9 },
         ]
         for change in changes {
-            for var answer in [question.accepting, question.rejecting(.debitRefused)] {
+            for var answer in [question.accepting, question.rejecting(.debitDeclined)] {
                 change(&answer)
                 driver.expectKnown(answer, .reserved)
             }
@@ -133,7 +133,7 @@ struct AnswerTests {
 
     @Test("an answer to a payment that nobody has sent changes nothing, and its id stays free")
     func unknown() {
-        for answer in [question.accepting, question.rejecting(.debitRefused), question.expiring] {
+        for answer in [question.accepting, question.rejecting(.debitDeclined), question.expiring] {
             let decision = driver.decide(answer)
             #expect(decision.outcome == .notReserved && decision.answer == .decided)
             #expect(driver.ledger.lookup(question.id) == nil)
@@ -154,7 +154,7 @@ struct AnswerTests {
         let plain = payment(1, 2, 300, sequence: 1)
         driver.decide(plain)
         driver.expectKnown(question.accepting, .accepted)
-        driver.expectKnown(question.rejecting(.debitRefused), .accepted)
+        driver.expectKnown(question.rejecting(.debitDeclined), .accepted)
         #expect(driver.money(1) == [700, 0])
     }
 }

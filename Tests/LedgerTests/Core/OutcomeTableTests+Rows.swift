@@ -117,11 +117,11 @@ extension OutcomeTableTests {
     /// Why a bank says no.
     private static var rejections: [Row] {
         let reasons: [(outcome: Outcome, isoReason: String, disposition: Outcome.Disposition)] = [
-            (.accountLacksMoney, "AM04", .resumable), (.debtorAccountClosed, "AC05", .resumable),
+            (.accountInsufficientFunds, "AM04", .resumable), (.debtorAccountClosed, "AC05", .resumable),
             (.accountBlocked, "AC06", .resumable), (.creditorAccountClosed, "AC07", .final),
             (.accountLimitExceeded, "AM02", .resumable), (.agreementMissing, "MD01", .resumable),
             (.agreementExpired, "MD20", .resumable), (.payerNotVerified, "BE01", .resumable),
-            (.debitRefused, "AG07", .final),
+            (.debitDeclined, "AG07", .final),
         ]
         let question = payment(1, 2, 5, sequence: 1).asking()
         return reasons.map { reason in

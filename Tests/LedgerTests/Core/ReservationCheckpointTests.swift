@@ -56,7 +56,7 @@ struct ReservationCheckpointTests {
         var parts = driver.ledger.encodeCheckpoint().index
         driver.decide(questions[0].accepting)
         parts += driver.ledger.encodeCheckpoint().index
-        driver.decide(questions[1].rejecting(.debitRefused))
+        driver.decide(questions[1].rejecting(.debitDeclined))
         let content = driver.ledger.encodeCheckpoint()
         parts += content.index
         try #require(parts.count == 3)
@@ -67,7 +67,7 @@ struct ReservationCheckpointTests {
             let replica = try restored(content.state, some)
             let found = questions.map { replica.ledger.lookup($0.id) }
             #expect(found == questions.map { driver.ledger.lookup($0.id) })
-            #expect(found.map { $0?.outcome } == [.accepted, .debitRefused, .reserved, .reserved])
+            #expect(found.map { $0?.outcome } == [.accepted, .debitDeclined, .reserved, .reserved])
             #expect(replica.ledger.stateHash == driver.ledger.stateHash)
         }
         // Without one of the ends there are still as many ids as there should be.

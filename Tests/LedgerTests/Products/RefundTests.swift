@@ -77,7 +77,7 @@ struct RefundTests {
             #expect(one.decide(refund(60, 3)).outcome == .refundExceeded)
             one.open(BusinessDay(testDay.rawValue + 2))
             #expect(one.decide(refund(1, 4)).outcome == .notRefundable)
-            #expect(one.decide(asked.rejecting(.debitRefused)).outcome == .debitRefused)
+            #expect(one.decide(asked.rejecting(.debitDeclined)).outcome == .debitDeclined)
             // Another shard may have opened the next day already.
             let next = payment(2, 1, 100, sequence: 1, day: BusinessDay(testDay.rawValue + 3))
             #expect(one.decide(refund(1, 5, of: next)).outcome == .accepted)

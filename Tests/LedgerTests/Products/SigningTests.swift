@@ -62,7 +62,7 @@ struct SigningTests {
     func fields() {
         let good = signing(5)
         #expect(good.fault == nil && good.maximumAmount == 1 << 40 | 5 && good.validUntil == testDay.next)
-        #expect(good.accepting(agreement: 1).fault == nil && good.rejecting(.debitRefused).fault == nil)
+        #expect(good.accepting(agreement: 1).fault == nil && good.rejecting(.debitDeclined).fault == nil)
         #expect(good.expiring.fault == nil && good.accepting.fault == .malformed)
         let bytes = good.withBytes { Array($0[16..<32]) }
         #expect(bytes[0..<8].elementsEqual([5, 0, 0, 0, 0, 1, 0, 0]))

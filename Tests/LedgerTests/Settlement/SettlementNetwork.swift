@@ -69,7 +69,7 @@ struct SettlementNetwork {
     private mutating func answer() {
         guard !questions.isEmpty else { return }
         let question = questions.remove(at: Int(random.below(UInt64(questions.count))))
-        _ = decide(random.chance(70) ? question.accepting : question.rejecting(.debitRefused))
+        _ = decide(random.chance(70) ? question.accepting : question.rejecting(.debitDeclined))
     }
 
     private mutating func move(_ kind: InstructionKind, _ amount: UInt64, of bank: ParticipantID) {

@@ -56,7 +56,7 @@ struct AuthorisationTests {
         let payments = try CheckedPayments(shards: 1)
         let payment = question(payments, 1)
         let decision = try #require(payments.decide(payment))
-        if isOver { payments.decide(payment.rejecting(.debitRefused)) }
+        if isOver { payments.decide(payment.rejecting(.debitDeclined)) }
         let bank = FeedInterest(filter: .questions, participants: [payment.id.debtor])
         func hear(_ lines: [FeedLine]) {
             payments.checker.told(
