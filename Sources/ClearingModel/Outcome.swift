@@ -158,7 +158,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
 }
 
 /// How a record was answered: decided now, decided earlier, or refused because its id has another meaning.
-public enum Answer: UInt8, Sendable, CaseIterable {
+public enum SubmitStatus: UInt8, Sendable, CaseIterable {
     /// This record decided the id.
     case decided = 0
     /// The id was decided earlier, with the same body. `outcome` and place are those of the first record.
@@ -194,7 +194,7 @@ public struct Decision: Hashable, Sendable {
 
     @inlinable
     public init(
-        outcome: Outcome, answer: Answer, slot: UInt16, window: WindowID, index: LogIndex, shard: ShardID,
+        outcome: Outcome, answer: SubmitStatus, slot: UInt16, window: WindowID, index: LogIndex, shard: ShardID,
         ledgerTime: WallTime
     ) {
         outcomeCode = outcome.rawValue
@@ -208,7 +208,7 @@ public struct Decision: Hashable, Sendable {
 
     /// `nil` for a code that this version does not know.
     @inlinable public var outcome: Outcome? { Outcome(rawValue: outcomeCode) }
-    @inlinable public var answer: Answer? { Answer(rawValue: answerCode) }
+    @inlinable public var answer: SubmitStatus? { SubmitStatus(rawValue: answerCode) }
 }
 
 /// Why a request was refused. A refusal says nothing about the outcomes of its ids; the client may send them again.

@@ -45,9 +45,9 @@ extension ClusterDirectory {
     }
 
     /// Reads, changes and writes the books in one step. If the central bank refuses, nothing is changed.
-    public func atCentralBank<Answer>(
-        _ order: (inout CentralBank) throws(CentralBank.Refusal) -> Answer
-    ) throws(LaunchError) -> Answer {
+    public func atCentralBank<SubmitStatus>(
+        _ order: (inout CentralBank) throws(CentralBank.Refusal) -> SubmitStatus
+    ) throws(LaunchError) -> SubmitStatus {
         guard hasCluster else { throw .noCluster(directory: root) }
         let lock = try lock(lockFile)
         defer { close(lock) }
@@ -55,7 +55,7 @@ extension ClusterDirectory {
         var stored = try stored(state)
         let before = stored.books
         var books = before
-        let answer: Answer
+        let answer: SubmitStatus
         do throws(CentralBank.Refusal) {
             answer = try order(&books)
         } catch {

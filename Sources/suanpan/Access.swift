@@ -119,7 +119,7 @@ enum Access {
 
 extension ClusterDirectory {
     /// Asks the cluster something that changes nothing. If the cluster cannot answer now, the error says where to look.
-    func ask<Answer>(_ question: () throws -> Answer) throws -> Answer {
+    func ask<SubmitStatus>(_ question: () throws -> SubmitStatus) throws -> SubmitStatus {
         do {
             return try question()
         } catch ClientError.refused(let refusal) where refusal.code.isTransient {

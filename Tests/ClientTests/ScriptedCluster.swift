@@ -187,7 +187,7 @@ final class ScriptedCluster {
         precondition(topology.slots.route(instruction.id) == shard, "routed to the wrong shard")
         if var known = decided[instruction.id] {
             let isSame = bodies[instruction.id] == instruction
-            known.answerCode = (isSame ? Answer.duplicate : .idConflict).rawValue
+            known.answerCode = (isSame ? SubmitStatus.duplicate : .idConflict).rawValue
             return known
         }
         let isExpired = isExpired(instruction.id)

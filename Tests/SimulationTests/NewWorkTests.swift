@@ -30,7 +30,7 @@ struct NewWorkTests {
         var work = NewWork(shards: 1)
         for _ in 0..<10 { work.sent(to: ShardID(1)) }
         var again = decision(1, .accepted)
-        again.answerCode = Answer.duplicate.rawValue
+        again.answerCode = SubmitStatus.duplicate.rawValue
         work.answered(again)
         #expect(work.missing.count == 1)
     }

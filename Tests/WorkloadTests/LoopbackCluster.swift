@@ -227,7 +227,7 @@ private final class Server: SecureConnectionDelegate {
             let reason = successors.contains(payment.id) ? nil : behaviour.firstAnswer
             var end = decision
             end.outcomeCode = (reason ?? .accepted).rawValue
-            end.answerCode = Answer.decided.rawValue
+            end.answerCode = SubmitStatus.decided.rawValue
             let yes = payment.kind == .sign ? payment.accepting(agreement: 77) : payment.accepting
             lines.append(FeedLine(end, reason.map { payment.rejecting($0) } ?? yes))
         }
@@ -252,7 +252,7 @@ private final class Server: SecureConnectionDelegate {
 
     private func decision(_ slot: Int, _ instruction: Instruction, _ shard: ShardID) -> Decision {
         if var known = decided[instruction.id] {
-            known.answerCode = Answer.duplicate.rawValue
+            known.answerCode = SubmitStatus.duplicate.rawValue
             return known
         }
         var outcome: Outcome = instruction.flags == 0 ? .accepted : .reserved

@@ -54,10 +54,10 @@ final class Comparison {
     private func resolveClosedDay(_ id: TransactionID, _ decision: inout Decision) {
         if let hit = shard.ledger.lookup(id) {
             decision.outcomeCode = hit.outcome.rawValue
-            decision.answerCode = Answer.needsComparison.rawValue
+            decision.answerCode = SubmitStatus.needsComparison.rawValue
             decision.index = hit.ordinal.rawValue
         } else if shard.ledger.isExpired(id.day) {
-            decision.answerCode = Answer.expired.rawValue
+            decision.answerCode = SubmitStatus.expired.rawValue
         }
     }
 
@@ -72,7 +72,7 @@ final class Comparison {
     ///
     /// Anybody can send an answer with any id, and name itself as the creditor. So a sender that is no party of the
     /// original gets what it would get for an unknown id.
-    func resolve(_ answer: Answer, _ original: StoredRecord, for sender: Authority?) {
+    func resolve(_ answer: SubmitStatus, _ original: StoredRecord, for sender: Authority?) {
         guard let slot = open.popFirst()?.position, ordinals.popFirst() != nil else { return }
         var decision = decisions[slot]
         if answer == .chooseAnotherSequence {
@@ -88,7 +88,7 @@ final class Comparison {
         } else {
             RareEvent.strangerAnswered.happened()
             let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved
-            decision.answerCode = Answer.decided.rawValue
+            decision.answerCode = SubmitStatus.decided.rawValue
             (decision.outcomeCode, decision.index) = (outcome.rawValue, entry.rawValue)
         }
         decisions[slot] = decision

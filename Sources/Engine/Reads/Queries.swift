@@ -134,7 +134,7 @@ final class Queries {
         for (position, id) in ids.enumerated() {
             let hit = shard.ledger.lookup(id)
             if hit != nil { comparison.open.append((position, .queryOrVoid(id))) }
-            let missing = shard.ledger.isExpired(id.day) ? Answer.expired : .notFound
+            let missing = shard.ledger.isExpired(id.day) ? SubmitStatus.expired : .notFound
             comparison.decisions.append(
                 Decision(
                     outcome: hit?.outcome ?? .unsupported, answer: hit == nil ? missing : .needsComparison, slot: 0,

@@ -56,7 +56,7 @@ extension ShardLedger {
     ///
     /// If one of the two records is a `queryOrVoid`, only the ids are compared. So a `queryOrVoid` gets the result of
     /// the original payment. A payment that arrives after the `queryOrVoid` gets the outcome `voided`.
-    public static func compare(new: Instruction, stored: Instruction) -> Answer {
+    public static func compare(new: Instruction, stored: Instruction) -> SubmitStatus {
         if new.id != stored.id { return .chooseAnotherSequence }
         if new.kind == .queryOrVoid || stored.kind == .queryOrVoid { return .duplicate }
         return new.hasSameBody(as: stored) ? .duplicate : .idConflict

@@ -12,7 +12,7 @@ final class KeptClient: Sendable {
 
     deinit { exchange(nil)?.close() }
 
-    func ask<Answer>(_ question: (SuanpanClient) throws -> Answer) throws -> Answer {
+    func ask<SubmitStatus>(_ question: (SuanpanClient) throws -> SubmitStatus) throws -> SubmitStatus {
         let client = try exchange(nil) ?? Access.asRegulator(directory, timeoutSeconds: 3)
         do {
             let answer = try question(client)

@@ -40,7 +40,7 @@ struct OriginalsTests {
 
     /// Payments get the outcomes and places of their originals.
     private func expect(
-        _ answer: Answer, _ decisions: [Decision], like originals: some Sequence<Decision>,
+        _ answer: SubmitStatus, _ decisions: [Decision], like originals: some Sequence<Decision>,
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
         let isSame = decisions.elementsEqual(originals) { new, original in
