@@ -4,7 +4,7 @@ import Wire
 /// Subscriptions: follows every shard, keeps the cursors, and goes to another replica when one ends or falls silent.
 ///
 /// ```
-///   subscribe ──▶ one stream a shard ──▶ a replica ──frames──▶ FeedNews, cursor moves
+///   subscribe ──▶ one stream a shard ──▶ a replica ──frames──▶ FeedEvent, cursor moves
 ///                        ▲                   │
 ///                        └── next replica ◀──┴── connection lost, silent, `unavailable`
 /// ```

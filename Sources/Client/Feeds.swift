@@ -70,7 +70,7 @@ public struct FeedPart: Sendable {
     }
 }
 
-public enum FeedNews: Sendable {
+public enum FeedEvent: Sendable {
     case told(FeedPart)
     /// The subscription has ended. It would be refused again.
     case refused(Refusal)

@@ -171,7 +171,7 @@ public final class SuanpanClient: Sendable {
     ///   - hear: is called on the client's event loop. While it works, the client reads nothing more.
     public func subscribe(
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
-        _ hear: @escaping @Sendable (FeedNews) -> Void
+        _ hear: @escaping @Sendable (FeedEvent) -> Void
     ) {
         let worker = worker
         loop.execute {
@@ -286,7 +286,7 @@ private final class Worker: ClientDriverOwner {
     var driver: ClientDriver!
     private var submits: [UInt64: (left: Int, completions: [Completion], promise: EventLoopPromise<[Completion]>)] = [:]
     private var calls: [UInt64: EventLoopPromise<[UInt8]>] = [:]
-    private var listeners: [UInt64: @Sendable (FeedNews) -> Void] = [:]
+    private var listeners: [UInt64: @Sendable (FeedEvent) -> Void] = [:]
     private var lastToken: UInt64 = 0
 
     func driverTurn(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
@@ -320,7 +320,7 @@ private final class Worker: ClientDriverOwner {
 
     func subscribe(
         to participant: ParticipantID, filter: FeedFilter, from cursor: FeedCursor, identity: Int,
-        _ hear: @escaping @Sendable (FeedNews) -> Void
+        _ hear: @escaping @Sendable (FeedEvent) -> Void
     ) {
         lastToken += 1
         listeners[lastToken] = hear

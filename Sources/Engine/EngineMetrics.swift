@@ -24,7 +24,7 @@ public struct EngineMetrics: Sendable {
     public internal(set) var backfilledEntries: UInt64 = 0
     public internal(set) var stateHashMismatches: UInt64 = 0
     public internal(set) var creditBatchesSent: UInt64 = 0
-    public internal(set) var toldPayments: UInt64 = 0
+    public internal(set) var notifications: UInt64 = 0
     public internal(set) var expiredFrames: UInt64 = 0
     /// Answers by outcome code, and by answer code. Each decision is counted in both lists.
     public var outcomes = [UInt64](repeating: 0, count: 256)

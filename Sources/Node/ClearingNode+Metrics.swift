@@ -66,7 +66,7 @@ extension ClearingNode {
             for currency in sums.keys.sorted() { text.add(sums[currency, default: 0], "\(currency)") }
 
         case .subscriptions: text.add(engine.subscriptionCount)
-        case .toldPayments: text.add(counts.toldPayments)
+        case .notifications: text.add(counts.notifications)
         case .expiredFrames: text.add(counts.expiredFrames)
 
         case .logWrittenBytes: text.add(diskStatistics.bytesWritten)

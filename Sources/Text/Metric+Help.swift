@@ -40,7 +40,7 @@ extension Metric {
                 + "reservations allow. Each shard compares its own books only. Not 0 is an alarm."
 
         case .subscriptions: "Subscriptions that stand, each to one shard."
-        case .toldPayments: "Payments told to subscribers, once for each."
+        case .notifications: "Payments told to subscribers, once for each."
         case .expiredFrames: "Frames that tell a subscriber that old payments may be missing."
 
         case .logWrittenBytes: "Bytes written to the data directory."

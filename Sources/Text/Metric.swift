@@ -48,7 +48,7 @@ public enum Metric: String, CaseIterable, Sendable {
 
     // Subscribers
     case subscriptions = "suanpan_subscriptions"
-    case toldPayments = "suanpan_told_payments_total"
+    case notifications = "suanpan_told_payments_total"
     case expiredFrames = "suanpan_expired_frames_total"
 
     // The disk

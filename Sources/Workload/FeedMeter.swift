@@ -20,7 +20,7 @@ public final class FeedMeter: Sendable {
     public init() {}
 
     /// Call this with everything that the subscriptions hear.
-    public func hear(_ news: FeedNews) {
+    public func hear(_ news: FeedEvent) {
         switch news {
         case .refused(let refusal): state.withLock { $0.refusal = refusal }
         case .told(let part):

@@ -63,7 +63,7 @@ extension LoadEngine {
         for (identity, news) in output.feeds { hear(news, identity: Int(identity), elapsed) }
     }
 
-    private func hear(_ news: FeedNews, identity: Int, _ elapsed: UInt64) {
+    private func hear(_ news: FeedEvent, identity: Int, _ elapsed: UInt64) {
         switch news {
         case .refused(let refusal):
             if case .ended = phase { return }

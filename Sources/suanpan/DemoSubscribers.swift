@@ -36,7 +36,7 @@ final class DemoSubscribers: Sendable {
     }
 
     /// Runs on the client's event loop.
-    private func hear(_ news: FeedNews, for participants: Set<ParticipantID>) {
+    private func hear(_ news: FeedEvent, for participants: Set<ParticipantID>) {
         switch news {
         case .refused(let refusal): Console.note("a subscription was \(ClientError.refused(refusal))")
         case .told(let part):

@@ -160,14 +160,14 @@ final class PastPayments<Collected: Sendable>: Sendable {
     }
 
     /// Notes where a shard's log ends. Later payments do not matter.
-    private func mark(_ news: FeedNews) {
+    private func mark(_ news: FeedEvent) {
         guard case .told(let part) = news else { return hear(news) }
         state.withLock { state in
             if state.ends[part.shard] == nil { state.ends[part.shard] = part.next }
         }
     }
 
-    private func hear(_ news: FeedNews) {
+    private func hear(_ news: FeedEvent) {
         state.withLock { state in
             switch news {
             case .refused(var refusal):

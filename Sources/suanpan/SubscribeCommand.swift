@@ -116,7 +116,7 @@ private final class FeedPage: Sendable {
         }
     }
 
-    func hear(_ news: FeedNews) {
+    func hear(_ news: FeedEvent) {
         switch news {
         case .refused(let refusal): state.withLock { $0.refusal = refusal }
         case .told(let part):

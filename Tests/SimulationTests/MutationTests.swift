@@ -30,7 +30,7 @@ struct MutationTests {
         KnownBug(mutation: "changeMembershipEarly", seed: 113, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "followClockLeaps", seed: 13, foundBy: ["DaysKeepTime"]),
-        KnownBug(mutation: "tellRepeats", seed: 1, foundBy: ["HeardPayments"]),
+        KnownBug(mutation: "tellRepeats", seed: 1, foundBy: ["NotifiedPayments"]),
         KnownBug(mutation: "acceptLate", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "restoreOlderSlot", seed: 1, foundBy: ["NodeStands"]),
         KnownBug(mutation: "closeWithoutStream", seed: 2, foundBy: ["LedgerModel"]),

@@ -134,7 +134,7 @@ struct MeasurementTests {
 
     @Test("how late subscribers hear counts from the ledger time")
     func feeds() throws {
-        func news(_ count: Int, late milliseconds: UInt64) -> FeedNews {
+        func news(_ count: Int, late milliseconds: UInt64) -> FeedEvent {
             let decision = Decision(
                 outcome: .accepted, answer: .decided, slot: 0, window: WindowID(1), index: LogIndex(1),
                 shard: ShardID(1), ledgerTime: WallTime(Clocks.wall().rawValue - milliseconds * 1_000))

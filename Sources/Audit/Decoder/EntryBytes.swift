@@ -122,13 +122,13 @@ struct BatchBytes {
     var previousHash: UInt64
     /// The window of all rows. In a batch of totals it is 0.
     var window: WindowID
-    /// No credits of this window or of earlier windows follow. A batch of totals has `toldThrough` in its place.
+    /// No credits of this window or of earlier windows follow. A batch of totals has `notifiedThrough` in its place.
     var completeThrough: WindowID
     var rows: [CreditRow]
 
     var isTotals: Bool { window == .zero }
     /// The batch tells the totals of the participants up to this one.
-    var toldThrough: UInt32 { completeThrough.rawValue }
+    var notifiedThrough: UInt32 { completeThrough.rawValue }
 
     init(_ body: UnsafeRawBufferPointer, key: SipKey) throws(DecodeError) {
         var reader = ByteReader(body)

@@ -35,7 +35,7 @@ public struct AuditInput: Sendable {
 ///          (group 0)                       │         books: debits = credits + in flight?
 ///                                          ├───────► WindowBook: positions sum to 0? settled as reported?
 ///                                      OutcomeStore ◄─┬─ JournalCheck: every acknowledged decision
-///                                                     ├─ ToldCheck: what subscribers heard
+///                                                     ├─ NotificationCheck: what subscribers heard
 ///                                                     └─ RefundCheck: was more refunded than paid?
 /// ```
 /// The audit shares only `ClearingModel` and the checksum with the program that wrote the logs. It reads the formats as
@@ -77,7 +77,7 @@ public enum Auditor {
             check.run()
         }
         if let heard {
-            var check = ToldCheck(heard, replay: replay, findings: findings)
+            var check = NotificationCheck(heard, replay: replay, findings: findings)
             check.run()
         }
         ExchangeCheck(replay: replay, findings: findings).run()

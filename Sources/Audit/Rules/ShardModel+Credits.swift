@@ -76,7 +76,7 @@ extension ShardModel {
     func closeBatches() {
         for destination in 1...shardCount where destination != shard {
             while !outgoing[destination].isHalted, outgoing[destination].unconfirmed.count < 8 {
-                if outgoing[destination].toldThrough < .max {
+                if outgoing[destination].notifiedThrough < .max {
                     closeTotals(destination)
                 } else if !closeCredits(destination) {
                     break

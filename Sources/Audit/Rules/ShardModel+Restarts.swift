@@ -12,7 +12,7 @@ extension ShardModel.Outgoing {
         confirmed = start
         unconfirmed = []
         completeThrough = .zero
-        toldThrough = 0
+        notifiedThrough = 0
         isHalted = false
     }
 }
@@ -21,7 +21,7 @@ extension ShardModel.Incoming {
     mutating func restart(_ start: StreamCursor) {
         cursor = start
         completeThrough = .zero
-        toldThrough = 0
+        notifiedThrough = 0
         isHalted = false
     }
 }
@@ -47,11 +47,11 @@ extension ShardModel {
 
     /// Closes the next batch of totals. A restarted stream begins with them.
     func closeTotals(_ destination: Int) {
-        let rest = outgoing[destination].totals.rows(after: outgoing[destination].toldThrough)
+        let rest = outgoing[destination].totals.rows(after: outgoing[destination].notifiedThrough)
         let rows = Array(rest.prefix(BatchBytes.maximumLines))
-        let toldThrough = rows.count < rest.count ? rows[rows.count - 1].participant : .max
-        outgoing[destination].toldThrough = toldThrough
-        close(rows, destination, window: .zero, completeThrough: WindowID(toldThrough))
+        let notifiedThrough = rows.count < rest.count ? rows[rows.count - 1].participant : .max
+        outgoing[destination].notifiedThrough = notifiedThrough
+        close(rows, destination, window: .zero, completeThrough: WindowID(notifiedThrough))
     }
 
     /// Takes over the totals that the source tells. If this shard has credited something else, the difference is booked
@@ -61,10 +61,10 @@ extension ShardModel {
         var told = CreditTotals()
         for row in batch.rows { told.add(row) }
         let credited = incoming[source].totals
-        let toldThrough = incoming[source].toldThrough
-        let rows = credited.rows(after: toldThrough) + told.rows(after: toldThrough)
+        let notifiedThrough = incoming[source].notifiedThrough
+        let rows = credited.rows(after: notifiedThrough) + told.rows(after: notifiedThrough)
         var (added, taken) = (UInt128(0), UInt128(0))
-        for participant in Set(rows.map(\.participant)).sorted() where participant <= batch.toldThrough {
+        for participant in Set(rows.map(\.participant)).sorted() where participant <= batch.notifiedThrough {
             let (old, new) = (credited[participant], told[participant])
             guard new != old else { continue }
             change(participant, in: window) { $0.correct(from: old, to: new) }
@@ -76,7 +76,7 @@ extension ShardModel {
                 allowDebt(of: participant)
             }
         }
-        incoming[source].toldThrough = batch.toldThrough
+        incoming[source].notifiedThrough = batch.notifiedThrough
         guard added > 0 || taken > 0 else { return }
         findings.note(
             "\(place): restart \(batch.cursor.restart) of the credits from shard \(source) corrects window \(window): "
@@ -95,6 +95,6 @@ extension ShardModel {
     func isRestarting(to destination: ShardModel) -> Bool {
         let restart = outgoing[destination.shard].last.restart
         let end = destination.incoming[shard]
-        return restart > end.cursor.restart || restart == end.cursor.restart && end.toldThrough < .max
+        return restart > end.cursor.restart || restart == end.cursor.restart && end.notifiedThrough < .max
     }
 }

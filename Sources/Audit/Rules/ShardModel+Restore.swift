@@ -206,8 +206,8 @@ extension ShardModel {
             try reader.zero(UInt16.self, "a stream's reserved field")
             outgoing[other].completeThrough = try reader.window()
             incoming[other].completeThrough = try reader.window()
-            outgoing[other].toldThrough = try reader.take("told totals")
-            incoming[other].toldThrough = try reader.take("told totals")
+            outgoing[other].notifiedThrough = try reader.take("told totals")
+            incoming[other].notifiedThrough = try reader.take("told totals")
             outgoing[other].totals = try reader.creditTotals()
             incoming[other].totals = try reader.creditTotals()
             for total in outgoing[other].totals.rows() + incoming[other].totals.rows() {

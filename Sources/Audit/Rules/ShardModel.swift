@@ -87,7 +87,7 @@ final class ShardModel {
         /// All batches so far have paid this.
         var totals = CreditTotals()
         /// After a restart, the totals are told up to this participant. `.max` = nobody waits for totals.
-        var toldThrough = UInt32.max
+        var notifiedThrough = UInt32.max
     }
 
     struct Incoming: Equatable {
@@ -98,7 +98,7 @@ final class ShardModel {
         /// All batches so far have credited this.
         var totals = CreditTotals()
         /// As in `Outgoing`.
-        var toldThrough = UInt32.max
+        var notifiedThrough = UInt32.max
     }
 
     struct Day: BitwiseCopyable {

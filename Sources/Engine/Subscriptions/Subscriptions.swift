@@ -186,7 +186,7 @@ final class Subscriptions {
     func send(_ feed: Feed, next: Ordinal, in engine: Engine) {
         guard let connection = engine.connections[feed.reply.connection] else { return }
         guard hasRoom(connection, in: engine) else { return feed.hasNews ? stall(feed, connection) : () }
-        engine.metrics.toldPayments += UInt64(feed.lineCount)
+        engine.metrics.notifications += UInt64(feed.lineCount)
         if feed.isExpired { engine.metrics.expiredFrames += 1 }
         feed.write(to: &connection.output, next: next)
         engine.markDirty(connection)

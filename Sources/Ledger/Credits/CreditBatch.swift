@@ -59,7 +59,7 @@ public struct CreditBatch: Hashable, Sendable {
     /// lines are totals.
     public let window: WindowID
     /// No credits of this window, or of earlier windows, follow in later batches. In a batch of totals, this is a
-    /// participant: see `toldThrough`.
+    /// participant: see `notifiedThrough`.
     public let completeThrough: WindowID
     /// A batch without lines only says up to which window the credits are complete.
     public let lineCount: Int
@@ -173,7 +173,7 @@ public struct CreditBatch: Hashable, Sendable {
     public var isTotals: Bool { window == .zero }
     /// In a batch of totals: all participants of the destination up to this one are told. Without a line, the source
     /// has paid nothing to them.
-    var toldThrough: ParticipantID { ParticipantID(completeThrough.rawValue) }
+    var notifiedThrough: ParticipantID { ParticipantID(completeThrough.rawValue) }
 
     /// The cursor of a destination after it has applied this batch.
     public var cursor: CreditCursor {

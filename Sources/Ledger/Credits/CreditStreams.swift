@@ -71,7 +71,7 @@ struct OutgoingStream {
     /// Up to which window the credits are complete, as the last batch said.
     var completeThrough = WindowID.zero
     /// After a restart: the totals of all participants up to this one are in batches.
-    var toldThrough = ParticipantID.highest
+    var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
 
     /// An operator has ordered a restart.
@@ -82,7 +82,7 @@ struct OutgoingStream {
         confirmed = last
         unconfirmed = []
         completeThrough = .zero
-        toldThrough = .none
+        notifiedThrough = .none
         halt = .running
     }
 }
@@ -92,7 +92,7 @@ struct IncomingStream {
     /// No credits of this window, or of earlier windows, follow.
     var completeThrough = WindowID.zero
     /// After a restart: the source has told its totals of all participants up to this one.
-    var toldThrough = ParticipantID.highest
+    var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
     /// What this shard has credited to its participants, by `Account.fundsRow`.
     var received = CreditSums()
@@ -101,7 +101,7 @@ struct IncomingStream {
     mutating func beginAgain(_ restart: UInt32) {
         cursor = .start(of: restart)
         completeThrough = .zero
-        toldThrough = .none
+        notifiedThrough = .none
         halt = .running
     }
 

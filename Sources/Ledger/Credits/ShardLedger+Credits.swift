@@ -38,7 +38,7 @@ extension ShardLedger {
         return destination != Int(shard.rawValue) && outgoing[destination].completeThrough.next < windowState.open
     }
 
-    private func owesTotals(to destination: Int) -> Bool { outgoing[destination].toldThrough < .highest }
+    private func owesTotals(to destination: Int) -> Bool { outgoing[destination].notifiedThrough < .highest }
 
     /// Whether a flush mark may close another batch for this destination. This function is not a property of
     /// `OutgoingStream`, because each call would then copy the whole stream.
@@ -219,9 +219,9 @@ extension ShardLedger {
 
     private func closeBatch(for destination: Int) {
         if owesTotals(to: destination) {
-            let (lines, toldThrough) = takeTotals(for: destination)
-            close(lines, for: destination, window: .zero, completeThrough: WindowID(toldThrough.rawValue))
-            outgoing[destination].toldThrough = toldThrough
+            let (lines, notifiedThrough) = takeTotals(for: destination)
+            close(lines, for: destination, window: .zero, completeThrough: WindowID(notifiedThrough.rawValue))
+            outgoing[destination].notifiedThrough = notifiedThrough
             return
         }
         let (window, lines) = takeLines(for: destination)

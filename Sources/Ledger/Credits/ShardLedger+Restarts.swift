@@ -54,8 +54,8 @@ extension ShardLedger {
     }
 
     /// The lines of the next batch of totals, and the last participant that is told by them.
-    func takeTotals(for destination: Int) -> (lines: [CreditLine], toldThrough: ParticipantID) {
-        let told = outgoing[destination].toldThrough
+    func takeTotals(for destination: Int) -> (lines: [CreditLine], notifiedThrough: ParticipantID) {
+        let told = outgoing[destination].notifiedThrough
         let totals = sentTotals(to: destination).drop { $0.participant <= told }
         let lines = totals.prefix(CreditBatch.maximumLines).map { CreditLine($0) }
         return (lines, lines.count < totals.count ? lines[lines.count - 1].participant : .highest)
@@ -96,7 +96,7 @@ extension ShardLedger {
     /// to them. The source is right, because only the source knows the ids of the payments.
     func correct(by batch: CreditBatch, _ lines: [CreditLine]) {
         let source = Int(batch.source.rawValue)
-        let (told, through) = (incoming[source].toldThrough, batch.toldThrough)
+        let (told, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)
         var correction = CreditCorrection(source: batch.source)
         for row in 0..<accounts.funds.count {
             let participant = participant(inRow: row)
@@ -110,7 +110,7 @@ extension ShardLedger {
             book(change, for: Int(accounts.funds[row].slot), in: closedThrough.next) { $0.correct(old, to: new) }
             correction.add(change)
         }
-        incoming[source].toldThrough = through
+        incoming[source].notifiedThrough = through
         if correction.participants > 0 { corrections.append(correction) }
     }
 }
@@ -119,8 +119,8 @@ extension ShardLedger {
 
 extension ShardLedger {
     func encodeTotals(_ writer: inout WireWriter, with other: Int) {
-        writer.id(outgoing[other].toldThrough)
-        writer.id(incoming[other].toldThrough)
+        writer.id(outgoing[other].notifiedThrough)
+        writer.id(incoming[other].notifiedThrough)
         for totals in [sentTotals(to: other), receivedTotals(from: other)] {
             writer.u32(UInt32(totals.count))
             for total in totals { total.encode(into: &writer) }
@@ -128,8 +128,8 @@ extension ShardLedger {
     }
 
     func restoreTotals(_ reader: inout WireReader, with other: Int) throws(WireError) {
-        outgoing[other].toldThrough = try reader.id()
-        incoming[other].toldThrough = try reader.id()
+        outgoing[other].notifiedThrough = try reader.id()
+        incoming[other].notifiedThrough = try reader.id()
         var totals: [CreditTotal] = []
         try reader.list(&totals, "sent totals", atMost: Limits.maximumParticipants)
         for total in totals {

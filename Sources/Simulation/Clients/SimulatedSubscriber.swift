@@ -81,7 +81,7 @@ extension SimulatedClient {
         subscribe(in: world)
     }
 
-    func heard(_ news: FeedNews, in world: World) {
+    func heard(_ news: FeedEvent, in world: World) {
         guard let listener else { return }
         switch news {
         case .refused(let refusal):

@@ -71,8 +71,8 @@ extension Checker {
     ) {
         guard violation == nil else { return }
         report(
-            HeardPayments.self,
-            heardPayments.told(
+            NotifiedPayments.self,
+            notifiedPayments.told(
                 lines, of: shard, to: listener, from: from, next: next, isExpired: isExpired, replay))
     }
 

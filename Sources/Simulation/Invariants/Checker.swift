@@ -64,7 +64,7 @@ public final class Checker {
     var realTimeOrder: RealTimeOrder
     var timeoutsRun = TimeoutsRun()
     var boundedMemory = BoundedMemory()
-    var heardPayments: HeardPayments
+    var notifiedPayments: NotifiedPayments
     var equalReports = EqualReports()
     var netPositions = NetPositions()
     var closedWindows = ClosedWindows()
@@ -97,7 +97,7 @@ public final class Checker {
         equalStates = EqualStates(shards: count)
         creditStreamOrder = CreditStreamOrder(shards: count)
         realTimeOrder = RealTimeOrder(shards: count)
-        heardPayments = HeardPayments(closedDays: closedDays)
+        notifiedPayments = NotifiedPayments(closedDays: closedDays)
     }
 
     public var coverage: Coverage {
@@ -106,7 +106,7 @@ public final class Checker {
             stateMachineSafety, committedOnMajority, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
             nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, wholeAgain, doubtHasReason, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
-            realTimeOrder, boundedMemory, heardPayments, equalReports, netPositions, closedWindows, prefundedOnly,
+            realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce, onlyPartiesLearn, rightsAtAcceptance,
             timeoutsRun,
         ]

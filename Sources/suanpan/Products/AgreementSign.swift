@@ -123,7 +123,7 @@ private final class SigningListener: Sendable {
         client.subscribe(to: id.instructing, filter: .instructed, from: cursor) { [self] news in hear(news) }
     }
 
-    private func hear(_ news: FeedNews) {
+    private func hear(_ news: FeedEvent) {
         state.withLock { state in
             switch news {
             case .refused(let refusal): state.refusal = refusal

@@ -65,6 +65,6 @@ struct AuthorisationTests {
         hear([FeedLine(decision, payment)])
         #expect(payments.checker.violation == nil)
         hear([])
-        #expect(payments.checker.violation?.invariant == (isOver ? nil : "HeardPayments"))
+        #expect(payments.checker.violation?.invariant == (isOver ? nil : "NotifiedPayments"))
     }
 }

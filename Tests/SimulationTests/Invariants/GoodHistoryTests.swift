@@ -9,7 +9,7 @@ import Testing
 struct GoodHistoryTests {
     /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, and no stranger answers.
     private static let unused = [
-        "HeardPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
+        "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
         "MoneyAtCentralBank", "RefundsWithinPayment", "PaidOnce", "OnlyPartiesLearn",
     ]
 

@@ -5,7 +5,7 @@ import ClearingModel
 /// withdrawals have no payee.
 ///
 /// The journal contains results. A reservation is no result, but its end is one.
-struct ToldCheck {
+struct NotificationCheck {
     private static let hearers = ["payer", "payee", "institution"]
     private static let payee: UInt8 = 0b010
 

@@ -38,7 +38,7 @@ public struct FeedInterest: Sendable, CustomStringConvertible {
 }
 
 /// Compares what a subscriber hears with what the model has decided.
-struct HeardPayments: Invariant {
+struct NotifiedPayments: Invariant {
     static let rule =
         "a subscriber hears each payment that concerns it, once and in the order of the log, whatever replica tells "
         + "it; only a question that is over may be missing (docs/reference/protocol.md, \"Subscriptions\")"

@@ -3,7 +3,7 @@ import ClearingModel
 import Testing
 
 /// What subscribers have heard, compared with the log.
-struct ToldTests {
+struct NotificationTests {
     private let cluster = AuditedCluster(seed: 5, rounds: 15)
 
     /// One subscriber hears for all payers and institutions, and another one for all payees.
