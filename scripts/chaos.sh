@@ -2,7 +2,7 @@
 # Breaks real clusters under load, and checks every payment: three fixed scenarios, and faults that the current commit
 # chooses. Takes three minutes on two cores.
 #
-# It fails if a payment is lost or doubled, if a shard does not go on after a fault, or if a fault of the fixed
+# It fails if a payment is lost or duplicated, if a shard does not go on after a fault, or if a fault of the fixed
 # scenarios met no payments. It never fails because something was slow. What failed is kept in .build/chaos.
 set -euo pipefail
 cd "$(dirname "$0")/.."

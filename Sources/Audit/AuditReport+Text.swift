@@ -6,7 +6,7 @@ extension AuditReport {
     public var json: String {
         let fields: JSONObject = [
             "verdict": verdict.rawValue, "payments": payments, "acknowledged": acknowledged, "missing": missing,
-            "doubled": doubled, "imbalance": imbalance, "problems": problems, "problemCount": problemCount,
+            "duplicated": duplicated, "imbalance": imbalance, "problems": problems, "problemCount": problemCount,
             "unchecked": unchecked, "uncheckedCount": uncheckedCount, "overRefunds": overRefunds,
             "overRefundCount": overRefundCount, "notes": notes, "noteCount": noteCount,
             "records": records, "repeated": repeated, "reserved": reserved, "refused": refused,
@@ -34,7 +34,7 @@ extension AuditReport {
         ]
         if acknowledged + refused + unknownAccepted + unknownRejected + unknownNeverDecided > 0 {
             sums += [
-                ["acknowledged", "\(acknowledged)"], ["missing", "\(missing)"], ["doubled", "\(doubled)"],
+                ["acknowledged", "\(acknowledged)"], ["missing", "\(missing)"], ["duplicated", "\(duplicated)"],
                 ["refused", "\(refused)"], ["unknown, accepted", "\(unknownAccepted)"],
                 ["unknown, not accepted", "\(unknownRejected)"], ["unknown, never decided", "\(unknownNeverDecided)"],
             ]

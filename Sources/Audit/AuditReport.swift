@@ -120,7 +120,7 @@ public struct AuditReport: Sendable {
     /// The ids of the missing decisions, in the order of the journal.
     public internal(set) var lost: [TransactionID] = []
     /// Number of ids with two accepted decisions.
-    public internal(set) var doubled: UInt64 = 0
+    public internal(set) var duplicated: UInt64 = 0
     /// Σ |debits − credits − in flight| over all windows and currencies, in minor units.
     public var imbalance: UInt128 { balances.reduce(0) { $0 + $1.difference } }
     /// Number of journal lines with a refusal.

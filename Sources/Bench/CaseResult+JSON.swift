@@ -42,7 +42,7 @@ extension CaseResult.AuditFigures {
     fileprivate var fields: JSONObject {
         [
             "verdict": verdict.rawValue, "payments": payments, "acknowledged": acknowledged, "missing": missing,
-            "doubled": doubled, "problems": problems,
+            "duplicated": duplicated, "problems": problems,
         ]
     }
 }

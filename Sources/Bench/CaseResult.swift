@@ -36,7 +36,7 @@ public struct CaseResult: Sendable {
         public var payments: UInt64 = 0
         public var acknowledged: UInt64 = 0
         public var missing: UInt64 = 0
-        public var doubled: UInt64 = 0
+        public var duplicated: UInt64 = 0
         public var problems: [String] = []
 
         public init(verdict: AuditVerdict) { self.verdict = verdict }
@@ -46,7 +46,7 @@ public struct CaseResult: Sendable {
             payments = report.payments
             acknowledged = report.acknowledged
             missing = report.missing
-            doubled = report.doubled
+            duplicated = report.duplicated
             problems = report.problems + report.unchecked
         }
     }

@@ -34,7 +34,7 @@ public enum ComparisonPage {
             Double(judgement.run.accepted) / max(ReportPage.length(of: judgement.run), 1)
         }
         add("lost payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.lost) } }
-        add("doubled payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.doubled) } }
+        add("duplicated payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.duplicated) } }
         add("payments without an answer", .zero, Readable.whole) { Double($0.run.unknown) }
         add("late payments", .low, Readable.whole) { Double($0.run.tenths.map(\.late).reduce(0, +)) }
         add("median outage of a shard", .low, Readable.milliseconds) { $0.outages.median }

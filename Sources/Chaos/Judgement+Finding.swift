@@ -42,7 +42,7 @@ extension Judgement {
             guard let audit = run.audit else { return [] }
             var texts: [String] = []
             if audit.lost > 0 { texts.append("payments lost: \(audit.lost.grouped)") }
-            if audit.doubled > 0 { texts.append("payments doubled: \(audit.doubled.grouped)") }
+            if audit.duplicated > 0 { texts.append("payments duplicated: \(audit.duplicated.grouped)") }
             if !audit.balances { texts.append("the books do not balance") }
             if audit.verdict == "invalid" {
                 texts.append("the audit found errors\(audit.problems.first.map { ", first: \($0)" } ?? "")")

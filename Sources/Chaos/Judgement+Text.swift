@@ -47,7 +47,7 @@ extension Judgement {
     /// What the audit has compared.
     var checked: String {
         guard let audit = run.audit else { return "nothing" }
-        return "\(audit.acknowledged.grouped) answers: \(audit.lost.grouped) lost, \(audit.doubled.grouped) doubled, "
+        return "\(audit.acknowledged.grouped) answers: \(audit.lost.grouped) lost, \(audit.duplicated.grouped) duplicated, "
             + "the books \(audit.balances ? "balance" : "do not balance")"
     }
 

@@ -8,7 +8,7 @@ import Faults
 public struct Judgement: Sendable {
     /// The worst comes first.
     public enum Verdict: String, CaseIterable, Sendable {
-        /// A payment was lost or doubled, the books do not balance, a shard did not go on, or a limit was missed.
+        /// A payment was lost or duplicated, the books do not balance, a shard did not go on, or a limit was missed.
         case failed
         /// Something was not tested, or not checked.
         case unknown

@@ -52,7 +52,7 @@ extension ReportPage {
                     result: "\(audit.lost.grouped) lost", isGood: audit.lost == 0),
                 Check(
                     what: "No payment counts twice.", howOften: answers,
-                    result: "\(audit.doubled.grouped) doubled", isGood: audit.doubled == 0),
+                    result: "\(audit.duplicated.grouped) duplicated", isGood: audit.duplicated == 0),
                 Check(
                     what: "All that was paid has reached its creditors.", howOften: "all accounts",
                     result: audit.balances ? "yes" : "no", isGood: audit.balances),

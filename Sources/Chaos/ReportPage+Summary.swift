@@ -20,7 +20,7 @@ extension ReportPage {
     }
 
     private static func answer(_ run: RunRecord) -> String {
-        let answer = "No payment was lost or doubled."
+        let answer = "No payment was lost or duplicated."
         return run.standstill == nil ? "\(answer) In the end, every shard took payments again." : answer
     }
 
@@ -43,13 +43,13 @@ extension ReportPage {
 
     private static func figures(_ run: RunRecord, _ judgement: Judgement) -> [(value: String, name: String)] {
         let lost = run.audit?.lost.grouped ?? "?"
-        let doubled = run.audit?.doubled.grouped ?? "?"
+        let duplicated = run.audit?.duplicated.grouped ?? "?"
         let late = run.tenths.reduce(0) { $0 + $1.late }
         let longest = judgement.rows.compactMap(\.figures.longest).max()
         let struck = judgement.rows.filter(\.hasStruck).count
         return [
             (value: run.accepted.grouped, name: "accepted of \(run.sent.grouped) payments"),
-            (value: lost, name: "lost"), (value: doubled, name: "doubled"),
+            (value: lost, name: "lost"), (value: duplicated, name: "duplicated"),
             (value: run.unknown.grouped, name: "without an answer"),
             (value: late.grouped, name: "later than \(Readable.milliseconds(run.lateLimitMs))"),
             (value: longest.map(Readable.milliseconds) ?? "–", name: "longest outage of a shard"),

@@ -126,16 +126,16 @@ public struct RunRecord: Codable, Sendable {
         /// Decisions that the load has heard. All of them were looked up in the logs.
         public var acknowledged: UInt64
         public var lost: UInt64
-        public var doubled: UInt64
+        public var duplicated: UInt64
         public var balances: Bool
         public var problems: [String]
         public init(
-            verdict: String, acknowledged: UInt64, lost: UInt64, doubled: UInt64, balances: Bool, problems: [String]
+            verdict: String, acknowledged: UInt64, lost: UInt64, duplicated: UInt64, balances: Bool, problems: [String]
         ) {
             self.verdict = verdict
             self.acknowledged = acknowledged
             self.lost = lost
-            self.doubled = doubled
+            self.duplicated = duplicated
             self.balances = balances
             self.problems = problems
         }

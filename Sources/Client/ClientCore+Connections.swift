@@ -131,8 +131,8 @@ extension ClientCore {
     /// The pause after this many failures in a row. It doubles each time and varies randomly by a quarter.
     mutating func pause(_ failures: Int, atMost limit: MonotonicTime.Span? = nil) -> MonotonicTime.Span {
         let longest = (limit ?? configuration.backoffMaximum).nanoseconds
-        let doubled = configuration.backoffMinimum.nanoseconds << UInt64(min(max(failures - 1, 0), 10))
-        let span = min(doubled, longest)
+        let duplicated = configuration.backoffMinimum.nanoseconds << UInt64(min(max(failures - 1, 0), 10))
+        let span = min(duplicated, longest)
         return MonotonicTime.Span(nanoseconds: span - span / 8 + random.below(max(span / 4, 1)))
     }
 

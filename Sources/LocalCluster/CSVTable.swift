@@ -1,6 +1,6 @@
 import Foundation
 
-/// A table of comma-separated text (RFC 4180: quotes, doubled quotes, CRLF). Also reads what Excel saves: a byte order
+/// A table of comma-separated text (RFC 4180: quotes, duplicated quotes, CRLF). Also reads what Excel saves: a byte order
 /// mark, and semicolons instead of commas. Every field knows its line and column, for error messages.
 public struct CSVTable: Sendable {
     public struct Fault: Error, Hashable, Sendable, CustomStringConvertible {

@@ -205,7 +205,7 @@ extension DirectoryFile {
     }
 
     private static func quoted(_ text: String) -> String {
-        let doubled = text.split(separator: "\"", omittingEmptySubsequences: false).joined(separator: "\"\"")
-        return "\"\(doubled)\""
+        let duplicated = text.split(separator: "\"", omittingEmptySubsequences: false).joined(separator: "\"\"")
+        return "\"\(duplicated)\""
     }
 }

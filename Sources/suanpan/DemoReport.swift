@@ -26,7 +26,7 @@ extension DemoLoad {
         let pauses = failover.pauses
         var rows = [
             ["acknowledged", "\(report.acknowledged)"], ["lost", "\(report.missing)"],
-            ["doubled", "\(report.doubled)"],
+            ["duplicated", "\(report.duplicated)"],
             ["unknown to the load", "\(result.unknown)"],
             [
                 "offered / accepted / rejected a second",

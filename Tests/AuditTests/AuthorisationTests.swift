@@ -138,7 +138,7 @@ struct AuthorisationTests {
         cluster.journal(asked, cluster.commit(2) { $0.append(asked.accepting) }[0])
         let after = cluster.expect(.valid)
         #expect(after.reserved == 0 && after.unknownRejected == 0 && after.unknownAccepted == 1)
-        #expect(after.payments == UInt64(cluster.accepted) && after.doubled == 0)
+        #expect(after.payments == UInt64(cluster.accepted) && after.duplicated == 0)
         #expect(!after.table.contains("still reserved"))
 
         // A client was told "accepted" before the bank had answered.

@@ -44,7 +44,7 @@ struct InvalidTests {
                 index: cluster.indexes[2].next, shard: ShardID(2), ledgerTime: cluster.wall))
         let report = cluster.audit()
         expectInvalid(report, one.id.description, "acknowledged decision is lost")
-        #expect(report.missing == 1 && report.doubled == 0)
+        #expect(report.missing == 1 && report.duplicated == 0)
     }
 
     @Test func aPlaceThatHoldsAnotherID() {
@@ -88,7 +88,7 @@ struct InvalidTests {
                 index: cluster.indexes[1], shard: ShardID(1), ledgerTime: cluster.wall))
         let report = cluster.audit()
         expectInvalid(report, "but the id was decided in")
-        #expect(report.doubled == 1 && report.missing == 0)
+        #expect(report.duplicated == 1 && report.missing == 0)
     }
 
     /// A leader looks into the closed day's index, and gives the first answer again. This one did not.

@@ -44,7 +44,7 @@ struct RetentionTests {
                 outcome: .accepted, answer: .decided, slot: 0, window: WindowID(1),
                 index: cluster.indexes[1], shard: ShardID(1), ledgerTime: cluster.wall))
         let report = cluster.audit()
-        #expect(report.verdict == .invalid && report.doubled == 1, "\(report.table)")
+        #expect(report.verdict == .invalid && report.duplicated == 1, "\(report.table)")
     }
 
     @Test func forgedCreditsAreFoundAfterALaterStart() {

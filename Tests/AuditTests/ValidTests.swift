@@ -11,7 +11,7 @@ struct ValidTests {
         let report = cluster.expect(.valid)
         #expect(report.payments == UInt64(cluster.accepted))
         #expect(report.acknowledged == UInt64(cluster.journal.count))
-        #expect(report.imbalance == 0 && report.missing == 0 && report.doubled == 0)
+        #expect(report.imbalance == 0 && report.missing == 0 && report.duplicated == 0)
         #expect(report.balances.first?.inFlight ?? 0 > 0, "\(report.table)")
         #expect(report.repeated > 0)
     }

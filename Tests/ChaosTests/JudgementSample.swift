@@ -19,7 +19,7 @@ enum JudgementSample {
         }
         (run.sent, run.accepted, run.faults) = (300_000, 300_000, faults)
         run.audit = RunRecord.Audit(
-            verdict: "valid", acknowledged: 300_000, lost: 0, doubled: 0, balances: true, problems: [])
+            verdict: "valid", acknowledged: 300_000, lost: 0, duplicated: 0, balances: true, problems: [])
         return run
     }
 

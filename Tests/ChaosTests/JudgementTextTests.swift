@@ -31,7 +31,7 @@ struct JudgementTextTests {
 
                 payments  300,000 sent: 299,990 accepted, 10 rejected, 0 unknown
                           12 of them had no answer at first, and were asked for again
-                checked   300,000 answers: 0 lost, 0 doubled, the books balance
+                checked   300,000 answers: 0 lost, 0 duplicated, the books balance
                 verdict   unknown
                           fault 2 met no payments: it could touch no shard
                 again     suanpan chaos run RUN/scenario.yaml --without 2

@@ -7,7 +7,7 @@ struct JudgementVerdictTests {
     private func judged(_ change: (inout RunRecord) -> Void) -> Judgement { JudgementSample.judged(change) }
 
     private func audit(_ verdict: String, _ problems: [String]) -> RunRecord.Audit {
-        RunRecord.Audit(verdict: verdict, acknowledged: 0, lost: 0, doubled: 0, balances: true, problems: problems)
+        RunRecord.Audit(verdict: verdict, acknowledged: 0, lost: 0, duplicated: 0, balances: true, problems: problems)
     }
 
     @Test func everythingWentWell() {
@@ -19,7 +19,7 @@ struct JudgementVerdictTests {
     @Test func wrongBooksFail() {
         let lost = judged { $0.audit?.lost = 1_200 }
         #expect(lost.verdict == .failed && lost.exitCode == 1 && lost.reasons == ["payments lost: 1,200"])
-        #expect(judged { $0.audit?.doubled = 1 }.reasons == ["payments doubled: 1"])
+        #expect(judged { $0.audit?.duplicated = 1 }.reasons == ["payments duplicated: 1"])
         #expect(judged { $0.audit?.balances = false }.reasons == ["the books do not balance"])
         let other = judged { $0.audit = audit("invalid", ["shard 3\nis wrong", "more"]) }
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])

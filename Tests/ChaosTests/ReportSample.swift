@@ -125,7 +125,7 @@ struct ReportSample {
         }
         record.accepted = record.sent
         record.audit = RunRecord.Audit(
-            verdict: "valid", acknowledged: record.accepted, lost: 0, doubled: 0, balances: true,
+            verdict: "valid", acknowledged: record.accepted, lost: 0, duplicated: 0, balances: true,
             problems: outside.isEmpty ? [] : [outside])
     }
 }

@@ -51,7 +51,7 @@ extension TimedProcesses {
         #expect(again.code == outcome.code, "\(again)")
         let faults = try #require(again.json["faults"] as? [[String: Any]], "\(again)")
         #expect(faults.map { $0["struck"] as? Bool } == [true, true], "\(again)")
-        #expect(again.json["lost"] as? Int == 0 && again.json["doubled"] as? Int == 0, "\(again)")
+        #expect(again.json["lost"] as? Int == 0 && again.json["duplicated"] as? Int == 0, "\(again)")
     }
 }
 

@@ -112,7 +112,7 @@ extension LocalCluster {
         let outcome = try run("audit", "--journal", journal, "--json")
         #expect(outcome.code == 0, "\(outcome)")
         let audit = try JSONDecoder().decode(Audit.self, from: Data(outcome.out.utf8))
-        #expect(audit.verdict == "valid" && audit.missing == 0 && audit.doubled == 0, "\(outcome)")
+        #expect(audit.verdict == "valid" && audit.missing == 0 && audit.duplicated == 0, "\(outcome)")
         #expect(audit.acknowledged >= UInt64(accepted.count), "\(outcome)")
     }
 }

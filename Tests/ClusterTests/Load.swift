@@ -90,6 +90,6 @@ struct Audit: Decodable {
     var payments: UInt64
     var acknowledged: UInt64
     var missing: UInt64
-    var doubled: UInt64
+    var duplicated: UInt64
     var problems: [String]
 }

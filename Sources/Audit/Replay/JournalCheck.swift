@@ -4,7 +4,7 @@ import ClearingModel
 struct JournalCheck {
     private var beforeStart = 0
     /// Acknowledged payments whose id was accepted before, as shard and ordinal.
-    private var doubled: Set<[UInt64]> = []
+    private var duplicated: Set<[UInt64]> = []
     private let journal: JournalFile
     private let replay: Replay
     private let findings: Findings
@@ -70,8 +70,8 @@ struct JournalCheck {
             let place = decision.map { "entry \($0.index), slot \($0.slot)" } ?? "an entry before the replay's start"
             let last = model.outcome(of: line.id)
             let accepted = Outcome.accepted.rawValue
-            if code == accepted, last == accepted, doubled.insert([line.shard, ordinal]).inserted {
-                findings.report.doubled += 1
+            if code == accepted, last == accepted, duplicated.insert([line.shard, ordinal]).inserted {
+                findings.report.duplicated += 1
             }
             findings.problem(
                 "\(name(line)): acknowledged as decided (\(Self.outcome(code))) in entry \(line.index), slot \(line.slot) "

@@ -177,6 +177,6 @@ extension RunRecord.Audit {
     init(_ report: AuditReport) {
         self.init(
             verdict: report.verdict.rawValue, acknowledged: report.acknowledged, lost: report.missing,
-            doubled: report.doubled, balances: report.imbalance == 0, problems: report.problems + report.unchecked)
+            duplicated: report.duplicated, balances: report.imbalance == 0, problems: report.problems + report.unchecked)
     }
 }

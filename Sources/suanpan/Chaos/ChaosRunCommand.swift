@@ -15,7 +15,7 @@ struct ChaosRunCommand: ParsableCommand {
             A scenario with 'cluster:' gets a new cluster, which is removed if the run is valid. Any other scenario \
             breaks the cluster in --dir. Whatever happens, no fault stays behind.
 
-            Exit codes: 0 valid, 1 failed (a payment lost or doubled, a shard that does not go on, a limit missed), \
+            Exit codes: 0 valid, 1 failed (a payment lost or duplicated, a shard that does not go on, a limit missed), \
             2 unknown (a fault met no payments, or not everything could be checked), 3 void (the machine was too busy \
             to measure times), 130 interrupted.
             """)

@@ -41,7 +41,7 @@ struct JudgementOutput: ParsableArguments {
         return [
             "verdict": judgement.verdict.rawValue, "reasons": judgement.reasons, "directory": folder.path,
             "seed": run.seed, "sent": run.sent, "accepted": run.accepted, "rejected": run.rejected,
-            "refused": run.refused, "unknown": run.unknown, "lost": run.audit?.lost, "doubled": run.audit?.doubled,
+            "refused": run.refused, "unknown": run.unknown, "lost": run.audit?.lost, "duplicated": run.audit?.duplicated,
             "faults": faults,
         ]
     }
