@@ -15,7 +15,7 @@ extension Launcher {
     ///
     /// A leader without a majority gives up within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
     /// has a majority, and the ended node is not part of it.
-    public func awaitMajority(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
+    public func awaitQuorum(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
         let patience = Deadline(seconds: min(10, deadline.seconds))
         progress("looking whether every shard decides without node \(node); this takes up to \(patience.seconds) s")
         let topology = try directory.topology()

@@ -73,7 +73,7 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
     case notMember
     case notLearner
     /// The leader has no contact with a majority of the voters that the group would have after the change.
-    case lacksMajority
+    case lacksQuorum
     /// The learner still lacks this many entries, or it is still in doubt about what it forgot.
     case behind(Int)
     /// A group without voters could never decide anything again.

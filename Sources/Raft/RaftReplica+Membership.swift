@@ -14,7 +14,7 @@ extension RaftReplica {
         let after: Membership
         do throws(MembershipRefusal) { after = try membership.applying(change) } catch { return .refused(error) }
         // The change would take effect at once. Without a majority it could be neither committed nor taken back.
-        guard hasContact(withMajorityOf: after) else { return .refused(.lacksMajority) }
+        guard hasContact(withQuorumOf: after) else { return .refused(.lacksQuorum) }
         let index = appendOwn(.configuration, after.encoded(), &effects)
         // A smaller majority may be reached already.
         advanceCommit(&effects)

@@ -64,9 +64,9 @@ extension RaftReplica {
 
     /// A leader that does not hear from a majority may have been replaced long ago. Even a replica in doubt may have
     /// helped: it may have forgotten its vote for the new leader. So replicas in doubt do not count here.
-    private var hasQuorumContact: Bool { hasContact(withMajorityOf: memberships.current) }
+    private var hasQuorumContact: Bool { hasContact(withQuorumOf: memberships.current) }
 
-    func hasContact(withMajorityOf members: Membership) -> Bool {
+    func hasContact(withQuorumOf members: Membership) -> Bool {
         guard now >= judgeAfter else { return true }
         let heard = Quorum.reached(by: members) { voter in
             if voter == me { return now }

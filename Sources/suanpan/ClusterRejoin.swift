@@ -76,7 +76,7 @@ struct ClusterRejoin: ParsableCommand {
         if !asFault { try launcher.takeFromFaults([id]) }
         let others = try launcher.directory.state().running.filter { $0.id != node }
         guard !others.isEmpty else { throw LaunchError.notRunning(directory: launcher.directory.root) }
-        if !goesOn { try launcher.awaitMajority(without: id, in: shards, deadline) }
+        if !goesOn { try launcher.awaitQuorum(without: id, in: shards, deadline) }
         let replica = try launcher.beginRejoin(id)
         Console.note("node \(node) has an empty disk, incarnation \(replica.incarnation)")
         if try launcher.directory.state().node(id)?.isRunning != true, try !launcher.startOne(id) {

@@ -126,7 +126,7 @@ struct FaultTests {
     }
 
     @Test("say once which shards have no leader and why the other nodes are away, and say when they are back")
-    func noMajority() throws {
+    func noQuorum() throws {
         let cluster = try Scenario().cluster
         let machine = cluster.machine(NodeID(1))
         func told() -> [[String]] {

@@ -17,7 +17,7 @@ struct MutationTests {
 
     static let bugs = [
         KnownBug(mutation: "skipLogMatching", seed: 50, foundBy: ["CommittedNeverChanges", "LogMatching"]),
-        KnownBug(mutation: "acknowledgeBeforeSync", seed: 10, foundBy: ["CommittedOnMajority"]),
+        KnownBug(mutation: "acknowledgeBeforeSync", seed: 10, foundBy: ["CommittedOnQuorum"]),
         KnownBug(mutation: "dropCreditCursor", seed: 2, foundBy: ["EqualStates"]),
         KnownBug(mutation: "trimUncommitted", seed: 10, foundBy: ["EqualStates", "LedgerModel"]),
         KnownBug(mutation: "forgetVote", seed: 1, foundBy: ["VoteOnce"]),
@@ -26,7 +26,7 @@ struct MutationTests {
             foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "DoubtHasReason"]),
         KnownBug(
             mutation: "cutBelowSynced", seed: 69, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
-        KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnMajority"]),
+        KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),
         KnownBug(mutation: "changeMembershipEarly", seed: 113, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "followClockLeaps", seed: 13, foundBy: ["DaysKeepTime"]),

@@ -138,14 +138,14 @@ struct ScenarioTests {
             else { return false }
             return (begun.at...ended.at).contains(election.at)
         }
-        #expect(!elections.isEmpty && checks("ElectedByMajority", story) > 0)
+        #expect(!elections.isEmpty && checks("ElectedByQuorum", story) > 0)
     }
 
     @Test("a power cut of all nodes loses nothing that was acknowledged (NATS)")
     func powerCut() {
         let story = run((0..<4).map { Fault(kind: .powerOffAll, at: 3 + 4 * Double($0), lasts: 0.3) })
         expectValid(story)
-        #expect(checks("CommittedOnMajority", story) > 500)
+        #expect(checks("CommittedOnQuorum", story) > 500)
         #expect(story.lines("power cut").count >= 12)
     }
 

@@ -103,7 +103,7 @@ public enum Auditor {
         for log in logs {
             if log.holders.isEmpty {
                 findings.unchecked("\(log.name): no node's log could be read")
-            } else if !log.hasMajority {
+            } else if !log.hasQuorum {
                 findings.unchecked(
                     "\(log.name): only \(log.readableVoters) of \(log.voters?.voters.count ?? 0) voters' logs could be "
                         + "read, no majority: which entries after \(log.firm) are committed is unknown")

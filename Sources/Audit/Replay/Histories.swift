@@ -10,7 +10,7 @@ struct Histories {
     /// Logs that do not contradict each other.
     private struct Side {
         var living: [NodeReader]
-        var hasMajority: Bool
+        var hasQuorum: Bool
         /// The highest rank counts: a majority wins, otherwise the newest log, by last term and then by last entry. A
         /// group that continued after `recover` has the later term.
         var rank: (Int, UInt64, UInt64)
@@ -68,7 +68,7 @@ struct Histories {
         }
         let ours = Self.names(counting) + (counting.count == 1 ? " goes on" : " agree")
         contradiction =
-            (judged[best].hasMajority ? "\(ours), " : "no history is on a majority: \(ours), ")
+            (judged[best].hasQuorum ? "\(ours), " : "no history is on a majority: \(ours), ")
             + others.joined(separator: ", ")
             + ". Disks were lost or restored from an old image, and are in use without the others' entries: keep all disks"
     }
@@ -77,8 +77,8 @@ struct Histories {
         let newest = ReplicaLog.newest(of: (living.isEmpty ? side : living).map { $0.logs[shard] })!
         let voters = newest.voters(at: newest.last)
         let present = (voters?.voters ?? []).filter { voter in living.contains { $0.replica == voter } }.count
-        let hasMajority = present >= voters?.majority ?? .max
-        return Side(living: living, hasMajority: hasMajority, rank: (hasMajority ? 1 : 0, newest.lastTerm, newest.last))
+        let hasQuorum = present >= voters?.majority ?? .max
+        return Side(living: living, hasQuorum: hasQuorum, rank: (hasQuorum ? 1 : 0, newest.lastTerm, newest.last))
     }
 
     /// Whether the last membership of any log contains a later incarnation of this replica's node.

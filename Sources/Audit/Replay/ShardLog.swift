@@ -37,7 +37,7 @@ final class ShardLog: EntrySource {
     func log(_ reader: NodeReader) -> ReplicaLog { reader.logs[shard] }
 
     /// Whether the logs of a majority of the voters could be read.
-    var hasMajority: Bool { voters.map { readableVoters >= $0.majority } ?? false }
+    var hasQuorum: Bool { voters.map { readableVoters >= $0.majority } ?? false }
 
     // MARK: - What is committed
 
@@ -63,7 +63,7 @@ final class ShardLog: EntrySource {
         guard let voters else { return }
         let reading = holders.filter { holder in voters.voters.contains { $0 == holder.replica } }
         readableVoters = reading.count
-        guard hasMajority else { return }
+        guard hasQuorum else { return }
         let agreed = reading.map { agreement(log($0), newest) }.sorted(by: >)[voters.majority - 1]
         if newest.term(agreed) == newest.lastTerm { firm = max(firm, agreed) }
         through = max(through, agreed)
@@ -120,12 +120,12 @@ final class ShardLog: EntrySource {
                 }
             }
         }
-        guard let voters, hasMajority, readableVoters == voters.voters.count else { return }
+        guard let voters, hasQuorum, readableVoters == voters.voters.count else { return }
         let present = voters.voters.compactMap { voter in holders.first { $0.replica == voter }.map { log($0).last } }
-        let onMajority = present.sorted(by: >)[voters.majority - 1]
-        if onMajority < hinted {
+        let onQuorum = present.sorted(by: >)[voters.majority - 1]
+        if onQuorum < hinted {
             findings.problem(
-                "\(name): entries \(onMajority + 1) to \(hinted) are committed, but fewer than \(voters.majority) of "
+                "\(name): entries \(onQuorum + 1) to \(hinted) are committed, but fewer than \(voters.majority) of "
                     + "\(voters.voters.count) voters hold them: logs end at "
                     + voters.voters.map { voter in
                         "\(holders.first { $0.replica == voter }.map { log($0).last } ?? 0) (node \(voter.node))"

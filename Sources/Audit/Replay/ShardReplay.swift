@@ -17,7 +17,7 @@ final class ShardReplay {
     private var isStuck = false
     /// Whether everything up to the target was replayed and the target is certain. Without a majority nobody knows
     /// which other entries were committed.
-    var isComplete: Bool { log.hasMajority && !isStuck && index >= target }
+    var isComplete: Bool { log.hasQuorum && !isStuck && index >= target }
 
     private var term: UInt64 = 0
     /// The payload of the entry at `index`, if it is a data entry and was not applied yet.

@@ -65,7 +65,7 @@ extension Checker {
     }
 
     /// Whether the entry is durable on a replica's disk, either in the log or as part of a state.
-    func holding(_ voter: ReplicaID, _ shard: ShardID, _ index: LogIndex, _ term: Term) -> CommittedOnMajority.Holding {
+    func holding(_ voter: ReplicaID, _ shard: ShardID, _ index: LogIndex, _ term: Term) -> CommittedOnQuorum.Holding {
         guard let track = track(voter) else { return .absent }
         if let entry = track.log.entry(of: shard, at: index) {
             if entry.term == term, !entry.isDamaged { return .durable }
@@ -78,7 +78,7 @@ extension Checker {
     }
 
     /// Whether a voter's disk contains the vote for a new leader.
-    func ballot(of voter: ReplicaID, for turn: GroupTurn) -> ElectedByMajority.Ballot {
+    func ballot(of voter: ReplicaID, for turn: GroupTurn) -> ElectedByQuorum.Ballot {
         guard let track = track(voter) else { return .none }
         let durable = track.durableVotes[turn.shard.position]
         if durable.term == turn.raft.term, durable.vote == turn.replica { return .granted }

@@ -60,7 +60,7 @@ extension Checker {
             return report(LeaderAppendOnly.self, leaderAppendOnly.leads(turn, before: before))
         }
         report(ElectionSafety.self, electionSafety.elected(turn))
-        report(ElectedByMajority.self, electedByMajority.elected(turn, ballot: { self.ballot(of: $0, for: turn) }))
+        report(ElectedByQuorum.self, electedByQuorum.elected(turn, ballot: { self.ballot(of: $0, for: turn) }))
         let reference = references[turn.shard.position]
         report(LeaderCompleteness.self, leaderCompleteness.elected(turn, reference: reference))
     }
@@ -89,7 +89,7 @@ extension Checker {
             }
             guard let entry = tables[shard.position].find(next, term) else {
                 return report(
-                    CommittedOnMajority.self,
+                    CommittedOnQuorum.self,
                     "shard \(shard): \(replica) takes entry \(next) of term \(term) for committed, which no disk was "
                         + "given")
             }
@@ -107,8 +107,8 @@ extension Checker {
         let earlier = index < turn.raft.membershipIndex ? turn.track.memberships[shard.position]?.membership : nil
         if turn.raft.role == .leader { report(CommitsOwnTerm.self, commitsOwnTerm.committed(turn, index, term)) }
         report(
-            CommittedOnMajority.self,
-            committedOnMajority.committed(
+            CommittedOnQuorum.self,
+            committedOnQuorum.committed(
                 turn, index, term, earlier: earlier, holding: { self.holding($0, shard, index, term) }))
     }
 

@@ -37,13 +37,13 @@ public final class Checker {
     var isOver = false
 
     var electionSafety: ElectionSafety
-    var electedByMajority = ElectedByMajority()
+    var electedByQuorum = ElectedByQuorum()
     var leaderAppendOnly = LeaderAppendOnly()
     var logMatching = LogMatching()
     var leaderCompleteness = LeaderCompleteness()
     var membershipAfterCommit = MembershipAfterCommit()
     var stateMachineSafety = StateMachineSafety()
-    var committedOnMajority = CommittedOnMajority()
+    var committedOnQuorum = CommittedOnQuorum()
     var commitsOwnTerm = CommitsOwnTerm()
     var membershipSteps = MembershipSteps()
     var committedNeverChanges = CommittedNeverChanges()
@@ -102,8 +102,8 @@ public final class Checker {
 
     public var coverage: Coverage {
         let invariants: [any Invariant] = [
-            electionSafety, electedByMajority, leaderAppendOnly, logMatching, leaderCompleteness, membershipAfterCommit,
-            stateMachineSafety, committedOnMajority, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
+            electionSafety, electedByQuorum, leaderAppendOnly, logMatching, leaderCompleteness, membershipAfterCommit,
+            stateMachineSafety, committedOnQuorum, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
             nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, wholeAgain, doubtHasReason, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,

@@ -46,7 +46,7 @@ struct PostponedRefusalTests {
     }
 
     @Test("are refused after 50 ms, and at once if too many wait; the lost leader is not named")
-    func noMajority() throws {
+    func noQuorum() throws {
         let client = pay(try leaveOne().node, requests: 100)
         cluster.run(milliseconds: 45)
         #expect((1..<100).contains(client.refusals.count))

@@ -141,7 +141,7 @@ struct RaftViolationTests {
     }
 
     @Test("a leader without durable votes")
-    func electedByMajority() throws {
+    func electedByQuorum() throws {
         let history = try ForgedHistory()
         history.show(history.follower) { engine in
             engine.change = {
@@ -150,7 +150,7 @@ struct RaftViolationTests {
                 $0.raft.vote = nil
             }
         }
-        history.expect("ElectedByMajority", "with 0 durable votes of 3 voters")
+        history.expect("ElectedByQuorum", "with 0 durable votes of 3 voters")
     }
 
     @Test("a leader that commits an entry of an earlier term by itself")
@@ -260,14 +260,14 @@ struct RaftViolationTests {
     }
 
     @Test("an entry that is committed before a majority has synced it")
-    func committedOnMajority() throws {
+    func committedOnQuorum() throws {
         let history = try ForgedHistory()
         for machine in history.payments.cluster.machines.dropFirst() {
             history.payments.witness.untoldSyncs.insert(machine.node)
         }
         history.payments.decide(history.payments.payment(50, from: 1, to: 2))
         history.payments.decide(history.payments.payment(51, from: 0, to: 3))
-        history.expect("CommittedOnMajority", "has not")
+        history.expect("CommittedOnQuorum", "has not")
     }
 
     @Test(
@@ -288,9 +288,9 @@ struct RaftViolationTests {
                 $0.raft.commit = next
             }
         }
-        if !isOlder { return history.expect("CommittedOnMajority", "has not") }
+        if !isOlder { return history.expect("CommittedOnQuorum", "has not") }
         #expect(history.checker.violation == nil, "\(history.checker.violation!)")
-        let row = history.checker.coverage.rows.first { $0.invariant == "CommittedOnMajority" }
+        let row = history.checker.coverage.rows.first { $0.invariant == "CommittedOnQuorum" }
         #expect(row?.unknown == 1)
     }
 
@@ -327,7 +327,7 @@ struct RaftViolationTests {
                 $0.raft.commit = next
             }
         }
-        if holders == 1 { return history.expect("CommittedOnMajority", "has not") }
+        if holders == 1 { return history.expect("CommittedOnQuorum", "has not") }
         #expect(history.checker.violation == nil, "\(history.checker.violation!)")
     }
 
@@ -343,7 +343,7 @@ struct RaftViolationTests {
                 $0.commit = last.next
             }
         }
-        history.expect("CommittedOnMajority", "which no disk was given")
+        history.expect("CommittedOnQuorum", "which no disk was given")
     }
 
     @Test("a replica that takes another entry for committed")
@@ -421,7 +421,7 @@ struct RaftViolationTests {
         history.payments.witness.untoldSyncs.insert(followers[1].node)
         history.payments.decide(history.payments.payment(50, from: 1, to: 2))
         history.payments.decide(history.payments.payment(51, from: 0, to: 3))
-        history.expect("CommittedOnMajority", "has not")
+        history.expect("CommittedOnQuorum", "has not")
     }
 
     @Test("a write over what is durable that is no group at all")
@@ -459,7 +459,7 @@ struct RaftViolationTests {
         for machine in cluster.machines.dropFirst() { history.payments.witness.untoldSyncs.insert(machine.node) }
         history.payments.decide(history.payments.payment(50, from: 1, to: 2))
         history.payments.decide(history.payments.payment(51, from: 0, to: 3))
-        history.expect("CommittedOnMajority", "has not")
+        history.expect("CommittedOnQuorum", "has not")
     }
 
     @Test("a second vote in a term, and one that a restart forgot")

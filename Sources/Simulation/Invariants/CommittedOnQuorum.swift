@@ -2,7 +2,7 @@ import ClearingModel
 import Raft
 
 /// Relies on what the disks were told to sync, and not on what a leader believes.
-struct CommittedOnMajority: Invariant {
+struct CommittedOnQuorum: Invariant {
     static let rule =
         "an entry is durable on a majority of the voters before anybody learns that it is committed (Raft §5.3, "
         + "thesis §3.8)"

@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// Relies on votes that the disks were told to sync, and not on what a candidate believes.
-struct ElectedByMajority: Invariant {
+struct ElectedByQuorum: Invariant {
     static let rule =
         "a leader has the votes of a majority of the voters, and each vote was durable before it was sent (Raft "
         + "§5.2, figure 2)"
