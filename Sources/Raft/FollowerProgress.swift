@@ -58,7 +58,7 @@ struct FollowerProgress: Sendable {
     /// When the follower last said that its state is lost.
     var stateWantedAt: MonotonicTime?
     /// The newest doubt that the follower reported, and the end of this leader's log at that time.
-    var doubt: (name: RaftMessage.DoubtName, since: LogIndex)?
+    var doubt: (name: RaftMessage.RecoveryNonce, since: LogIndex)?
     /// The entry that removed the follower. The leader sends to the follower until the follower knows of its removal.
     var departing: LogIndex?
     var departBy: MonotonicTime

@@ -189,7 +189,7 @@ extension RaftMessage {
             let sequence = try number(&reader, "raft sequence")
             let (commit, match) = (try index(&reader), try index(&reader))
             let settlement =
-                settles ? Settlement(doubt: DoubtName(rawValue: try reader.u64()), index: try index(&reader)) : nil
+                settles ? Settlement(doubt: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
             return .heartbeat(
                 Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, settlement: settlement))
         case .heartbeatReply:
@@ -197,8 +197,8 @@ extension RaftMessage {
             let wall = WallTime(try number(&reader, "raft wall clock"))
             return .heartbeatReply(match: match, wall: wall, try followed(&reader, flag))
         case .timeoutNow: return .timeoutNow
-        case .newDisk: return .newDisk(DoubtName(rawValue: try reader.u64()), all: try reader.u64())
-        case .allDisksNew: return .allDisksNew(DoubtName(rawValue: try reader.u64()))
+        case .newDisk: return .newDisk(RecoveryNonce(rawValue: try reader.u64()), all: try reader.u64())
+        case .allDisksNew: return .allDisksNew(RecoveryNonce(rawValue: try reader.u64()))
         }
     }
 
@@ -221,7 +221,7 @@ extension RaftMessage {
         let sequence = try number(&reader, "raft sequence")
         return Followed(
             sequence: sequence, matched: try index(&reader), lastIndex: try index(&reader),
-            doubt: inDoubt ? DoubtName(rawValue: try reader.u64()) : nil)
+            doubt: inDoubt ? RecoveryNonce(rawValue: try reader.u64()) : nil)
     }
 
     private static func append(_ reader: inout WireReader, probe: Bool, term: Term) throws(WireError) -> Append {

@@ -37,9 +37,9 @@ public struct RaftMessage: Hashable, Sendable {
         case timeoutNow
         /// The sender's disk is new; the name is that of this start of the sender. `all` is the sum of the names of all
         /// voters, or 0 while the sender does not know them all (see RaftReplica+NewDisk.swift).
-        case newDisk(DoubtName, all: UInt64)
+        case newDisk(RecoveryNonce, all: UInt64)
         /// All voters had new disks at the same moment. The name is that of the receiver's start to which this applies.
-        case allDisksNew(DoubtName)
+        case allDisksNew(RecoveryNonce)
     }
 
     public struct Candidacy: Hashable, Sendable {
@@ -118,18 +118,18 @@ public struct RaftMessage: Hashable, Sendable {
     /// Tells a replica that its doubt is over: the promises that it forgot can no longer decide anything (see
     /// RaftReplica+Doubt.swift).
     public struct Settlement: Hashable, Sendable {
-        public var doubt: DoubtName
+        public var doubt: RecoveryNonce
         /// When the replica's log agrees with the leader's up to here, it has everything that it may have acknowledged.
         public var index: LogIndex
 
-        public init(doubt: DoubtName, index: LogIndex) {
+        public init(doubt: RecoveryNonce, index: LogIndex) {
             self.doubt = doubt
             self.index = index
         }
     }
 
     /// The name of one start of a replica with `Fence.noVote`. Every start has another name.
-    public struct DoubtName: Hashable, Sendable {
+    public struct RecoveryNonce: Hashable, Sendable {
         public var rawValue: UInt64
         public init(rawValue: UInt64) { self.rawValue = rawValue }
     }
@@ -143,9 +143,9 @@ public struct RaftMessage: Hashable, Sendable {
         /// The last entry of the sender's log, durable or not.
         public var lastIndex: LogIndex
         /// Set while the sender may have forgotten promises. It promises nothing until a leader has settled that.
-        public var doubt: DoubtName?
+        public var doubt: RecoveryNonce?
 
-        public init(sequence: UInt64, matched: LogIndex, lastIndex: LogIndex, doubt: DoubtName? = nil) {
+        public init(sequence: UInt64, matched: LogIndex, lastIndex: LogIndex, doubt: RecoveryNonce? = nil) {
             self.sequence = sequence
             self.matched = matched
             self.lastIndex = lastIndex

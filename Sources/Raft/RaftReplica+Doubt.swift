@@ -33,7 +33,7 @@ import ClearingModel
 // Every start has another name for its doubt, so that the settlement for an earlier start does not end this doubt.
 extension RaftReplica {
     /// The leader forgets the acknowledgements of a follower in doubt, and finds out again where the logs agree.
-    mutating func noteDoubt(_ doubt: RaftMessage.DoubtName, _ position: Int) {
+    mutating func noteDoubt(_ doubt: RaftMessage.RecoveryNonce, _ position: Int) {
         let isNews = followers[position].doubt?.name != doubt
         if isNews { followers[position].doubt = (doubt, log.lastIndex) }
         // Acknowledgements from an earlier start may still arrive.

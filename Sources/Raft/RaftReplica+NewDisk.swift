@@ -22,19 +22,19 @@ import ClearingModel
 // waits until an operator decides (`RaftReplica.recoverAlone`).
 
 /// What a replica on a new disk has heard from the other voters.
-struct RollCall: Sendable {
-    typealias Answer = (replica: ReplicaID, start: RaftMessage.DoubtName, all: UInt64)
+struct Bootstrap: Sendable {
+    typealias Answer = (replica: ReplicaID, start: RaftMessage.RecoveryNonce, all: UInt64)
 
     private var heard: [Answer] = []
     /// The starts of all voters, after it was proved that all their disks were new at the same moment.
-    private var vouched: [RaftMessage.DoubtName] = []
+    private var vouched: [RaftMessage.RecoveryNonce] = []
     /// When to send to the others again.
     var due: MonotonicTime
 
     init(now: MonotonicTime) { due = now }
 
     /// Remembers the latest message of a replica. Returns false if this start of the replica was already known.
-    mutating func note(_ replica: ReplicaID, _ start: RaftMessage.DoubtName, all: UInt64) -> Bool {
+    mutating func note(_ replica: ReplicaID, _ start: RaftMessage.RecoveryNonce, all: UInt64) -> Bool {
         if let position = heard.firstIndex(where: { $0.replica == replica }) {
             let isNews = heard[position].start != start
             heard[position] = (replica, start, all)
@@ -45,10 +45,10 @@ struct RollCall: Sendable {
     }
 
     func hasHeard(_ replica: ReplicaID) -> Bool { heard.contains { $0.replica == replica } }
-    func vouches(for start: RaftMessage.DoubtName) -> Bool { vouched.contains(start) }
+    func vouches(for start: RaftMessage.RecoveryNonce) -> Bool { vouched.contains(start) }
 
     /// The sum of all names, including its own; 0 while a name is missing.
-    func sum(of others: [ReplicaID], and own: RaftMessage.DoubtName) -> UInt64 {
+    func sum(of others: [ReplicaID], and own: RaftMessage.RecoveryNonce) -> UInt64 {
         var sum = own.rawValue
         for replica in others {
             guard let answer = heard.first(where: { $0.replica == replica }) else { return 0 }
@@ -60,7 +60,7 @@ struct RollCall: Sendable {
     /// Checks whether all voters report the same sum. If so, all disks were new at the same moment.
     ///
     /// - Returns: the answers of the others; `nil` if the check fails, or has succeeded before with the same starts.
-    mutating func close(_ others: [ReplicaID], and own: RaftMessage.DoubtName) -> [Answer]? {
+    mutating func close(_ others: [ReplicaID], and own: RaftMessage.RecoveryNonce) -> [Answer]? {
         let sum = sum(of: others, and: own)
         let answers = heard.filter { others.contains($0.replica) }
         guard sum != 0, answers.allSatisfy({ $0.all == sum }) else { return nil }
@@ -93,7 +93,7 @@ extension RaftReplica {
     }
 
     mutating func handleNewDisk(
-        _ from: ReplicaID, _ start: RaftMessage.DoubtName, all: UInt64, _ effects: inout [RaftEffect]
+        _ from: ReplicaID, _ start: RaftMessage.RecoveryNonce, all: UInt64, _ effects: inout [RaftEffect]
     ) {
         if roll.vouches(for: start) { return send(.allDisksNew(start), to: from, &effects) }
         let isNews = roll.note(from, start, all: all)
@@ -113,7 +113,7 @@ extension RaftReplica {
     }
 
     /// Valid only for the start that the message names, and only while this start has promised nothing.
-    mutating func handleAllDisksNew(_ start: RaftMessage.DoubtName) {
+    mutating func handleAllDisksNew(_ start: RaftMessage.RecoveryNonce) {
         guard isOnNewDisk, isBlank, start == doubt else { return }
         fence.remove(.noVote)
     }

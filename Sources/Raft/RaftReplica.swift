@@ -80,10 +80,10 @@ public struct RaftReplica: Sendable {
     /// Entries in holes. Recovery guessed their terms, so nothing may depend on them (see RaftReplica+Holes.swift).
     var guessed: [Range<LogIndex>]
     /// The name of this start's doubt, used while `fence` contains `.noVote`.
-    var doubt: RaftMessage.DoubtName
+    var doubt: RaftMessage.RecoveryNonce
     /// Whether the disk was new at this start; see RaftReplica+NewDisk.swift.
     let isOnNewDisk: Bool
-    var roll: RollCall
+    var roll: Bootstrap
     public internal(set) var halted: HaltReason?
     /// The newest known incarnation of every node.
     var incarnations: [ReplicaID] = []
@@ -158,9 +158,9 @@ public struct RaftReplica: Sendable {
         }
         // These names must not depend on the random numbers for time-outs.
         var names = SeededRandom(seed: ~seed)
-        doubt = RaftMessage.DoubtName(rawValue: names.next())
+        doubt = RaftMessage.RecoveryNonce(rawValue: names.next())
         isOnNewDisk = fence.contains(.noVote) && recovered.hardState.term == .zero && log.lastIndex == .zero
-        roll = RollCall(now: now)
+        roll = Bootstrap(now: now)
         let readable = min(log.lastIndex, holeIndex?.previous ?? log.lastIndex)
         commit = max(start, min(recovered.hardState.commit, readable))
         savedCommit = commit

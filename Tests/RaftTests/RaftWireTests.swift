@@ -17,7 +17,7 @@ struct RaftWireTests {
         func number(_ bits: UInt64 = 40) -> UInt64 { random.below(1 << bits) }
         let followed = RaftMessage.Followed(
             sequence: number(), matched: LogIndex(number()), lastIndex: LogIndex(number()),
-            doubt: random.below(2) == 0 ? nil : RaftMessage.DoubtName(rawValue: random.next()))
+            doubt: random.below(2) == 0 ? nil : RaftMessage.RecoveryNonce(rawValue: random.next()))
         let candidacy = RaftMessage.Candidacy(
             lastIndex: LogIndex(number()), lastTerm: Term(number()), transfer: random.below(2) == 0)
         let body: RaftMessage.Body

@@ -23,7 +23,7 @@ struct MutationTests {
         KnownBug(mutation: "forgetVote", seed: 1, foundBy: ["VoteOnce"]),
         KnownBug(
             mutation: "repairTruncates", seed: 8,
-            foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "DoubtHasReason"]),
+            foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "RecoveryHasCause"]),
         KnownBug(
             mutation: "cutBelowSynced", seed: 69, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),

@@ -25,7 +25,7 @@ extension Checker {
     private func look(_ turn: GroupTurn) {
         let (track, now, before, shard) = (turn.track, turn.now, turn.before, turn.shard.position)
         report(IndexOrder.self, indexOrder.turned(turn))
-        report(DoubtHasReason.self, doubtHasReason.turned(turn, isNew: track.isNew(turn)))
+        report(RecoveryHasCause.self, recoveryHasCause.turned(turn, isNew: track.isNew(turn)))
         if track.wasDamaged, !now.raft.fence.isEmpty { track.isDamaged = true }
         if let before {
             report(NothingGoesBack.self, nothingGoesBack.turned(turn, before: before))

@@ -53,7 +53,7 @@ public final class Checker {
     var durableRecords = DurableRecords()
     var keptOverRestarts = KeptOverRestarts()
     var wholeAgain = WholeAgain()
-    var doubtHasReason = DoubtHasReason()
+    var recoveryHasCause = RecoveryHasCause()
     var equalStates: EqualStates
     var ledgerModel = LedgerModel()
     var creditConservation = CreditConservation()
@@ -104,7 +104,7 @@ public final class Checker {
         let invariants: [any Invariant] = [
             electionSafety, electedByQuorum, leaderAppendOnly, logMatching, leaderCompleteness, membershipAfterCommit,
             stateMachineSafety, committedOnQuorum, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
-            nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, wholeAgain, doubtHasReason, equalStates,
+            nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, wholeAgain, recoveryHasCause, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce, onlyPartiesLearn, rightsAtAcceptance,

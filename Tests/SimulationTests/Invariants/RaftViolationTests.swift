@@ -299,7 +299,7 @@ struct RaftViolationTests {
         for fence in [Fence.noCampaign, .noVote, .noState] {
             let history = try ForgedHistory()
             history.show(history.follower) { $0.change = { $0.raft.fence = fence } }
-            history.expect("DoubtHasReason", "fence \(fence.rawValue)")
+            history.expect("RecoveryHasCause", "fence \(fence.rawValue)")
         }
         let known = try ForgedHistory()
         known.checker.damaged(known.follower.node)

@@ -1,5 +1,5 @@
 /// Peers repair a replica that takes its undamaged files for damaged. Without this check nobody would notice.
-struct DoubtHasReason: Invariant {
+struct RecoveryHasCause: Invariant {
     static let rule =
         "a replica with an undamaged disk has all its entries and its state, and is not in doubt after its group "
         + "has started (LOG.md, \"Replaying\")"

@@ -3,7 +3,7 @@ import Raft
 import Testing
 
 @Suite("Raft: what a damaged disk may have forgotten")
-struct RaftDoubtTests {
+struct RaftRecoveringTests {
     static func busy(_ count: UInt32 = 3) -> ReplicaGroup { RaftMembershipTests.busy(count) }
 
     @Test("a fence is written with names")
