@@ -189,7 +189,7 @@ extension RaftMessage {
             let sequence = try number(&reader, "raft sequence")
             let (commit, match) = (try index(&reader), try index(&reader))
             let settlement =
-                settles ? Settlement(doubt: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
+                settles ? RecoveryGrant(doubt: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
             return .heartbeat(
                 Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, settlement: settlement))
         case .heartbeatReply:

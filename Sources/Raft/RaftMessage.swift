@@ -102,10 +102,10 @@ public struct RaftMessage: Hashable, Sendable {
         /// The receiver's log is shorter than what it had acknowledged.
         public var quarantined: Bool
         /// Ends the receiver's doubt, as soon as its log agrees with the leader's up to an index.
-        public var settlement: Settlement?
+        public var settlement: RecoveryGrant?
 
         public init(
-            sequence: UInt64, commit: LogIndex, match: LogIndex, quarantined: Bool, settlement: Settlement? = nil
+            sequence: UInt64, commit: LogIndex, match: LogIndex, quarantined: Bool, settlement: RecoveryGrant? = nil
         ) {
             self.sequence = sequence
             self.commit = commit
@@ -117,7 +117,7 @@ public struct RaftMessage: Hashable, Sendable {
 
     /// Tells a replica that its doubt is over: the promises that it forgot can no longer decide anything (see
     /// RaftReplica+Doubt.swift).
-    public struct Settlement: Hashable, Sendable {
+    public struct RecoveryGrant: Hashable, Sendable {
         public var doubt: RecoveryNonce
         /// When the replica's log agrees with the leader's up to here, it has everything that it may have acknowledged.
         public var index: LogIndex

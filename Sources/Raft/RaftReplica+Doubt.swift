@@ -50,13 +50,13 @@ extension RaftReplica {
 
     /// What a heartbeat tells a follower whose doubt is over. The follower's own acknowledgements are all at or below
     /// `since`, so a commit above `since` was made without them.
-    func settlement(for follower: FollowerProgress) -> RaftMessage.Settlement? {
+    func settlement(for follower: FollowerProgress) -> RaftMessage.RecoveryGrant? {
         guard follower.isInDoubt, let doubt = follower.doubt, commit > doubt.since else { return nil }
-        return RaftMessage.Settlement(doubt: doubt.name, index: doubt.since.next)
+        return RaftMessage.RecoveryGrant(doubt: doubt.name, index: doubt.since.next)
     }
 
     /// Ends the doubt if the settlement belongs to this start, and the log agrees with the leader's far enough.
-    mutating func settle(_ settlement: RaftMessage.Settlement, _ from: ReplicaID) {
+    mutating func settle(_ settlement: RaftMessage.RecoveryGrant, _ from: ReplicaID) {
         guard fence.contains(.noVote), settlement.doubt == doubt, matched >= settlement.index else { return }
         fence.remove(.noVote)
         RareEvent.voteFenceLifted.happened()
