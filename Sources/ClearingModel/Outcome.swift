@@ -172,7 +172,7 @@ public enum SubmitStatus: UInt8, Sendable, CaseIterable {
     /// The id's day is older than the records that this shard keeps, so it cannot tell whether the id was decided.
     case expired = 5
     /// Only inside a node: the index knows the fingerprint, and the full record must still be compared.
-    case needsComparison = 255
+    case needsDuplicateCheck = 255
 }
 
 /// The answer to one record. `index`, `slot`, `window` and `ledgerTime` tell where and when the id was decided.
@@ -185,7 +185,7 @@ public struct Decision: Hashable, Sendable {
     public var slot: UInt16
     /// The settlement window in which the payment is booked.
     public var window: WindowID
-    /// Log index of the entry. While `answer` is `needsComparison`: the `Ordinal` of the earlier record.
+    /// Log index of the entry. While `answer` is `needsDuplicateCheck`: the `Ordinal` of the earlier record.
     public var index: UInt64
     public var ledgerTime: WallTime
     public var shard: ShardID

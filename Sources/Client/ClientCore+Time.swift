@@ -171,7 +171,7 @@ extension RecordResult {
         case .idConflict: self = .conflict(decision)
         case .chooseAnotherSequence: self = .refused(.chooseAnotherSequence)
         // These are not answers to a submit, or they come from a later version. The caller has to ask again.
-        case .notFound, .needsComparison, nil: self = .unknown
+        case .notFound, .needsDuplicateCheck, nil: self = .unknown
         case .expired: self = .expired
         }
     }

@@ -52,7 +52,7 @@ extension ClearingNode {
         case .decisions:
             for outcome in Outcome.allCases { text.add(counts.outcomes[Int(outcome.rawValue)], outcome.name) }
         case .answers:
-            for answer in SubmitStatus.allCases where answer != .needsComparison {
+            for answer in SubmitStatus.allCases where answer != .needsDuplicateCheck {
                 text.add(counts.answers[Int(answer.rawValue)], "\(answer)")
             }
         case .refusals: for code in RefusalCode.allCases { text.add(counts.refused[Int(code.rawValue)], code.name) }

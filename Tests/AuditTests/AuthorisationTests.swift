@@ -98,7 +98,7 @@ struct AuthorisationTests {
         let yes = cluster.commit(1) { $0.append(asked.accepting) }[0]
         cluster.journal(asked, yes)
         let again = cluster.commit(1) { $0.append(asked) }[0]
-        #expect(first.outcome == .reserved && yes.outcome == .accepted && again.answer == .needsComparison)
+        #expect(first.outcome == .reserved && yes.outcome == .accepted && again.answer == .needsDuplicateCheck)
         for shard in 1...3 { cluster.checkpointEverywhere(shard) }
         #expect(cluster.expect(.valid).reserved == 0)
     }

@@ -80,7 +80,7 @@ struct InvalidTests {
         cluster.journal(one, first)
         // A node whose index forgot the id accepts it again; the replay does not.
         let second = cluster.commit(1) { $0.append(one) }[0]
-        #expect(first.outcome == .accepted && second.answer == .needsComparison)
+        #expect(first.outcome == .accepted && second.answer == .needsDuplicateCheck)
         cluster.journal(
             one,
             Decision(

@@ -36,7 +36,7 @@ struct RetentionTests {
         cluster.expire()
         cluster.journal = []
         let again = cluster.commit(1) { $0.append(records[at]) }[0]
-        #expect(again.answer == .needsComparison)
+        #expect(again.answer == .needsDuplicateCheck)
         #expect(cluster.audit().verdict == .valid)
         cluster.journal(
             records[at],

@@ -37,14 +37,14 @@ final class Comparison {
     func takeRecords(of entry: RaftEntry) {
         self.entry = entry.index
         for (position, decision) in decisions.enumerated() {
-            guard decision.answer == .needsComparison || decision.outcome == .dayClosed else { continue }
+            guard decision.answer == .needsDuplicateCheck || decision.outcome == .dayClosed else { continue }
             let offset = EntryHeader.recordOffset(Int(decision.slot))
             let record = entry.payload.bytes.loadUnaligned(fromByteOffset: offset, as: Instruction.self)
             if decision.outcome == .dayClosed, decision.answer == .decided {
                 late.insert(position)
                 resolveClosedDay(record.id, &decisions[position])
             }
-            if decisions[position].answer == .needsComparison { open.append((position, record)) }
+            if decisions[position].answer == .needsDuplicateCheck { open.append((position, record)) }
         }
     }
 
@@ -54,7 +54,7 @@ final class Comparison {
     private func resolveClosedDay(_ id: TransactionID, _ decision: inout Decision) {
         if let hit = shard.ledger.lookup(id) {
             decision.outcomeCode = hit.outcome.rawValue
-            decision.answerCode = SubmitStatus.needsComparison.rawValue
+            decision.answerCode = SubmitStatus.needsDuplicateCheck.rawValue
             decision.index = hit.ordinal.rawValue
         } else if shard.ledger.isExpired(id.day) {
             decision.answerCode = SubmitStatus.expired.rawValue

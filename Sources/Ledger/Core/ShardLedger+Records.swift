@@ -121,7 +121,7 @@ extension ShardLedger {
                     hearAnswer(record.loadUnaligned(as: Instruction.self), ordinal)
                 }
                 decision.pointee.outcomeCode = found.outcomeCode
-                decision.pointee.answerCode = SubmitStatus.needsComparison.rawValue
+                decision.pointee.answerCode = SubmitStatus.needsDuplicateCheck.rawValue
                 decision.pointee.index = found.ordinal.rawValue
                 hash = Self.mixed(hash, found.ordinal.rawValue | 255 << 40)
             }

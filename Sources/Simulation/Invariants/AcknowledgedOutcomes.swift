@@ -52,7 +52,7 @@ struct AcknowledgedOutcomes: Invariant {
             return isSame == (answer == .duplicate) ? nil : "the original has \(isSame ? "the same" : "another") body"
         case .chooseAnotherSequence: return replay.decision(of: instruction.id, in: shard).map(\.text)
         case .expired: return expired(instruction.id, shard, replay)
-        case .notFound, .needsComparison: return "that answers no instruction"
+        case .notFound, .needsDuplicateCheck: return "that answers no instruction"
         }
     }
 

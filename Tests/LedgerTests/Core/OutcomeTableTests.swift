@@ -52,7 +52,7 @@ struct OutcomeTableTests {
             row.record.id.debtor.rawValue, 2, 1, sequence: row.record.id.sequence,
             instructing: row.record.id.instructing.rawValue, day: row.record.id.day)
         let again = driver.decide(good)
-        #expect(again.answer == (row.outcome.isKept ? .needsComparison : .decided))
+        #expect(again.answer == (row.outcome.isKept ? .needsDuplicateCheck : .decided))
         let next: Outcome =
             switch row.outcome {
             case .notReserved: .accepted
@@ -61,7 +61,7 @@ struct OutcomeTableTests {
             default: row.outcome
             }
         #expect(again.outcome == next)
-        if again.answer == .needsComparison { #expect(again.index == hit?.ordinal.rawValue) }
+        if again.answer == .needsDuplicateCheck { #expect(again.index == hit?.ordinal.rawValue) }
     }
 
     @Test("the table has a row for every outcome")

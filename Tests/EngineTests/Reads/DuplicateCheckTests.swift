@@ -6,7 +6,7 @@ import Testing
 import Wire
 
 @Suite("Payments that are sent again")
-struct OriginalsTests {
+struct DuplicateCheckTests {
     private let scenario: Scenario
     private let cluster: EngineCluster
     private let leader: EngineCluster.Machine

@@ -13,7 +13,7 @@ import Wire
 /// ```
 /// This replica's log may lack the record, because a snapshot contains the results but not the records. The record may
 /// also be damaged. Then another replica reads the record from its log, and compares the checksum of the entry.
-final class Originals {
+final class DuplicateCheck {
     private static let patience = MonotonicTime.Span.seconds(1)
     /// A peer is asked for at most this many records at a time. So its reply does not hold up other messages.
     private static let askedRecords = 512
