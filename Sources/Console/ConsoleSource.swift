@@ -9,9 +9,9 @@ import Reports
 /// the user: it says what is wrong and what to do.
 public protocol ConsoleSource: Sendable {
     /// Where the cluster stands. Called twice a second.
-    func look() throws -> ConsoleLook
+    func look() throws -> ClusterSnapshot
     /// The settlement windows. Called every two seconds while somebody watches.
-    func clearing() throws -> ClearingLook
+    func clearing() throws -> ClearingSnapshot
     /// What became of a payment. An id that does not exist is a story too, and no error.
     func payment(_ id: TransactionID) throws -> PaymentStory
     /// Earlier measurements, the newest first.
@@ -29,7 +29,7 @@ public protocol ConsoleSource: Sendable {
 }
 
 /// The cluster at one moment.
-public struct ConsoleLook: Sendable {
+public struct ClusterSnapshot: Sendable {
     /// In nanoseconds of `Deadline.now`.
     public var time: UInt64
     public var directory: ClusterDirectory
@@ -52,7 +52,7 @@ public struct ConsoleLook: Sendable {
 }
 
 /// The settlement windows, for people.
-public struct ClearingLook: Sendable, Equatable {
+public struct ClearingSnapshot: Sendable, Equatable {
     public struct Window: Sendable, Equatable {
         public var number: UInt32
         /// `open`, `settled`, `closing: waits for credits of shard 3` …

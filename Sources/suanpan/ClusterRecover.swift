@@ -127,7 +127,7 @@ struct ClusterRecover: ParsableCommand {
 
     /// For every shard without a leader, tells the best remaining replica to continue alone. The nodes of these shards
     /// that do not run have to come back as new replicas.
-    private func goOnAlone(_ survey: Survey, _ client: SuanpanClient, _ launcher: Launcher) throws {
+    private func goOnAlone(_ survey: StatusPoll, _ client: SuanpanClient, _ launcher: Launcher) throws {
         try requireEveryDisk(survey, launcher)
         let best = try survey.best(client.topology)
         Console.out(json ? Self.json(best, survey) : Self.table(best, survey))
@@ -160,13 +160,13 @@ struct ClusterRecover: ParsableCommand {
 
     /// Watches the cluster until every group has a leader, or the time is over. Then `leaderless` contains only the
     /// groups that had no leader during the whole time.
-    private func standstill(_ client: SuanpanClient) throws -> Survey {
+    private func standstill(_ client: SuanpanClient) throws -> StatusPoll {
         let patience = Deadline(seconds: Self.standstillSeconds)
         // A node that has just lost the others still leads for a moment. Such a leader must not count.
         Deadline.pause(milliseconds: Int((Limits.electionTimeoutMaximum * 2).milliseconds))
         var waiting = Set(client.topology.placements.map(\.shard))
         while true {
-            var survey = Survey(client, try nodes(of: client.topology))
+            var survey = StatusPoll(client, try nodes(of: client.topology))
             waiting.formIntersection(survey.leaderless)
             survey.leaderless = waiting.sorted()
             if waiting.isEmpty || patience.hasPassed { return survey }
@@ -182,7 +182,7 @@ struct ClusterRecover: ParsableCommand {
 
     /// Throws an error if a disk that may still have data cannot be read now. That disk may have payments that the
     /// others lack.
-    private func requireEveryDisk(_ survey: Survey, _ launcher: Launcher) throws {
+    private func requireEveryDisk(_ survey: StatusPoll, _ launcher: Launcher) throws {
         let directory = location.directory
         if try directory.isElsewhere() {
             let unnamed = survey.silent.filter { !lost.contains($0.rawValue) }
@@ -210,7 +210,7 @@ struct ClusterRecover: ParsableCommand {
         }
     }
 
-    private static func json(_ best: [(shard: ShardID, copy: Survey.Copy)], _ survey: Survey) -> String {
+    private static func json(_ best: [(shard: ShardID, copy: StatusPoll.Copy)], _ survey: StatusPoll) -> String {
         let shards = best.map { one -> JSONObject in
             [
                 "id": one.shard.rawValue, "replicasLeft": survey.copies(of: one.shard).count,
@@ -226,7 +226,7 @@ struct ClusterRecover: ParsableCommand {
         try launcher.directory.isElsewhere() ? [] : launcher.stoppedWithData()
     }
 
-    private static func table(_ best: [(shard: ShardID, copy: Survey.Copy)], _ survey: Survey) -> String {
+    private static func table(_ best: [(shard: ShardID, copy: StatusPoll.Copy)], _ survey: StatusPoll) -> String {
         Table(
             ["shard", "replicas left", "goes on with", "last entry", "last decision (UTC)"],
             rows: best.map { shard, copy in

@@ -5,11 +5,11 @@ import TestKit
 import Testing
 
 struct ClearingTests {
-    private var look: ClearingLook {
-        var look = ClearingLook()
-        var settled = ClearingLook.Window(number: 11, state: "settled")
+    private var look: ClearingSnapshot {
+        var look = ClearingSnapshot()
+        var settled = ClearingSnapshot.Window(number: 11, state: "settled")
         (settled.payments, settled.amount, settled.due) = (14_870, 123_456_789, 520_000)
-        look.windows = [ClearingLook.Window(number: 12, state: "open"), settled]
+        look.windows = [ClearingSnapshot.Window(number: 12, state: "open"), settled]
         look.nets = [.init(participant: 1_017, amount: -520_000), .init(participant: 2, amount: 520_000)]
         look.rooms = [.init(participant: 1_017, available: 100_000, whole: 500_000)]
         return look
@@ -43,7 +43,7 @@ struct ClearingTests {
     }
 
     @Test func aClusterWithoutWindows() {
-        #expect(ClearingLook().markup.html.contains("No settlement window is known yet."))
+        #expect(ClearingSnapshot().markup.html.contains("No settlement window is known yet."))
     }
 }
 

@@ -40,7 +40,7 @@ struct HistoryTests {
             for _ in 0..<times {
                 time += 500_000_000
                 status.nodes[0].accepted = (status.nodes[0].accepted ?? 0) + accepted
-                history.add(ConsoleLook(time: time, status: status, faults: faults, allowsFaults: true))
+                history.add(ClusterSnapshot(time: time, status: status, faults: faults, allowsFaults: true))
             }
         }
 

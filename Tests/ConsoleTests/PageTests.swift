@@ -14,7 +14,7 @@ struct PageTests {
     /// A healthy cluster. Shard 1 has its replicas on the nodes 2, 3 and 4, and node 2 leads it; and so on.
     private func look(
         nodes count: Int = 6, shards: Int = 24, cities: [String] = Self.cities, accepted: Int = 0, second: UInt64 = 1
-    ) throws -> ConsoleLook {
+    ) throws -> ClusterSnapshot {
         let nodes = (1...count).map { id in
             let city = cities[(id - 1) % cities.count]
             let links = (1...count).filter { $0 != id }.map { #"{"peer":\#($0),"roundTripMs":0.4}"# }
@@ -35,7 +35,7 @@ struct PageTests {
         let rest = groups.dropFirst().joined(separator: ",")
         let json = #"{"nodes":[\#(nodes.joined(separator: ","))],"shards":[\#(rest)],"directory":\#(groups[0])}"#
         let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.utf8))
-        return ConsoleLook(time: second * 1_000_000_000, status: status, faults: [], allowsFaults: true)
+        return ClusterSnapshot(time: second * 1_000_000_000, status: status, faults: [], allowsFaults: true)
     }
 
     private func active(_ fault: Fault) throws -> ActiveFault {
@@ -51,7 +51,7 @@ struct PageTests {
         return Dictionary(uniqueKeysWithValues: sections)
     }
 
-    private func sections(_ look: ConsoleLook, isReadOnly: Bool = false) -> [String: String] {
+    private func sections(_ look: ClusterSnapshot, isReadOnly: Bool = false) -> [String: String] {
         var state = ConsoleState()
         state.see(look)
         return sections(state, isReadOnly: isReadOnly)

@@ -76,18 +76,18 @@ final class ScriptedCluster: ConsoleSource {
         return try JSONDecoder().decode(ActiveFault.self, from: Data(json.utf8))
     }
 
-    func look() throws -> ConsoleLook {
+    func look() throws -> ClusterSnapshot {
         try call("look") { state in
             var faults = state.faults
             if state.isRestless {
                 let text = "look \(state.calls["look"] ?? 0) " + String(repeating: "x", count: 4_096)
                 faults.append(try Self.fault(99, text))
             }
-            return ConsoleLook(time: Deadline.now(), status: state.status, faults: faults, allowsFaults: true)
+            return ClusterSnapshot(time: Deadline.now(), status: state.status, faults: faults, allowsFaults: true)
         }
     }
 
-    func clearing() throws -> ClearingLook { try call("clearing") { _ in ClearingLook() } }
+    func clearing() throws -> ClearingSnapshot { try call("clearing") { _ in ClearingSnapshot() } }
 
     func payment(_ id: TransactionID) throws -> PaymentStory {
         try call("payment") { _ in PaymentStory(headline: "story of \(id)", mark: .good, advice: nil, facts: []) }

@@ -12,7 +12,7 @@ struct ClusterMap {
     /// From one square to the next.
     private static let pitch = 9.0
 
-    let look: ConsoleLook
+    let look: ClusterSnapshot
     let isReadOnly: Bool
     let links: CutLinks
     let layout: MapLayout
@@ -20,7 +20,7 @@ struct ClusterMap {
     private let groups: [UInt32: [ClusterStatus.Group]]
     private let hasSquares: Bool
 
-    init(_ look: ConsoleLook, isReadOnly: Bool) {
+    init(_ look: ClusterSnapshot, isReadOnly: Bool) {
         self.look = look
         self.isReadOnly = isReadOnly
         links = CutLinks(look.faults, between: look.status.nodes.map(\.id))

@@ -59,7 +59,7 @@ public struct ConsoleHistory: Sendable {
         return seconds > 0 ? Double(recent.map(\.accepted).reduce(0, +)) / seconds : nil
     }
 
-    public mutating func add(_ look: ConsoleLook) {
+    public mutating func add(_ look: ClusterSnapshot) {
         let now = Double(look.time) / 1e9
         let last = slots.last
         let number = look.time / Self.nanosecondsInSlot

@@ -7,11 +7,11 @@ public struct ConsoleState: Sendable {
     private static let noteLooks = 120
     private static let mostNotes = 3
 
-    private var look: ConsoleLook?
+    private var look: ClusterSnapshot?
     /// Why the last look failed; `nil` = it did not.
     private var error: String?
     private var history = ConsoleHistory()
-    private var clearing: ClearingLook?
+    private var clearing: ClearingSnapshot?
     /// Why the last look at the settlement windows failed; `nil` = it did not.
     private var clearingError: String?
     private var runs: [MeasuredRun] = []
@@ -20,7 +20,7 @@ public struct ConsoleState: Sendable {
 
     public init() {}
 
-    public mutating func see(_ look: ConsoleLook) {
+    public mutating func see(_ look: ClusterSnapshot) {
         self.look = look
         error = nil
         history.add(look)
@@ -28,7 +28,7 @@ public struct ConsoleState: Sendable {
     }
 
     /// If the console could not look at the windows, the page says why, and shows in grey what it knew before.
-    public mutating func see(_ clearing: Result<ClearingLook, any Error>) {
+    public mutating func see(_ clearing: Result<ClearingSnapshot, any Error>) {
         switch clearing {
         case .success(let look):
             self.clearing = look
@@ -60,7 +60,7 @@ public struct ConsoleState: Sendable {
         ]
     }
 
-    private func draw(_ part: (ConsoleLook) -> Markup) -> Markup {
+    private func draw(_ part: (ClusterSnapshot) -> Markup) -> Markup {
         guard let look else { return "" }
         return error == nil ? part(look) : "<div class='old'>\(part(look))</div>"
     }

@@ -5,7 +5,7 @@ import Wire
 
 /// The top of the page: the state of the cluster, its payments, and whether anybody has lost money.
 struct HealthPanel {
-    let look: ConsoleLook
+    let look: ClusterSnapshot
     /// Accepted payments a second; `nil` = not known yet.
     let rate: Double?
 

@@ -96,7 +96,7 @@ final class ConsoleWatch {
         }
     }
 
-    private func see(_ look: ConsoleLook) {
+    private func see(_ look: ClusterSnapshot) {
         status = look.status
         state.see(look)
         for text in strikes.compactMap({ $0.text(at: look) }) { state.note(text) }

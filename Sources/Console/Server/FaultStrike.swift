@@ -20,7 +20,7 @@ struct FaultStrike {
     }
 
     /// For people. `nil` = it is too early to tell.
-    func text(at look: ConsoleLook) -> String? {
+    func text(at look: ClusterSnapshot) -> String? {
         guard look.time >= end else { return nil }
         let struck = look.status.groups.filter { leaders[$0.id] != nil && leaders[$0.id] != $0.leader }
         let moved = struck.filter { $0.leader != nil }

@@ -33,13 +33,13 @@ final class ClusterSource: ConsoleSource {
         return topology
     }
 
-    func look() throws -> ConsoleLook {
-        try ConsoleLook(
+    func look() throws -> ClusterSnapshot {
+        try ClusterSnapshot(
             time: Deadline.now(), directory: directory, status: directory.status(topology()),
             faults: directory.activeFaults(), allowsFaults: directory.state().allowFaults)
     }
 
-    func clearing() throws -> ClearingLook { try regulator.ask { try windows.look($0) } }
+    func clearing() throws -> ClearingSnapshot { try regulator.ask { try windows.look($0) } }
 
     func runs() -> [MeasuredRun] { measured.all }
 

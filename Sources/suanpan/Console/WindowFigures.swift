@@ -17,7 +17,7 @@ final class WindowFigures: Sendable {
         /// `nil` = the window has payments in several currencies.
         var amount: UInt128?
         var due: UInt128?
-        var nets: [ClearingLook.Net]
+        var nets: [ClearingSnapshot.Net]
         /// The direct participants that have paid most.
         var payers: [ParticipantID]
 
@@ -29,7 +29,7 @@ final class WindowFigures: Sendable {
             let shown = WindowFigures.shownParticipants
             let positions = settlement.positions.filter { $0.net != 0 }.sorted { $0.net < $1.net }
             let extremes = positions.prefix(shown) + positions.dropFirst(shown).suffix(shown)
-            nets = extremes.map { ClearingLook.Net(participant: $0.participant.rawValue, amount: $0.net) }
+            nets = extremes.map { ClearingSnapshot.Net(participant: $0.participant.rawValue, amount: $0.net) }
             let direct = settlement.rows.filter { $0.participant.sponsor == nil }
             payers = direct.sorted { $0.debits > $1.debits }.prefix(shown).map(\.participant)
         }
@@ -38,16 +38,16 @@ final class WindowFigures: Sendable {
     /// Of one cluster. The directory may have another one later.
     private let closed = Mutex<[ClusterID: [WindowID: Closed]]>([:])
 
-    func look(_ client: SuanpanClient) throws -> ClearingLook {
-        let survey = try WindowSurvey(client)
+    func look(_ client: SuanpanClient) throws -> ClearingSnapshot {
+        let survey = try WindowStatusPoll(client)
         let open = survey.directory.windows.open.rawValue
         let first = open - min(open, Self.shownWindows) + 1
         let windows = (first...open).reversed().map { WindowID($0) }
         let done = windows.filter { [.closed, .settled].contains(survey.state(of: $0)) }
         let known = figures(of: done, client)
-        var look = ClearingLook()
+        var look = ClearingSnapshot()
         look.windows = windows.map { id in
-            var window = ClearingLook.Window(number: id.rawValue, state: survey.text(of: id))
+            var window = ClearingSnapshot.Window(number: id.rawValue, state: survey.text(of: id))
             window.payments = known[id]?.payments
             window.amount = known[id]?.amount
             window.due = known[id]?.due
@@ -74,13 +74,13 @@ final class WindowFigures: Sendable {
     }
 
     /// How much these participants can still pay.
-    private static func rooms(of participants: [ParticipantID], _ client: SuanpanClient) -> [ClearingLook.Room] {
-        var rooms: [ClearingLook.Room] = []
+    private static func rooms(of participants: [ParticipantID], _ client: SuanpanClient) -> [ClearingSnapshot.Room] {
+        var rooms: [ClearingSnapshot.Room] = []
         for participant in participants {
             // If one shard does not answer, the others may not either.
             guard let reply = try? client.position(of: participant) else { break }
             rooms.append(
-                ClearingLook.Room(
+                ClearingSnapshot.Room(
                     participant: participant.rawValue, available: reply.available,
                     whole: reply.settled + reply.prefunded + Int128(reply.limit)))
         }

@@ -55,7 +55,7 @@ struct Settler {
         let next = known.windows.settled.next
         guard next < known.windows.open else { return .nothingToDo(open: known.windows.open) }
         // The reports are large. So ask for them only when all of them are there.
-        let waits = try WindowSurvey(reader, known).waits(for: next)
+        let waits = try WindowStatusPoll(reader, known).waits(for: next)
         guard waits.isEmpty else { return .waiting(.notClosed(next, waits)) }
         let settlement = try noteRefusal(of: next) { try reader.settlement(of: next) }
         guard let booking = try noteRefusal(of: next, { try handIn(settlement) }) else { return .noAnswer(next) }

@@ -30,7 +30,7 @@ struct WindowList: ParsableCommand {
     func run() throws {
         let client = try Access.asRegulator(location.directory)
         defer { client.close() }
-        let survey = try WindowSurvey(client)
+        let survey = try WindowStatusPoll(client)
         let reply = survey.directory
         let first = max(reply.windows.settled.rawValue, 1)
         let windows = (first...reply.windows.open.rawValue).reversed().map { WindowID($0) }
@@ -77,7 +77,7 @@ struct WindowShow: ParsableCommand {
         let (id, directory) = (try options.id(), options.location.directory)
         let client = try Access.asRegulator(directory)
         defer { client.close() }
-        let survey = try WindowSurvey(client)
+        let survey = try WindowStatusPoll(client)
         guard id <= survey.directory.windows.open else { return try client.requireCutOff(id, in: directory) }
         let (state, waits) = (survey.state(of: id), survey.waits(for: id))
         let hasSums = state == .closed || state == .settled

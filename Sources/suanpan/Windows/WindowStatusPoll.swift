@@ -5,7 +5,7 @@ import Settlement
 import Wire
 
 /// Where the windows stand: what the directory has decided, and how far each shard is.
-struct WindowSurvey {
+struct WindowStatusPoll {
     enum State: String {
         case open
         /// It is cut off. Some shards still wait for credits.

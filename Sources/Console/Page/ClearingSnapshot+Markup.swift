@@ -1,7 +1,7 @@
 import Reports
 import Text
 
-extension ClearingLook {
+extension ClearingSnapshot {
     /// The windows and the participants that matter, without a heading.
     public var markup: Markup {
         guard !windows.isEmpty else { return "<p class='soft'>No settlement window is known yet.</p>\n" }

@@ -4,7 +4,7 @@ import LocalCluster
 import Wire
 
 /// What the nodes report about themselves.
-struct Survey {
+struct StatusPoll {
     struct Copy {
         var node: NodeID
         var status: GroupStatus
