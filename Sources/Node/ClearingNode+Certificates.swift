@@ -64,7 +64,7 @@ extension ClearingNode {
         var distrusted: [(id: ConnectionID, why: Distrust)] = []
         for (id, connection) in connections {
             guard let peer = connection.peer, let why = tls?.distrust(of: peer) else { continue }
-            let isLink = connection.account == TurnShares.Account.node.rawValue
+            let isLink = connection.account == FairScheduler.Account.node.rawValue
             if isLink, why == .authorityRemoved, !links { continue }
             distrusted.append((id, why))
         }

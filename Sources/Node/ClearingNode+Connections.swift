@@ -33,7 +33,7 @@ extension ClearingNode: SecureConnectionDelegate {
         }
         dial?.established()
         if let node = authority.node { addresses.learn(node, at: connection.remoteHost) }
-        connection.account = TurnShares.Account(authority).rawValue
+        connection.account = FairScheduler.Account(authority).rawValue
         let id = engine.opened(authority: authority, dialled: dial?.peer, now: clock.monotonic)
         connection.token = id.rawValue
         connections[id] = connection

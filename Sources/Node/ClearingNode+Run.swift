@@ -141,7 +141,7 @@ extension ClearingNode {
             accept: { [unowned self] address in
                 let connection = try SecureConnection(context: server, buffers: buffers, delegate: self)
                 let node = addresses.node(at: address?.plainIPAddress)
-                connection.account = TurnShares.Account.greeting(from: address, node: node).rawValue
+                connection.account = FairScheduler.Account.greeting(from: address, node: node).rawValue
                 if let oldest = places.begin(connection, isFromNode: node != nil) {
                     log.write(
                         .warning, "connection ended in its handshake: too many others are in theirs",
@@ -168,7 +168,7 @@ extension ClearingNode {
                 isConnected: { [unowned self] in engine.isConnected(to: peer.id) },
                 make: { [unowned self] in
                     let connection = try SecureConnection(context: client, buffers: buffers, delegate: self)
-                    connection.account = TurnShares.Account.node.rawValue
+                    connection.account = FairScheduler.Account.node.rawValue
                     return connection
                 },
                 failed: { [unowned self] reason, isNew in

@@ -26,7 +26,7 @@ public final class ClearingNode {
     var connections: [ConnectionID: SecureConnection] = [:]
     var places: ConnectionPlaces
     var addresses = NodeAddresses()
-    var shares: TurnShares
+    var shares: FairScheduler
     var memory = ClientMemory()
     var refusedHandshakes: UInt64 = 0
     /// Times of the ends of turns.
@@ -73,7 +73,7 @@ public final class ClearingNode {
         self.configuration = configuration
         places = ConnectionPlaces(descriptors: descriptors, nodes: configuration.topology.nodes.count)
         self.loop = loop
-        shares = TurnShares(passes: passes)
+        shares = FairScheduler(passes: passes)
         self.log = log
         self.diskGate = diskGate
         // The engine compares later times with its first one. So a wrong clock must be wrong from the beginning.

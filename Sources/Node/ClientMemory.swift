@@ -60,7 +60,7 @@ extension ClearingNode {
         let traffic = engine.metrics.bytesReceived + engine.metrics.bytesSent
         guard memory.isDue(clock.monotonic, traffic: traffic, someoneWaits: !shares.nobodyWaits) else { return }
         var taken: [(connection: SecureConnection, bytes: Int)] = []
-        for (id, connection) in connections where connection.account != TurnShares.Account.node.rawValue {
+        for (id, connection) in connections where connection.account != FairScheduler.Account.node.rawValue {
             let bytes = connection.waitingBytes + engine.unfinishedBytes(on: id)
             if bytes > 0 { taken.append((connection, bytes)) }
         }

@@ -28,7 +28,7 @@ final class DuplicateCheck {
     }
 
     /// The comparisons that need another read.
-    private var waiting = FairLine<Account?, Comparison>()
+    private var waiting = FairQueue<Account?, Comparison>()
     /// The reads that are under way, here or on a peer. At most `Limits.originalReads`.
     private var reads: [UInt64: Read] = [:]
     var readCount: Int { reads.count }

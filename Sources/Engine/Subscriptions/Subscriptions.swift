@@ -34,7 +34,7 @@ final class Subscriptions {
     private(set) var slow: [Connection] = []
 
     /// The feeds that need payments of the past. The holders of their certificates take turns.
-    var late = FairLine<Account, Feed>()
+    var late = FairQueue<Account, Feed>()
     /// Whether the log reads payments of the past now.
     var isReading = false
     /// The entries that the log has read, until all their records are looked at.

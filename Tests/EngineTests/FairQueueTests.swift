@@ -2,10 +2,10 @@ import Engine
 import Testing
 
 @Suite("A fair line")
-struct FairLineTests {
+struct FairQueueTests {
     @Test("gives each account its turn, and forgets what nobody needs any more")
     func turns() {
-        var line = FairLine<String, Int>()
+        var line = FairQueue<String, Int>()
         for item in 1...5 { line.join(item, of: "many") }
         line.join(9, of: "one")
         let served = [line.next(where: { $0 > 3 }), line.next(), line.next(), line.next()]

@@ -1,7 +1,7 @@
 import DequeModule
 
 /// Items that wait, each for an account. The accounts take turns, so a long line of one does not delay another.
-public struct FairLine<Account: Hashable, Item> {
+public struct FairQueue<Account: Hashable, Item> {
     @usableFromInline var waiting: [Account: Deque<Item>] = [:]
     /// The accounts that have waiting items.
     @usableFromInline var order = Deque<Account>()

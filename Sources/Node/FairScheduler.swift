@@ -12,7 +12,7 @@ import TLS
 /// Bytes that arrive later wait in their connection for the next pass. Then each account in turn has one piece of its
 /// bytes handled: the account of a participant has all its connections, and that of a machine all its handshakes. Bytes
 /// from nodes never wait.
-struct TurnShares {
+struct FairScheduler {
     static let clientTime = MonotonicTime.Span.milliseconds(2)
     static let greetingTime = MonotonicTime.Span(nanoseconds: 500_000)
 
@@ -96,7 +96,7 @@ final class LoopPasses: NIOEventLoopMetricsDelegate {
     func processedTick(info: NIOEventLoopTickInfo) { passes.add(1, ordering: .relaxed) }
 }
 
-extension TurnShares {
+extension FairScheduler {
     /// Who the work for a connection is counted for.
     struct Account: Hashable {
         let rawValue: UInt64
@@ -132,7 +132,7 @@ extension TurnShares {
     private struct Line {
         let time: MonotonicTime.Span
         var used = MonotonicTime.Span.zero
-        private var waiting = FairLine<UInt64, SecureConnection>()
+        private var waiting = FairQueue<UInt64, SecureConnection>()
 
         init(time: MonotonicTime.Span) { self.time = time }
 
