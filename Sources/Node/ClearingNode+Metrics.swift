@@ -43,7 +43,7 @@ extension ClearingNode {
         case .limitFill:
             for (name, fill) in engine.limitFills { text.add(fill, name) }
             text.add(Double(engine.clientCount) / Double(places.clients), "connections")
-            text.add(places.greetingFill, "handshakes")
+            text.add(places.handshakeFill, "handshakes")
             text.add(Double(memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
             text.add(pageServers.map(\.fill).max() ?? 0, "http_connections")
 

@@ -9,7 +9,7 @@ import TLS
 /// are too many greetings, the node closes the oldest one of the machines that have most. So callers that stay silent
 /// cannot keep others out. Greetings from the address of a node are closed last.
 public struct ConnectionPlaces {
-    private struct Greeting {
+    private struct Handshake {
         var connection: SecureConnection
         var order: UInt64
         var isFromNode: Bool
@@ -17,13 +17,13 @@ public struct ConnectionPlaces {
 
     let clients: Int
     public let greetings: Int
-    private var waiting: [ObjectIdentifier: Greeting] = [:]
+    private var waiting: [ObjectIdentifier: Handshake] = [:]
     private var greeted: UInt64 = 0
     /// Clients without a place that are being told so, the oldest first.
     private var leaving: [SecureConnection] = []
 
     /// The part of the places for greetings that is taken.
-    var greetingFill: Double { Double(waiting.count) / Double(greetings) }
+    var handshakeFill: Double { Double(waiting.count) / Double(greetings) }
 
     /// For log files, checkpoints, connections to other nodes, and for those who read metrics. A node that cannot open
     /// its next log file stops. Without this reserve, anybody could stop the node by opening many connections.
@@ -51,7 +51,7 @@ public struct ConnectionPlaces {
         // Never the new one: it is not in its channel yet, so it could not close the socket.
         let closed = waiting.count < greetings ? nil : leastWanted
         greeted += 1
-        waiting[ObjectIdentifier(connection)] = Greeting(connection: connection, order: greeted, isFromNode: isFromNode)
+        waiting[ObjectIdentifier(connection)] = Handshake(connection: connection, order: greeted, isFromNode: isFromNode)
         return closed
     }
 

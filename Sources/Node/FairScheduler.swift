@@ -8,21 +8,21 @@ import TLS
 /// Shares the time of the event loop between those who connect to this node, so that nobody can delay the other nodes,
 /// or others who connect.
 ///
-/// In each pass of the loop, all clients together get `clientTime`, and all TLS handshakes together `greetingTime`.
+/// In each pass of the loop, all clients together get `clientTime`, and all TLS handshakes together `handshakeTime`.
 /// Bytes that arrive later wait in their connection for the next pass. Then each account in turn has one piece of its
 /// bytes handled: the account of a participant has all its connections, and that of a machine all its handshakes. Bytes
 /// from nodes never wait.
 struct FairScheduler {
     static let clientTime = MonotonicTime.Span.milliseconds(2)
-    static let greetingTime = MonotonicTime.Span(nanoseconds: 500_000)
+    static let handshakeTime = MonotonicTime.Span(nanoseconds: 500_000)
 
     private let passes: LoopPasses
     /// The pass in which the times of `clients` and `greetings` were used.
     private var pass = 0
     private var clients = Line(time: clientTime)
-    private var greetings = Line(time: greetingTime)
+    private var greetings = Line(time: handshakeTime)
     /// What the loop is working on: since when, and whether it is a client or a handshake.
-    private var work: (since: MonotonicTime, isGreeting: Bool)?
+    private var work: (since: MonotonicTime, isHandshaking: Bool)?
     /// The connection whose turn it is.
     private var chosen: SecureConnection?
 
@@ -40,11 +40,11 @@ struct FairScheduler {
         if !isChosen {
             if connection.isInLine { return false }
             guard isOpen(to: account) else {
-                if account.isGreeting { greetings.join(connection) } else { clients.join(connection) }
+                if account.isHandshaking { greetings.join(connection) } else { clients.join(connection) }
                 return false
             }
         }
-        work = (now, account.isGreeting)
+        work = (now, account.isHandshaking)
         return true
     }
 
@@ -55,7 +55,7 @@ struct FairScheduler {
     }
 
     private func isOpen(to account: Account) -> Bool {
-        account == .node || (account.isGreeting ? greetings.isOpen : clients.isOpen)
+        account == .node || (account.isHandshaking ? greetings.isOpen : clients.isOpen)
     }
 
     /// The connection whose turn it is, if there is time left in this turn. The caller lets it go on.
@@ -77,7 +77,7 @@ struct FairScheduler {
             greetings.used = .zero
         }
         guard let work else { return }
-        if work.isGreeting {
+        if work.isHandshaking {
             greetings.used = greetings.used + (now - work.since)
         } else {
             clients.used = clients.used + (now - work.since)
@@ -100,7 +100,7 @@ extension FairScheduler {
     /// Who the work for a connection is counted for.
     struct Account: Hashable {
         let rawValue: UInt64
-        private static let greetingBit: UInt64 = 1 << 63
+        private static let handshakeBit: UInt64 = 1 << 63
 
         static let node = Account(rawValue: 1)
         /// All operators together, and all regulators together.
@@ -111,7 +111,7 @@ extension FairScheduler {
         /// - Parameter node: the node that has this address. Strangers in the same network have another account.
         static func greeting(from address: SocketAddress?, node: NodeID?) -> Account {
             let caller = node?.hashValue ?? (address?.machine).hashValue
-            return Account(rawValue: UInt64(UInt(bitPattern: caller)) | greetingBit)
+            return Account(rawValue: UInt64(UInt(bitPattern: caller)) | handshakeBit)
         }
 
         init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -125,7 +125,7 @@ extension FairScheduler {
             }
         }
 
-        var isGreeting: Bool { rawValue & Self.greetingBit != 0 }
+        var isHandshaking: Bool { rawValue & Self.handshakeBit != 0 }
     }
 
     /// The connections that wait, and the time that their kind has used in this turn.

@@ -106,7 +106,7 @@ struct ClockTests {
     }
 
     @Test("a client whose hello is on its way while the machine sleeps is welcome")
-    func sleepDuringGreeting() throws {
+    func sleepDuringHandshake() throws {
         let cluster = try Scenario(shards: 1).cluster
         let machine = cluster.machine(NodeID(1))
         let client = TestClient([.participant(ParticipantID(1))])
