@@ -74,7 +74,7 @@ public final class Engine {
 
     // Other nodes and clients.
     var connections = ConnectionTable()
-    var clientPlaces = ClientPlaces()
+    var clientLimits = ClientLimits()
     let topologyDigest: TopologyDigest
     let peers: [Peer]
     var leaders: LeaderTable

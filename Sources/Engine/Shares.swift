@@ -13,7 +13,7 @@ struct Account: Hashable {
 /// one half of the rest.
 ///
 /// This suits work that ends by itself: an account that came first gets no more until the others have caught up. For
-/// what a client may keep as long as it likes, see `ClientPlaces`.
+/// what a client may keep as long as it likes, see `ClientLimits`.
 struct Shares {
     let limit: Int
     /// By the number of the account.

@@ -89,7 +89,7 @@ extension ClearingNode: SecureConnectionDelegate {
     }
 
     /// Looks up the other nodes while they are not connected. A node may have moved. When it calls, its new address
-    /// must be known already: see `ConnectionPlaces`.
+    /// must be known already: see `ConnectionLimits`.
     func findCallers() {
         for node in configuration.topology.nodes
         where node.id != configuration.node && !engine.isConnected(to: node.id) {

@@ -24,7 +24,7 @@ public final class ClearingNode {
     var diskStatistics = DiskStatistics()
     /// Connections whose TLS handshake has succeeded, by the engine's id.
     var connections: [ConnectionID: SecureConnection] = [:]
-    var places: ConnectionPlaces
+    var places: ConnectionLimits
     var addresses = NodeAddresses()
     var shares: FairScheduler
     var memory = ClientMemory()
@@ -71,7 +71,7 @@ public final class ClearingNode {
         passes: LoopPasses, log: EventLog
     ) {
         self.configuration = configuration
-        places = ConnectionPlaces(descriptors: descriptors, nodes: configuration.topology.nodes.count)
+        places = ConnectionLimits(descriptors: descriptors, nodes: configuration.topology.nodes.count)
         self.loop = loop
         shares = FairScheduler(passes: passes)
         self.log = log

@@ -247,7 +247,7 @@ struct SocketTests {
     @Test func theOldestStrangerMakesRoom() throws {
         try onLoop { world, loop in
             try loop.submit { () throws -> Void in
-                var places = ConnectionPlaces(descriptors: 0, nodes: 2)
+                var places = ConnectionLimits(descriptors: 0, nodes: 2)
                 let count = places.greetings
                 var callers: [SecureConnection] = []
                 /// Returns the number of the caller that has to go; the first one has the number 0.

@@ -3,13 +3,13 @@ import ClearingModel
 // The fixed structures in a node's data directory. They are decoded from the description in docs/reference/log.md alone.
 
 /// A place in a node's log: segment number × 2³² + offset.
-struct LogPlace: Comparable, CustomStringConvertible {
+struct LogPosition: Comparable, CustomStringConvertible {
     var raw: UInt64
     init(_ raw: UInt64) { self.raw = raw }
     init(segment: UInt64, offset: Int) { raw = segment << 32 | UInt64(offset) }
     var segment: UInt64 { raw >> 32 }
     var offset: Int { Int(raw & 0xFFFF_FFFF) }
-    static func < (a: LogPlace, b: LogPlace) -> Bool { a.raw < b.raw }
+    static func < (a: LogPosition, b: LogPosition) -> Bool { a.raw < b.raw }
     var description: String { "segment \(segment), offset \(offset)" }
 }
 
@@ -88,25 +88,25 @@ struct GroupHeader {
     static let maximumBytes = 8 << 20
     static let maximumRecords = 8_192
 
-    var place: LogPlace
+    var place: LogPosition
     var number: UInt64
-    var synced: LogPlace
-    var lifeStart: LogPlace
+    var synced: LogPosition
+    var lifeStart: LogPosition
     var length: Int
     var records: Int
 
     var life: UInt64 { number >> 40 }
 
     /// `nil` unless the header is valid at this place in every respect.
-    init?(_ bytes: UnsafeRawBufferPointer, at place: LogPlace, cluster: ClusterID, replica: ReplicaID, fileSize: Int) {
+    init?(_ bytes: UnsafeRawBufferPointer, at place: LogPosition, cluster: ClusterID, replica: ReplicaID, fileSize: Int) {
         guard bytes.count >= Self.size, bytes.little(0, UInt32.self) == 0x4752_5053, bytes.little(4, UInt16.self) == 1,
             bytes.little(32, UInt64.self) == place.raw, bytes.cluster(8) == cluster, bytes.replica(24) == replica,
             bytes.little(188, UInt32.self) == bytes.slice(0, 188).crc()
         else { return nil }
         self.place = place
         number = bytes.little(40)
-        synced = LogPlace(bytes.little(48))
-        lifeStart = LogPlace(bytes.little(56))
+        synced = LogPosition(bytes.little(48))
+        lifeStart = LogPosition(bytes.little(56))
         length = Int(bytes.little(64, UInt32.self))
         records = Int(bytes.little(68, UInt32.self))
         guard length > 0, length % Self.alignment == 0, length <= Self.maximumBytes,

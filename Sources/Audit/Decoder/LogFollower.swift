@@ -14,8 +14,8 @@ public struct HeldEntry: Hashable, Sendable {
 /// It knows nothing about the process that writes. It regards as durable what the disk was told to sync.
 public final class LogFollower {
     private struct Group {
-        var place: LogPlace
-        var end: LogPlace
+        var place: LogPosition
+        var end: LogPosition
         var records: [(record: WrittenRecord, membership: Voters?)] = []
     }
 
@@ -27,7 +27,7 @@ public final class LogFollower {
     /// Groups that are written and not synced yet, oldest first.
     private var pending: [Group] = []
     /// For each segment, in ascending order, the end of the last group that was seen to become durable.
-    private var durableEnds: [LogPlace] = []
+    private var durableEnds: [LogPosition] = []
     private var reader: NodeReader?
     /// Whether nothing was written since all files were read.
     private var isReaderFresh = false
@@ -57,7 +57,7 @@ public final class LogFollower {
         _ body: (WrittenRecord, UnsafeRawBufferPointer) -> Void
     ) -> String? {
         isReaderFresh = false
-        let place = LogPlace(segment: segment, offset: Int(offset))
+        let place = LogPosition(segment: segment, offset: Int(offset))
         if let end = durableEnds.last(where: { $0.segment == segment }), place < end {
             return "a write at \(place) overwrites what is durable up to \(end.offset)"
         }
@@ -65,7 +65,7 @@ public final class LogFollower {
             let header = GroupHeader(head, at: place, cluster: cluster, replica: replica, fileSize: Int(UInt32.max)),
             GroupHeader.size + header.records * WrittenRecord.size <= head.count
         else { return nil }
-        var group = Group(place: place, end: LogPlace(segment: segment, offset: place.offset + header.length))
+        var group = Group(place: place, end: LogPosition(segment: segment, offset: place.offset + header.length))
         group.records.reserveCapacity(header.records)
         var part = 1
         var partOffset = head.count

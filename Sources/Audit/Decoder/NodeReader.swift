@@ -18,8 +18,8 @@ final class NodeReader {
     private(set) var bytesRead = 0
 
     private var walk: SegmentWalk?
-    private var lives: [UInt64: LogPlace] = [:]
-    private var highestSynced = LogPlace(0)
+    private var lives: [UInt64: LogPosition] = [:]
+    private var highestSynced = LogPosition(0)
     /// The damaged places of the log. If only the payload of a record is damaged, also the record.
     private var damage: [(text: String, record: WrittenRecord?)] = []
     /// The log was cut while it was being read, so the data that was read is outdated.
@@ -176,12 +176,12 @@ final class NodeReader {
     private func read(isActive: Bool, next: UInt64?) {
         guard var walk else { return }
         let (start, resumedAfter) = (walk.position, walk.lastGroup)
-        var bounds = SegmentWalk.Bounds(limit: walk.file.size, synced: LogPlace(UInt64.max), lives: lives)
+        var bounds = SegmentWalk.Bounds(limit: walk.file.size, synced: LogPosition(UInt64.max), lives: lives)
         let footer = isActive ? nil : footer(of: walk)
         if isActive {
             sweep(walk, &bounds)
             // If a process started below the end of what was read, the node has restarted and has removed a part of it.
-            let read = LogPlace(segment: walk.number, offset: walk.position)
+            let read = LogPosition(segment: walk.number, offset: walk.position)
             let life = resumedAfter >> 40
             if start > FileHeader.size, bounds.lives.contains(where: { $0.key > life && $0.value < read }) {
                 return cutBelow()
@@ -228,7 +228,7 @@ final class NodeReader {
         return nil
     }
 
-    private func firstSynced(of number: UInt64) -> LogPlace? {
+    private func firstSynced(of number: UInt64) -> LogPosition? {
         guard let file = segment(number), let replica else { return nil }
         let walk = SegmentWalk(file: file, number: number, cluster: cluster, replica: replica)
         return walk.header(FileWindow(file, buffer), FileHeader.size)?.synced

@@ -103,7 +103,7 @@ public final class RecentLog {
         guard let file = reader.segment(number) else { return nil }
         let size = file.size
         var found: [Entry] = []
-        var place = LogPlace(segment: number, offset: FileHeader.size)
+        var place = LogPosition(segment: number, offset: FileHeader.size)
         var lastGroup: UInt64 = 0
         while let bytes = file.bytes(place.offset, GroupHeader.size) {
             if isOver() { return nil }
@@ -122,7 +122,7 @@ public final class RecentLog {
                 found.append(Entry(record: record, file: file))
             }
             lastGroup = header.number
-            place = LogPlace(segment: number, offset: place.offset + header.length)
+            place = LogPosition(segment: number, offset: place.offset + header.length)
         }
         return found
     }

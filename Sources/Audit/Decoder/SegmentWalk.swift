@@ -55,17 +55,17 @@ struct SegmentWalk {
         /// No group continues after this offset.
         var limit: Int
         /// Everything before this place was durable.
-        var synced: LogPlace
+        var synced: LogPosition
         /// For each process, where it started to write. Groups of earlier processes from that place on are no longer
         /// valid.
-        var lives: [UInt64: LogPlace]
+        var lives: [UInt64: LogPosition]
 
         func isVoid(_ header: GroupHeader) -> Bool {
             lives.contains { $0.key > header.life && $0.value <= header.place }
         }
     }
 
-    private func place(_ offset: Int) -> LogPlace { LogPlace(segment: number, offset: offset) }
+    private func place(_ offset: Int) -> LogPosition { LogPosition(segment: number, offset: offset) }
 
     /// The header of the group at an offset; `nil` if there is none.
     func header(_ window: FileWindow, _ offset: Int) -> GroupHeader? {
@@ -85,7 +85,7 @@ struct SegmentWalk {
     /// Reads on to the end of the log, and past damaged groups. `damage` gets the offset of each damage, and the record
     /// if only its payload is damaged. Returns the number of bytes that were read.
     mutating func advance(
-        _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord], lives: inout [UInt64: LogPlace],
+        _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord], lives: inout [UInt64: LogPosition],
         damage: (Int, String, WrittenRecord?) -> Void
     ) -> Int {
         let window = FileWindow(file, buffer)

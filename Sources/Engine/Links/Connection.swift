@@ -12,7 +12,7 @@ final class Connection {
     let id: ConnectionID
     let authority: Authority
     let account: Account
-    /// Whether it counts in `ClientPlaces`.
+    /// Whether it counts in `ClientLimits`.
     var hasPlace = false
     /// The peer to which this node opened the connection; `nil` if the other side opened it.
     let dialled: NodeID?

@@ -4,7 +4,7 @@ import ClearingModel
 ///
 /// A client may keep a connection as long as it likes. So anybody may take free places, and when none is left, the
 /// account that holds most gives one up. Operators also have `Limits.operatorConnections` places of their own.
-struct ClientPlaces {
+struct ClientLimits {
     /// By the number of the account. For operators, this is negative while some of their own places are free.
     private var held = [-Limits.operatorConnections]
     /// The shared places that are taken.
@@ -26,7 +26,7 @@ struct ClientPlaces {
 
 extension Engine {
     /// The shared places that clients have taken.
-    public var clientCount: Int { clientPlaces.used }
+    public var clientCount: Int { clientLimits.used }
 
     /// Gives a new connection of a client a place.
     ///
@@ -36,9 +36,9 @@ extension Engine {
     public func admit(_ id: ConnectionID, places: Int) -> ConnectionID? {
         guard let new = connections[id] else { return nil }
         new.hasPlace = true
-        clientPlaces.add(1, to: new.account)
-        guard clientPlaces.used > places else { return nil }
-        let largest = clientPlaces.largest(or: new.account)
+        clientLimits.add(1, to: new.account)
+        guard clientLimits.used > places else { return nil }
+        let largest = clientLimits.largest(or: new.account)
         let loser = largest == new.account ? new : idlestConnection(of: largest) ?? new
         vacatePlace(of: loser)
         refuseAndClose(
@@ -52,7 +52,7 @@ extension Engine {
     func vacatePlace(of connection: Connection) {
         guard connection.hasPlace else { return }
         connection.hasPlace = false
-        clientPlaces.add(-1, to: connection.account)
+        clientLimits.add(-1, to: connection.account)
     }
 
     /// The connection that was silent longest, if possible one that waits for nothing. O(connections).

@@ -8,7 +8,7 @@ import TLS
 /// A *greeting* is a connection whose TLS handshake is not complete, so the node does not know the caller yet. If there
 /// are too many greetings, the node closes the oldest one of the machines that have most. So callers that stay silent
 /// cannot keep others out. Greetings from the address of a node are closed last.
-public struct ConnectionPlaces {
+public struct ConnectionLimits {
     private struct Handshake {
         var connection: SecureConnection
         var order: UInt64
