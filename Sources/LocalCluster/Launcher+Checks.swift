@@ -15,7 +15,7 @@ extension Launcher {
                     elsewhere.append("\(place.address) of node \(node.id)")
                     continue
                 }
-                switch PortProbe.hindrance(place.address, place.port) {
+                switch PortProbe.blocker(place.address, place.port) {
                 case 0: continue
                 case EADDRNOTAVAIL: elsewhere.append("\(place.address) of node \(node.id)")
                 // The node runs already, but the launcher was killed before it could save the process number.

@@ -4,7 +4,7 @@ import Glibc
 public enum PortProbe {
     /// Tests whether this process can listen on an IPv4 address and port now. Returns 0, or the `errno` that says why
     /// not.
-    public static func hindrance(_ address: String, _ port: UInt16) -> Int32 {
+    public static func blocker(_ address: String, _ port: UInt16) -> Int32 {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return errno }
         defer { close(descriptor) }
@@ -26,7 +26,7 @@ public enum PortProbe {
             // Binding to 0.0.0.0 fails if any address of this machine uses the port. So one test for each port covers
             // all addresses.
             let ports = (0..<nodes).flatMap { [block.port($0), block.adminPort($0)] }
-            if ports.allSatisfy({ !known.contains($0) && hindrance("0.0.0.0", $0) == 0 }) { return UInt16(base) }
+            if ports.allSatisfy({ !known.contains($0) && blocker("0.0.0.0", $0) == 0 }) { return UInt16(base) }
         }
         throw .failed(
             "no block of \(step) ports is free from \(PortBlock.firstBase) to 32000: 'suanpan cluster list' shows the "

@@ -19,7 +19,7 @@ extension LoadEngine {
         var interval = statistics.interval(
             now, elapsed: (now - start).nanoseconds, inFlight: outstanding + lanes.waiting, isWarmUp: !isWarm,
             slowMs: configuration.slowMs())
-        var reasons = driver.core.hindrances(now: now)
+        var reasons = driver.core.blockers(now: now)
         // If shards decide nothing, or the load cannot hear the banks, the banks are not the reason.
         if reasons.isEmpty, areBanksSilent(now) {
             reasons = [driver.refusal == nil ? "no bank answers" : "connections are refused"]

@@ -225,21 +225,21 @@ struct ClientCoreTests {
     }
 
     @Test("what keeps a shard from deciding is told: a full disk, or no leader")
-    func hindrances() {
+    func blockers() {
         var world = World(after: 3)
         let (leader, shard) = (world.leader(of: 1), world.shard(of: 1))
         world.cluster.nodes[leader].refusal = Refusal(.diskFull, shard: shard)
-        #expect(world.core.hindrances(now: world.now).isEmpty)
+        #expect(world.core.blockers(now: world.now).isEmpty)
         world.submit(1)
         world.step(5)
-        #expect(world.core.hindrances(now: world.now) == ["disk full on node \(leader + 1)"])
+        #expect(world.core.blockers(now: world.now) == ["disk full on node \(leader + 1)"])
         world.cluster.nodes[leader].refusal = nil
         world.lead(1, nil)
         world.step(1_100)
-        #expect(world.core.hindrances(now: world.now) == ["no leader for shard \(shard)"])
+        #expect(world.core.blockers(now: world.now) == ["no leader for shard \(shard)"])
         world.lead(1, leader)
         world.step(200)
-        #expect(world.isAccepted(1) && world.core.hindrances(now: world.now).isEmpty)
+        #expect(world.isAccepted(1) && world.core.blockers(now: world.now).isEmpty)
     }
 
     @Test(

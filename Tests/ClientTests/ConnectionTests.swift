@@ -30,7 +30,7 @@ struct ConnectionTests {
             .cluster, body: [], to: .node(NodeID(UInt32(leader + 1))), deadline: world.now + .seconds(1), token: 9,
             now: world.now, &world.out)
         world.step(500)
-        #expect(isTaken && world.core.hindrances(now: world.now) == ["too many connections to node \(leader + 1)"])
+        #expect(isTaken && world.core.blockers(now: world.now) == ["too many connections to node \(leader + 1)"])
         world.step(600)
         #expect(world.result(1) == .refused(.tooManyConnections))
         guard case .refused(let refusal) = try #require(world.calls.first).result else {

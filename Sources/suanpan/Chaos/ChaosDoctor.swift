@@ -19,20 +19,20 @@ struct ChaosDoctor: ParsableCommand {
     func run() throws {
         let directory = location.directory
         let rows = try Fault.Kind.allCases.map { kind in
-            (kind: kind, hindrance: try hindrance(kind, directory))
+            (kind: kind, blocker: try blocker(kind, directory))
         }
         if json {
             let objects = rows.map { row -> JSONObject in
-                ["fault": row.kind.rawValue, "way": row.kind.way, "missing": row.hindrance]
+                ["fault": row.kind.rawValue, "way": row.kind.way, "missing": row.blocker]
             }
             return Console.out(objects.json)
         }
-        let cells = rows.map { [$0.kind.rawValue, $0.kind.way, $0.hindrance.map { "no: \($0)" } ?? "yes"] }
+        let cells = rows.map { [$0.kind.rawValue, $0.kind.way, $0.blocker.map { "no: \($0)" } ?? "yes"] }
         let place = directory.hasCluster ? "This is about the cluster in" : "There is no cluster in"
         Console.out(Table(["fault", "way", "possible"], rows: cells).text)
         Console.out("\(place) \(directory.root)")
         Console.out("A scenario with 'cluster:' makes its own, in which all faults are possible.")
-        if rows.contains(where: { $0.hindrance == Self.noGates }) {
+        if rows.contains(where: { $0.blocker == Self.noGates }) {
             Console.out("To change this cluster: suanpan cluster restart all --allow-faults\(directory.flag)")
         }
     }
@@ -40,7 +40,7 @@ struct ChaosDoctor: ParsableCommand {
     private static let noGates = "its nodes do not take it"
 
     /// What a cluster lacks for this fault. `nil` = it can be caused.
-    private func hindrance(_ kind: Fault.Kind, _ directory: ClusterDirectory) throws -> String? {
+    private func blocker(_ kind: Fault.Kind, _ directory: ClusterDirectory) throws -> String? {
         guard directory.hasCluster else { return nil }
         let state = try directory.state()
         if try directory.isElsewhere() { return "its nodes run on other machines" }

@@ -2,7 +2,7 @@ import ClearingModel
 
 extension ClientCore {
     /// Why shards decide nothing at the moment, as texts for people. Looks at all routes, so ask once a second at most.
-    public func hindrances(now: MonotonicTime) -> [String] {
+    public func blockers(now: MonotonicTime) -> [String] {
         var leaderless: [ShardID] = []
         var full: Set<NodeID> = []
         var crowded: Set<NodeID> = []
