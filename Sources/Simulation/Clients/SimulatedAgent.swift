@@ -11,7 +11,7 @@ import Wire
 ///   directory: which windows? ──▶ each shard: its report ──▶ central bank settles ──▶ directory: it is settled
 /// ```
 struct SimulatedAgent {
-    typealias Wish = SimulatedWorkload.Wish
+    typealias PaymentRequest = SimulatedWorkload.PaymentRequest
 
     /// What the running program knows.
     private struct Memory {
@@ -22,7 +22,7 @@ struct SimulatedAgent {
         var rows: [SettlementRow] = []
         /// The rows of the next report are known up to this participant.
         var page = ParticipantID.none
-        var pending: [UInt64: Wish] = [:]
+        var pending: [UInt64: PaymentRequest] = [:]
         /// The orders that were sent, and are not decided.
         var sent: Set<TransactionID> = []
         /// Orders of days that the cluster has forgotten. The participant's position tells whether they were accepted.
@@ -30,7 +30,7 @@ struct SimulatedAgent {
         /// The same, by the token of the question.
         var questions: [UInt64: Instruction] = [:]
         /// What the program does once more.
-        var again: [Wish.Kind] = []
+        var again: [PaymentRequest.Kind] = []
         /// It collects the reports also of a window that the central bank has settled.
         var isThorough = false
     }
@@ -89,7 +89,7 @@ struct SimulatedAgent {
     // MARK: Requests
 
     /// The next request; `nil` if there is nothing to do now.
-    mutating func next(_ now: UInt64, day: BusinessDay) -> Wish? {
+    mutating func next(_ now: UInt64, day: BusinessDay) -> PaymentRequest? {
         bank.serve(on: day)
         guard isPrompt || now >= startsAt, memory.pending.count < Self.maximumPending else { return nil }
         if let kind = memory.again.popLast() { return wish(kind, now) }
@@ -109,15 +109,15 @@ struct SimulatedAgent {
         return wish(.submit(order), now)
     }
 
-    private mutating func wish(_ kind: Wish.Kind, _ now: UInt64) -> Wish {
-        let wish = Wish(token: nextToken, kind: kind, at: now, patience: 1_000_000 + random.below(4_000_000))
+    private mutating func wish(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
+        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, patience: 1_000_000 + random.below(4_000_000))
         nextToken += 1
         memory.pending[wish.token] = wish
         return wish
     }
 
     /// The next step towards the settlement of the next window.
-    private var nextStep: Wish.Kind {
+    private var nextStep: PaymentRequest.Kind {
         guard let windows = memory.windows, windows.settled.next < windows.open else { return .windows(nil) }
         let window = windows.settled.next
         if let digest = bank.digest(of: window), !memory.isThorough || memory.hashes.count == shards {
@@ -130,7 +130,7 @@ struct SimulatedAgent {
     // MARK: Replies
 
     /// The request with this token has ended. `nil` if an earlier run of the program has sent it.
-    mutating func ended(_ token: UInt64) -> Wish? {
+    mutating func ended(_ token: UInt64) -> PaymentRequest? {
         guard let wish = memory.pending.removeValue(forKey: token) else { return nil }
         hasDoneStep = true
         if case .position = wish.kind { return wish }
@@ -139,7 +139,7 @@ struct SimulatedAgent {
     }
 
     /// No reply has come. The program looks at the state again.
-    mutating func heardNothing(of wish: Wish, at now: UInt64) {
+    mutating func heardNothing(of wish: PaymentRequest, at now: UInt64) {
         if let order = memory.questions.removeValue(forKey: wish.token) { return memory.forgotten.append(order) }
         memory.windows = nil
         stepsAt = now + 100_000
@@ -197,7 +197,7 @@ struct SimulatedAgent {
     }
 
     /// The position of a participant tells whether an order was accepted before its day was forgotten.
-    mutating func told(_ position: PositionReply, to wish: Wish, on day: BusinessDay) {
+    mutating func told(_ position: PositionReply, to wish: PaymentRequest, on day: BusinessDay) {
         guard let order = memory.questions.removeValue(forKey: wish.token) else { return }
         if position.prefunded == bank[position.participant].prefunded {
             bank.rename(order, on: day)
@@ -217,7 +217,7 @@ extension SimulatedClient {
     }
 
     /// A request of the settlement agent has ended.
-    func agentEnded(_ wish: SimulatedWorkload.Wish, _ result: CallResult, in world: World) {
+    func agentEnded(_ wish: SimulatedWorkload.PaymentRequest, _ result: CallResult, in world: World) {
         switch (wish.kind, result) {
         case (.windows, .reply(.windowReply, let body)):
             guard let reply = body.withUnsafeBytes({ try? WindowReply.decode($0) }) else {

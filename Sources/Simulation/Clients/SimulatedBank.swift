@@ -30,7 +30,7 @@ struct SimulatedBank {
     private var changesAt: UInt64 = 0
     /// Answers, and when to send them.
     private var planned: [(answer: Instruction, at: UInt64)] = []
-    private var pending: [UInt64: SimulatedWorkload.Wish] = [:]
+    private var pending: [UInt64: SimulatedWorkload.PaymentRequest] = [:]
     private var nextToken: UInt64 = 1
     /// A place before the oldest question that it has not answered.
     private var cursor: FeedCursor
@@ -107,18 +107,18 @@ struct SimulatedBank {
     // MARK: Answers
 
     /// The next answer that is due; `nil` if there is none.
-    mutating func next(_ now: UInt64) -> SimulatedWorkload.Wish? {
+    mutating func next(_ now: UInt64) -> SimulatedWorkload.PaymentRequest? {
         guard pending.count < Self.maximumPending,
             let place = planned.firstIndex(where: { isPrompt || $0.at <= now })
         else { return nil }
         let answer = planned.remove(at: place).answer
-        let wish = SimulatedWorkload.Wish(token: nextToken, kind: .submit(answer), at: now, patience: 5_000_000)
+        let wish = SimulatedWorkload.PaymentRequest(token: nextToken, kind: .submit(answer), at: now, patience: 5_000_000)
         nextToken += 1
         pending[wish.token] = wish
         return wish
     }
 
-    mutating func ended(_ token: UInt64) -> SimulatedWorkload.Wish? { pending.removeValue(forKey: token) }
+    mutating func ended(_ token: UInt64) -> SimulatedWorkload.PaymentRequest? { pending.removeValue(forKey: token) }
 
     /// An answer has ended. Without a reply the bank sends it again.
     mutating func learned(_ result: RecordResult, of answer: Instruction, at now: UInt64) {

@@ -10,7 +10,7 @@ extension SimulatedClient {
 
     /// Sends what the workload, the bank or the settlement agent wants to send in this tick.
     func submitMore(in world: World) {
-        while core.hasRoom, let wish = nextWish(in: world) {
+        while core.hasRoom, let wish = nextRequest(in: world) {
             world.trace.add(.submitted, at: world.now, node: number, wish.token)
             switch wish.kind {
             case .submit(let instruction):
@@ -43,7 +43,7 @@ extension SimulatedClient {
         }
     }
 
-    private func nextWish(in world: World) -> SimulatedWorkload.Wish? {
+    private func nextRequest(in world: World) -> SimulatedWorkload.PaymentRequest? {
         if bank != nil { return bank!.next(world.now) }
         if agent != nil { return agent!.next(world.now, day: world.day) }
         if hostile != nil {
@@ -56,7 +56,7 @@ extension SimulatedClient {
     }
 
     /// The wish whose request has this token; `nil` if the program has ended since.
-    private func ended(_ token: UInt64) -> SimulatedWorkload.Wish? {
+    private func ended(_ token: UInt64) -> SimulatedWorkload.PaymentRequest? {
         if bank != nil { return bank!.ended(token) }
         if agent != nil { return agent!.ended(token) }
         return workload.ended(token)
@@ -127,7 +127,7 @@ extension SimulatedClient {
         }
     }
 
-    private func told(_ id: TransactionID, _ body: [UInt8], _ wish: SimulatedWorkload.Wish, in world: World) {
+    private func told(_ id: TransactionID, _ body: [UInt8], _ wish: SimulatedWorkload.PaymentRequest, in world: World) {
         let decision = body.withUnsafeBytes { raw in
             (try? Decisions.decode(raw)).flatMap { $0.count == 1 ? $0[0] : nil }
         }

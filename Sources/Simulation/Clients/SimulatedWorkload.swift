@@ -38,7 +38,7 @@ final class RecentPayments {
 /// again about every payment whose final outcome it does not know.
 struct SimulatedWorkload {
     /// A request that the client wants to send.
-    struct Wish {
+    struct PaymentRequest {
         enum Kind {
             case submit(Instruction)
             case query(TransactionID)
@@ -61,7 +61,7 @@ struct SimulatedWorkload {
     private var lastTime: UInt64 = 0
     /// Payments that are due according to the rate, in millionths of a payment.
     private var owed: UInt64 = 0
-    private var pending: [UInt64: Wish] = [:]
+    private var pending: [UInt64: PaymentRequest] = [:]
     let recent: RecentPayments
     /// Records that belong to the one that was made last. They leave at once.
     var companions: Deque<Instruction> = []
@@ -114,7 +114,7 @@ struct SimulatedWorkload {
     /// The next request at this time; `nil` if there is none.
     ///
     /// - Parameter clock: milliseconds since midnight of the business day.
-    mutating func next(_ now: UInt64, day: BusinessDay, clock: UInt32) -> Wish? {
+    mutating func next(_ now: UInt64, day: BusinessDay, clock: UInt32) -> PaymentRequest? {
         (self.day, self.clock) = (day, clock)
         if lastTime == 0 { lastTime = now }
         owed += (now - lastTime) * UInt64(parameters.rate) * surge / UInt64(parameters.clients)
@@ -137,7 +137,7 @@ struct SimulatedWorkload {
         return make(now)
     }
 
-    private mutating func make(_ now: UInt64) -> Wish {
+    private mutating func make(_ now: UInt64) -> PaymentRequest {
         switch random.below(100) {
         case 0..<4: if let again = recall() { return wish(.submit(again), now) }
         case 4..<6:
@@ -230,29 +230,29 @@ struct SimulatedWorkload {
 
     mutating func recall() -> Instruction? { recent.sent.recall(&random) }
 
-    private mutating func wish(_ kind: Wish.Kind, _ now: UInt64) -> Wish {
+    private mutating func wish(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
         if case .submit(let instruction) = kind { recent.sent.add(instruction) }
         // Most clients wait long. Some give up early, and later want to know the outcome.
         let patience = random.oneIn(10) ? 1_000 + random.below(300_000) : 5_000_000 + random.below(10_000_000)
         return keep(kind, now, patience)
     }
 
-    mutating func keep(_ kind: Wish.Kind, _ now: UInt64, _ patience: UInt64) -> Wish {
-        let wish = Wish(token: nextToken, kind: kind, at: now, patience: patience)
+    mutating func keep(_ kind: PaymentRequest.Kind, _ now: UInt64, _ patience: UInt64) -> PaymentRequest {
+        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, patience: patience)
         nextToken += 1
         pending[wish.token] = wish
         return wish
     }
 
     /// Asks again about an unknown payment: sends it again, or has it voided.
-    private mutating func settle(_ now: UInt64) -> Wish? {
+    private mutating func settle(_ now: UInt64) -> PaymentRequest? {
         guard let instruction = unresolved.popFirst() else { return nil }
         let again = random.oneIn(4) ? Self.void(instruction) : instruction
         return keep(.submit(again), now, 5_000_000)
     }
 
     /// Asks again about a reserved payment: looks it up, sends it again, or cancels it.
-    private mutating func remind(_ now: UInt64) -> Wish? {
+    private mutating func remind(_ now: UInt64) -> PaymentRequest? {
         while let (payment, at) = reminders.first, at <= now {
             reminders.removeFirst()
             guard reserved.contains(payment.id) else { continue }
@@ -272,7 +272,7 @@ struct SimulatedWorkload {
         reminders.append((payment, now + (isSettling ? 200_000 : 300_000 + random.below(1_200_000))))
     }
 
-    mutating func ended(_ token: UInt64) -> Wish? { pending.removeValue(forKey: token) }
+    mutating func ended(_ token: UInt64) -> PaymentRequest? { pending.removeValue(forKey: token) }
 
     /// A submitted instruction has ended. If that was not final, the client asks again.
     mutating func learned(_ result: RecordResult, of instruction: Instruction, at now: UInt64) {
