@@ -8,32 +8,32 @@ public struct ChaosSummary: Sendable {
     public struct Run: Sendable {
         /// `nil` = the schedule was not drawn.
         public let seed: UInt64?
-        public let verdict: Judgement.Verdict
+        public let verdict: Evaluation.Verdict
         /// Why the run is not valid.
         public let reasons: [String]
         /// The directory of the run.
         public let directory: String
         /// `seed 7`, or `run 3` without a seed.
         fileprivate let name: String
-        fileprivate let rows: [Judgement.Row]
+        fileprivate let rows: [Evaluation.Row]
     }
 
     public private(set) var runs: [Run] = []
 
     public init() {}
 
-    public mutating func add(_ judgement: Judgement, in directory: String) {
-        let seed = judgement.run.seed
-        let findings = judgement.findings.filter { seed == nil || !$0.isIdle }
+    public mutating func add(_ evaluation: Evaluation, in directory: String) {
+        let seed = evaluation.run.seed
+        let findings = evaluation.findings.filter { seed == nil || !$0.isIdle }
         runs.append(
             Run(
                 seed: seed, verdict: findings.first?.verdict ?? .valid, reasons: findings.map(\.sentence),
-                directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: judgement.rows))
+                directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: evaluation.rows))
     }
 
     /// The worst of all runs. `unknown` if there was none.
-    public var verdict: Judgement.Verdict {
-        Judgement.Verdict.allCases.first { verdict in runs.contains { $0.verdict == verdict } } ?? .unknown
+    public var verdict: Evaluation.Verdict {
+        Evaluation.Verdict.allCases.first { verdict in runs.contains { $0.verdict == verdict } } ?? .unknown
     }
 
     /// The summary for people. A line has fewer than 80 columns, unless a path alone is longer.
@@ -44,14 +44,14 @@ public struct ChaosSummary: Sendable {
 
     /// `100 runs: 98 valid, 1 unknown, 1 failed`
     private var counts: String {
-        let verdicts = Judgement.Verdict.allCases.reversed().compactMap { verdict -> String? in
+        let verdicts = Evaluation.Verdict.allCases.reversed().compactMap { verdict -> String? in
             let count = runs.count { $0.verdict == verdict }
             return count == 0 ? nil : "\(count.grouped) \(verdict.rawValue)"
         }
         return "\(runs.count.counted("run")): \(verdicts.joined(separator: ", "))\n"
     }
 
-    private var kinds: [(kind: Fault.Kind, rows: [Judgement.Row])] {
+    private var kinds: [(kind: Fault.Kind, rows: [Evaluation.Row])] {
         let rows = runs.flatMap(\.rows)
         return Fault.Kind.allCases.map { kind in (kind: kind, rows: rows.filter { $0.kind == kind }) }
             .filter { !$0.rows.isEmpty }
@@ -65,14 +65,14 @@ public struct ChaosSummary: Sendable {
             ["fault", "struck", "idle", "shards", "outage", "interval", "outage"],
         ]
         let cells = kinds.map { kind, rows -> [String] in
-            let outages = Judgement.Outages(rows.map(\.figures.values))
+            let outages = Evaluation.Outages(rows.map(\.figures.values))
             let interval = outages.medianInterval.map {
-                "\(Judgement.Outages.text($0.lower, unit: "")) to \(Judgement.Outages.text($0.upper))"
+                "\(Evaluation.Outages.text($0.lower, unit: "")) to \(Evaluation.Outages.text($0.upper))"
             }
             return [
                 kind.rawValue, rows.filter(\.hasStruck).count.grouped, rows.filter(\.isIdle).count.grouped,
-                outages.values.count.grouped, Judgement.Outages.text(outages.median), interval ?? "-",
-                Judgement.Outages.text(outages.longest),
+                outages.values.count.grouped, Evaluation.Outages.text(outages.median), interval ?? "-",
+                Evaluation.Outages.text(outages.longest),
             ]
         }
         return Table(rows: headings + cells, right: Array(1...6)).text
@@ -82,8 +82,8 @@ public struct ChaosSummary: Sendable {
     private var rates: String {
         kinds.flatMap { kind, rows -> [String] in
             var lines: [String] = []
-            if let p99 = Judgement.Outages(rows.map(\.figures.values)).p99 {
-                lines.append("\(kind.rawValue): 99% of the outages took at most \(Judgement.Outages.text(p99)).\n")
+            if let p99 = Evaluation.Outages(rows.map(\.figures.values)).p99 {
+                lines.append("\(kind.rawValue): 99% of the outages took at most \(Evaluation.Outages.text(p99)).\n")
             }
             // The rule of three: after n trials without a failure, the rate is below 3/n at 95%.
             if let count = flawless(kind), count >= 10 {
@@ -115,7 +115,7 @@ public struct ChaosSummary: Sendable {
 
     /// The runs that are not valid, the worst first.
     private var problems: String {
-        Judgement.Verdict.allCases.filter { $0 != .valid }.flatMap { verdict in
+        Evaluation.Verdict.allCases.filter { $0 != .valid }.flatMap { verdict in
             runs.filter { $0.verdict == verdict }.map { run -> String in
                 let report = "\(run.directory)/report.html".shellWord
                 let lines = ["\(run.name): \(verdict.rawValue)"] + (run.reasons + [report]).map { "  \($0)" }

@@ -8,11 +8,11 @@ import Text
 ///     timelines   payments, latency and nodes of both runs. All axes have the same ends
 ///     outages     a dot for each outage, by kind of fault and by run
 public enum ComparisonPage {
-    public static func html(_ first: Judgement, _ second: Judgement) -> String {
+    public static func html(_ first: Evaluation, _ second: Evaluation) -> String {
         let (one, other) = (first.run.name, second.run.name)
         let title = one == other ? "Two runs of \(one)" : "\(one) and \(other)"
         let frame = ReportPage.Frame([first.run, second.run])
-        let outages = ReportPage.outages([(name: "first", judgement: first), (name: "second", judgement: second)])
+        let outages = ReportPage.outages([(name: "first", evaluation: first), (name: "second", evaluation: second)])
         let body: Markup = """
             <h1>\(title)</h1>
             \(figures(first, second))\(timeline("First run", first.run, frame))\
@@ -21,17 +21,17 @@ public enum ComparisonPage {
         return Page(title: title, body: body).html
     }
 
-    private static func figures(_ first: Judgement, _ second: Judgement) -> Markup {
+    private static func figures(_ first: Evaluation, _ second: Evaluation) -> Markup {
         var table = SideBySide("", "first run", "second run")
         table.add("verdict", verdict(first), verdict(second))
         for (one, other) in zip(conditions(of: first.run), conditions(of: second.run)) {
             table.add(condition: one.name, one.text, other.text)
         }
-        func add(_ name: String, _ aim: Change.Aim, _ text: (Double) -> String, _ figure: (Judgement) -> Double?) {
+        func add(_ name: String, _ aim: Change.Aim, _ text: (Double) -> String, _ figure: (Evaluation) -> Double?) {
             table.add(figure: name, figure(first), figure(second), aim: aim, text: text)
         }
-        add("accepted a second", .high, Readable.whole) { judgement in
-            Double(judgement.run.accepted) / max(ReportPage.length(of: judgement.run), 1)
+        add("accepted a second", .high, Readable.whole) { evaluation in
+            Double(evaluation.run.accepted) / max(ReportPage.length(of: evaluation.run), 1)
         }
         add("lost payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.lost) } }
         add("duplicated payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.duplicated) } }
@@ -39,8 +39,8 @@ public enum ComparisonPage {
         add("late payments", .low, Readable.whole) { Double($0.run.tenths.map(\.late).reduce(0, +)) }
         add("median outage of a shard", .low, Readable.milliseconds) { $0.outages.median }
         add("longest outage of a shard", .low, Readable.milliseconds) { $0.outages.longest }
-        add("longest time until payments were calm", .low, Readable.seconds) { judgement in
-            judgement.rows.filter(\.hasStruck).map { $0.calmAfter ?? .infinity }.max()
+        add("longest time until payments were calm", .low, Readable.seconds) { evaluation in
+            evaluation.rows.filter(\.hasStruck).map { $0.calmAfter ?? .infinity }.max()
         }
         return """
             \(table.markup)<p class='soft'>Figures that differ by up to a third count as the same. Outages differ from \
@@ -49,9 +49,9 @@ public enum ComparisonPage {
             """
     }
 
-    private static func verdict(_ judgement: Judgement) -> Markup {
-        let reasons: [Markup] = judgement.reasons.map { "<p class='soft'>\($0)</p>" }
-        return "\(Mark.verdict(judgement.verdict.rawValue))\(reasons)"
+    private static func verdict(_ evaluation: Evaluation) -> Markup {
+        let reasons: [Markup] = evaluation.reasons.map { "<p class='soft'>\($0)</p>" }
+        return "\(Mark.verdict(evaluation.verdict.rawValue))\(reasons)"
     }
 
     /// What must be the same, so that the figures can be compared.
@@ -82,7 +82,7 @@ public enum ComparisonPage {
     }
 }
 
-extension Judgement {
+extension Evaluation {
     /// The outages of all faults.
     fileprivate var outages: Outages { Outages(rows.map(\.figures.values)) }
 }

@@ -12,8 +12,8 @@ extension ReportPage {
     }
 
     /// What the verdict rests on, and what it says nothing about.
-    static func checks(_ run: RunRecord, _ judgement: Judgement) -> Markup {
-        let all = checksOfPayments(run) + checksOfFaults(run, judgement)
+    static func checks(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
+        let all = checksOfPayments(run) + checksOfFaults(run, evaluation)
         let rows: [Markup] = all.map { check -> Markup in
             let look = check.isGood.map { $0 ? "good" : "bad" } ?? "soft"
             return "<tr><td>\(check.what)</td><td>\(check.howOften)</td><td class='\(look)'>\(check.result)</td></tr>\n"
@@ -29,7 +29,7 @@ extension ReportPage {
             <table>
             <tr><th>rule</th><th>checked for</th><th>result</th></tr>
             \(rows)</table>
-            \(problems)\(certainty(judgement))</div>
+            \(problems)\(certainty(evaluation))</div>
             <div>
             <h2>What was not tested</h2>
             <ul>
@@ -73,8 +73,8 @@ extension ReportPage {
         return checks
     }
 
-    private static func checksOfFaults(_ run: RunRecord, _ judgement: Judgement) -> [Check] {
-        let struck = judgement.rows.filter(\.hasStruck).count
+    private static func checksOfFaults(_ run: RunRecord, _ evaluation: Evaluation) -> [Check] {
+        let struck = evaluation.rows.filter(\.hasStruck).count
         var checks = [
             Check(
                 what: "Every fault meets payments.", howOften: run.faults.count.counted("fault"),
@@ -82,7 +82,7 @@ extension ReportPage {
         ]
         for kind in Fault.Kind.allCases {
             guard let limit = run.limits[kind.rawValue] else { continue }
-            let rows = judgement.rows.filter { $0.kind == kind && $0.hasStruck }
+            let rows = evaluation.rows.filter { $0.kind == kind && $0.hasStruck }
             if let seconds = limit.outage {
                 let outages = rows.flatMap(\.figures.values)
                 checks.append(
@@ -105,9 +105,9 @@ extension ReportPage {
     }
 
     /// How little a few faults prove.
-    private static func certainty(_ judgement: Judgement) -> Markup {
-        let count = judgement.rows.filter(\.hasStruck).count
-        guard judgement.verdict == .valid, count > 3 else { return "" }
+    private static func certainty(_ evaluation: Evaluation) -> Markup {
+        let count = evaluation.rows.filter(\.hasStruck).count
+        guard evaluation.verdict == .valid, count > 3 else { return "" }
         // No failure in n tries: with 95% certainty, fewer than 3 in n fail.
         return """
             <p class='soft'>\(count) faults did no harm. So, with 95% certainty, fewer than \(300 / count)% of such \

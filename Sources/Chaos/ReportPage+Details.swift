@@ -3,7 +3,7 @@ import Text
 
 extension ReportPage {
     /// What a fault's row shows after a click on it. Takes about `room` bytes at most.
-    static func details(_ row: Judgement.Row, _ run: RunRecord, room: Int) -> Markup {
+    static func details(_ row: Evaluation.Row, _ run: RunRecord, room: Int) -> Markup {
         let sentences: [Markup] = facts(row).map { "<p>\($0)</p>\n" }
         let text: Markup = "\(sentences)"
         let rest = room - text.size
@@ -11,7 +11,7 @@ extension ReportPage {
         return "\(text)\(drawing)\(logs(around: row.fault, run, room: rest - drawing.size))"
     }
 
-    private static func facts(_ row: Judgement.Row) -> [String] {
+    private static func facts(_ row: Evaluation.Row) -> [String] {
         if case .notCaused(let why) = row.effect { return ["The fault was not caused: \(why)."] }
         let fault = row.fault
         let end = fault.end.map { "ended at \(Readable.seconds($0))" } ?? "never ended"

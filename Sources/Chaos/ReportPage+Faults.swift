@@ -4,10 +4,10 @@ import Text
 
 extension ReportPage {
     /// The table of the faults. All rows together take about `room` bytes.
-    static func faults(_ run: RunRecord, _ judgement: Judgement, room: Int) -> Markup {
+    static func faults(_ run: RunRecord, _ evaluation: Evaluation, room: Int) -> Markup {
         guard !run.faults.isEmpty else { return "<h2>Faults</h2>\n<p>This run had no faults.</p>\n" }
         let share = room / run.faults.count
-        let rows: [Markup] = judgement.rows.map { row -> Markup in
+        let rows: [Markup] = evaluation.rows.map { row -> Markup in
             let summary = cells(row)
             let story = details(row, run, room: share - summary.size)
             return """
@@ -17,7 +17,7 @@ extension ReportPage {
 
                 """
         }
-        let overlap: Markup = judgement.overlap.map { "<p class='soft'>\($0)</p>\n" } ?? ""
+        let overlap: Markup = evaluation.overlap.map { "<p class='soft'>\($0)</p>\n" } ?? ""
         return """
             <h2>Faults</h2>
             <p class='soft'>A click on a fault shows the five seconds around it, and what the nodes logged.</p>
@@ -28,7 +28,7 @@ extension ReportPage {
             """
     }
 
-    private static func cells(_ row: Judgement.Row) -> Markup {
+    private static func cells(_ row: Evaluation.Row) -> Markup {
         let numbers: [Markup] = figures(of: row).map { "<span>\($0)</span>" }
         return """
             <span>\(row.number)</span><span>\(row.text) <span class='soft'>\(row.fault.way)</span></span>\
@@ -36,7 +36,7 @@ extension ReportPage {
             """
     }
 
-    private static func effect(of row: Judgement.Row) -> Markup {
+    private static func effect(of row: Evaluation.Row) -> Markup {
         switch row.effect {
         case .struck: "yes"
         case .idle: "<b class='doubt'>IDLE</b>"
@@ -44,7 +44,7 @@ extension ReportPage {
         }
     }
 
-    private static func figures(of row: Judgement.Row) -> [String] {
+    private static func figures(of row: Evaluation.Row) -> [String] {
         guard row.hasStruck else { return ["–", "–", "–", "–", "–", "–"] }
         let healing = row.isNeverCalmAfterEnd ? "never" : row.calmAfterHealing.map(Readable.seconds)
         return [
@@ -57,16 +57,16 @@ extension ReportPage {
     /// The outages of each kind of fault.
     ///
     /// - Parameter runs: if there are several, each needs a name.
-    static func outages(_ runs: [(name: String, judgement: Judgement)]) -> Markup {
+    static func outages(_ runs: [(name: String, evaluation: Evaluation)]) -> Markup {
         let rows = Fault.Kind.allCases.flatMap { kind -> [DotChart.Row] in
             runs.compactMap { run -> DotChart.Row? in
-                let struck = run.judgement.rows.filter { $0.kind == kind && $0.hasStruck }
-                let outages = Judgement.Outages(struck.map(\.figures.values))
+                let struck = run.evaluation.rows.filter { $0.kind == kind && $0.hasStruck }
+                let outages = Evaluation.Outages(struck.map(\.figures.values))
                 guard let median = outages.median else { return nil }
                 let name = runs.count == 1 ? kind.rawValue : "\(kind.rawValue), \(run.name)"
                 var row = DotChart.Row(name, outages.values, median: median)
                 row.interval = outages.medianInterval.map { $0.lower...$0.upper }
-                row.limit = run.judgement.run.limits[kind.rawValue]?.outage.map { $0 * 1_000 }
+                row.limit = run.evaluation.run.limits[kind.rawValue]?.outage.map { $0 * 1_000 }
                 return row
             }
         }

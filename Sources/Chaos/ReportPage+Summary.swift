@@ -4,13 +4,13 @@ import Text
 
 extension ReportPage {
     /// The first screen: the answer, and how to get it again.
-    static func summary(_ run: RunRecord, _ judgement: Judgement) -> Markup {
-        let answers = judgement.verdict == .valid ? [answer(run)] : judgement.reasons.map(sentence)
+    static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
+        let answers = evaluation.verdict == .valid ? [answer(run)] : evaluation.reasons.map(sentence)
         let lead: [Markup] = answers.map { "<p class='lead'>\($0)</p>\n" }
         let about: Markup = run.about.isEmpty ? "" : "<p class='soft'>\(run.about)</p>\n"
-        let numbers: [Markup] = figures(run, judgement).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
+        let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         return """
-            <h1>\(Mark.verdict(judgement.verdict.rawValue)) \(run.name)</h1>
+            <h1>\(Mark.verdict(evaluation.verdict.rawValue)) \(run.name)</h1>
             \(lead)\(about)<code class='command'>\(run.command)</code>
             <p class='soft'>\(setting(run))</p>
             <div class='figures'>
@@ -41,12 +41,12 @@ extension ReportPage {
         return facts.joined(separator: " · ")
     }
 
-    private static func figures(_ run: RunRecord, _ judgement: Judgement) -> [(value: String, name: String)] {
+    private static func figures(_ run: RunRecord, _ evaluation: Evaluation) -> [(value: String, name: String)] {
         let lost = run.audit?.lost.grouped ?? "?"
         let duplicated = run.audit?.duplicated.grouped ?? "?"
         let late = run.tenths.reduce(0) { $0 + $1.late }
-        let longest = judgement.rows.compactMap(\.figures.longest).max()
-        let struck = judgement.rows.filter(\.hasStruck).count
+        let longest = evaluation.rows.compactMap(\.figures.longest).max()
+        let struck = evaluation.rows.filter(\.hasStruck).count
         return [
             (value: run.accepted.grouped, name: "accepted of \(run.sent.grouped) payments"),
             (value: lost, name: "lost"), (value: duplicated, name: "duplicated"),

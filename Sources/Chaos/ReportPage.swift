@@ -11,12 +11,12 @@ public enum ReportPage {
     /// In bytes. A report must stay below 500,000. The details of the faults take what the other parts leave.
     private static let room = 480_000
 
-    public static func html(_ run: RunRecord, _ judgement: Judgement) -> String {
-        let title = "\(judgement.verdict.rawValue): \(run.name)"
-        let top: Markup = "\(summary(run, judgement))\(timeline(run))"
-        let bottom: Markup = "\(outages([(run.name, judgement)]))\(checks(run, judgement))"
+    public static func html(_ run: RunRecord, _ evaluation: Evaluation) -> String {
+        let title = "\(evaluation.verdict.rawValue): \(run.name)"
+        let top: Markup = "\(summary(run, evaluation))\(timeline(run))"
+        let bottom: Markup = "\(outages([(run.name, evaluation)]))\(checks(run, evaluation))"
         let rest = room - Page(title: title, body: "\(top)\(bottom)").html.utf8.count
-        let middle = faults(run, judgement, room: rest)
+        let middle = faults(run, evaluation, room: rest)
         return Page(title: title, body: "\(top)\(middle)\(bottom)").html
     }
 

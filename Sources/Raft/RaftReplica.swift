@@ -205,7 +205,7 @@ public struct RaftReplica: Sendable {
     }
 
     /// Judges no other replica at this moment, because their messages may still be unread.
-    public mutating func holdJudgement(_ now: MonotonicTime) {
+    public mutating func holdEvaluation(_ now: MonotonicTime) {
         judgeAfter = max(judgeAfter, now + MonotonicTime.Span(nanoseconds: 1))
     }
 

@@ -43,7 +43,7 @@ struct ReportCommand: ParsableCommand {
                     + "'suanpan chaos run', or two results of 'suanpan bench --json'")
         }
         let records = try runs.map { try RunFolder(path: $0).read() }
-        let judgements = records.map { Judgement($0) }
+        let judgements = records.map { Evaluation($0) }
         return records.count == 1
             ? ReportPage.html(records[0], judgements[0]) : ComparisonPage.html(judgements[0], judgements[1])
     }

@@ -5,12 +5,12 @@ import Testing
 
 struct ComparisonPageTests {
     private func page(_ first: RunRecord, _ second: RunRecord) -> String {
-        ComparisonPage.html(Judgement(first), Judgement(second))
+        ComparisonPage.html(Evaluation(first), Evaluation(second))
     }
 
     @Test func betterAndWorse() {
-        let quick = JudgementSample.run([JudgementSample.fault(outages: [50])])
-        var slow = JudgementSample.run([JudgementSample.fault(outages: [900])])
+        let quick = EvaluationSample.run([EvaluationSample.fault(outages: [50])])
+        var slow = EvaluationSample.run([EvaluationSample.fault(outages: [900])])
         slow.audit?.lost = 2
         slow.machine = "another"
         let html = page(quick, slow)

@@ -6,7 +6,7 @@ import Testing
 struct ReportPageTests {
     private func page(_ sample: ReportSample) -> String {
         let record = sample.record
-        return ReportPage.html(record, Judgement(record))
+        return ReportPage.html(record, Evaluation(record))
     }
 
     @Test(arguments: [1, 3, 9])
@@ -39,14 +39,14 @@ struct ReportPageTests {
         record.leaderSpans = []
         record.nodeSpans = []
         record.audit = nil
-        #expect(PageTags.problems(ofReport: ReportPage.html(record, Judgement(record))) == [])
+        #expect(PageTags.problems(ofReport: ReportPage.html(record, Evaluation(record))) == [])
     }
 
     @Test func aFaultThatWasNotCausedSaysWhy() {
         var record = ReportSample(faults: 2).record
         record.faults[1].failure = "node 2 does not run"
         record.faults[1].shards = []
-        #expect(ReportPage.html(record, Judgement(record)).contains("The fault was not caused: node 2 does not run"))
+        #expect(ReportPage.html(record, Evaluation(record)).contains("The fault was not caused: node 2 does not run"))
     }
 
     /// Writes a page to look at: `SUANPAN_REPORT_SAMPLE=/tmp/report.html make test`.

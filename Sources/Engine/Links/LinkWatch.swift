@@ -21,7 +21,7 @@ struct LinkWatch {
     }
 
     /// Judges nobody at this moment, because messages from peers may still be unread.
-    mutating func holdJudgement(_ now: MonotonicTime) {
+    mutating func holdEvaluation(_ now: MonotonicTime) {
         judgesAfter = max(judgesAfter, now + MonotonicTime.Span(nanoseconds: 1))
     }
 

@@ -85,14 +85,14 @@ struct ChaosCheck: ParsableCommand {
             """)
     @Argument(help: "The directory of the run, which 'suanpan chaos run' has made.", completion: .directory)
     var directory: String
-    @OptionGroup var output: JudgementOutput
+    @OptionGroup var output: EvaluationOutput
 
     func run() throws {
         try output.check()
         let folder = RunFolder(path: directory)
         let record = try folder.read()
-        let judgement = Judgement(record)
-        try output.write(record, judgement, folder)
-        if judgement.exitCode != ExitStatus.ok { throw ExitCode(judgement.exitCode) }
+        let evaluation = Evaluation(record)
+        try output.write(record, evaluation, folder)
+        if evaluation.exitCode != ExitStatus.ok { throw ExitCode(evaluation.exitCode) }
     }
 }

@@ -30,7 +30,7 @@ struct ChaosRunCommand: ParsableCommand {
     @Option(help: "A new directory for the results. Default: chaos/DATE-TIME-NAME", completion: .directory)
     var out: String?
     @Flag(help: "Keep the cluster and the list of all payments, even if the run is valid.") var keep = false
-    @OptionGroup var output: JudgementOutput
+    @OptionGroup var output: EvaluationOutput
 
     func run() throws {
         if let count {
@@ -46,9 +46,9 @@ struct ChaosRunCommand: ParsableCommand {
         if let count { return try runSeries(of: count, from: seed) }
         let end = try run(scenario, seed: seed) { Console.note($0) }
         let flag = scenario.cluster == nil ? location.directory.flag : ""
-        try output.write(end.record, end.judgement, end.folder, flag: flag)
+        try output.write(end.record, end.evaluation, end.folder, flag: flag)
         if end.record.interrupted { throw ExitCode(ExitStatus.interrupted) }
-        if end.judgement.exitCode != ExitStatus.ok { throw ExitCode(end.judgement.exitCode) }
+        if end.evaluation.exitCode != ExitStatus.ok { throw ExitCode(end.evaluation.exitCode) }
     }
 
     private func runSeries(of count: Int, from first: UInt64) throws {
@@ -60,8 +60,8 @@ struct ChaosRunCommand: ParsableCommand {
             do {
                 let end = try run(try scenario(seed: seed), seed: seed) { _ in }
                 if end.record.interrupted { break }
-                summary.add(end.judgement, in: end.folder.path)
-                let longest = end.judgement.rows.flatMap(\.outages).max().map { ", longest outage \(Int($0)) ms" }
+                summary.add(end.evaluation, in: end.folder.path)
+                let longest = end.evaluation.rows.flatMap(\.outages).max().map { ", longest outage \(Int($0)) ms" }
                 Console.note("\(name): \(summary.runs.last?.verdict.rawValue ?? "")\(longest ?? "")")
             } catch LaunchError.interrupted {
                 break
@@ -86,7 +86,7 @@ struct ChaosRunCommand: ParsableCommand {
 
     struct End {
         let record: RunRecord
-        let judgement: Judgement
+        let evaluation: Evaluation
         let folder: RunFolder
     }
 
@@ -102,20 +102,20 @@ struct ChaosRunCommand: ParsableCommand {
                 let record = try run.run(
                     journal: folder.journal, command: "suanpan chaos run \(folder.scenario.shellWord)\(flag)",
                     seed: file == nil ? seed : nil)
-                let judgement = Judgement(record)
+                let evaluation = Evaluation(record)
                 try folder.write(record)
                 try LoadSetup.write(run.scenario.yaml, to: folder.scenario)
-                try LoadSetup.write(ReportPage.html(record, judgement), to: folder.report)
+                try LoadSetup.write(ReportPage.html(record, evaluation), to: folder.report)
                 // The data of many clusters would fill the disk. Only a failure is worth that.
-                let isFailure = judgement.verdict == .failed
-                let isWrong = count != nil || record.interrupted ? isFailure : judgement.verdict != .valid
+                let isFailure = evaluation.verdict == .failed
+                let isWrong = count != nil || record.interrupted ? isFailure : evaluation.verdict != .valid
                 if keep || isWrong {
                     Console.note("kept: journal and cluster of this run in \(folder.path)")
                 } else {
                     try cluster.remove()
                     folder.removeTraces()
                 }
-                return End(record: record, judgement: judgement, folder: folder)
+                return End(record: record, evaluation: evaluation, folder: folder)
             } catch {
                 try? cluster.stop()
                 if Interrupts.count > 0 { try? cluster.remove() }

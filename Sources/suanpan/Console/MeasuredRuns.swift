@@ -33,7 +33,7 @@ final class MeasuredRuns: Sendable {
         }
         if let file = Self.benchFile(name) { return BenchPage.html(file) }
         let record = try Self.folder(name).read()
-        return ReportPage.html(record, Judgement(record))
+        return ReportPage.html(record, Evaluation(record))
     }
 
     /// `nil` if the file has something else.
@@ -55,6 +55,6 @@ final class MeasuredRuns: Sendable {
     /// `nil` while the run lasts, and if it has measured nothing.
     private static func chaosRun(_ name: String) -> MeasuredRun? {
         guard let record = try? folder(name).read() else { return nil }
-        return MeasuredRun(name: name, verdict: Judgement(record).verdict.rawValue, started: record.started)
+        return MeasuredRun(name: name, verdict: Evaluation(record).verdict.rawValue, started: record.started)
     }
 }

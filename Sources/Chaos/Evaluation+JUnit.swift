@@ -1,4 +1,4 @@
-extension Judgement {
+extension Evaluation {
     /// The result as JUnit XML, which CI systems read: one test case for each fault, and one for the books and
     /// everything else that concerns the whole run. An idle fault is a skipped test.
     public var junit: String {

@@ -4,8 +4,8 @@ import CommandSupport
 import LocalCluster
 import Text
 
-/// Where the judgement of a run goes.
-struct JudgementOutput: ParsableArguments {
+/// Where the evaluation of a run goes.
+struct EvaluationOutput: ParsableArguments {
     @Option(help: "Also write the report, a page of HTML, to this file.", completion: .file(extensions: ["html"]))
     var report: String?
     @Option(help: "Write the verdict to this file as JUnit, for CI.", completion: .file(extensions: ["xml"]))
@@ -24,22 +24,22 @@ struct JudgementOutput: ParsableArguments {
     }
 
     /// - Parameter flag: what a repetition needs to find the cluster.
-    func write(_ run: RunRecord, _ judgement: Judgement, _ folder: RunFolder, flag: String = "") throws {
-        if let report { try LoadSetup.write(ReportPage.html(run, judgement), to: report) }
-        if let junit { try LoadSetup.write(judgement.junit, to: junit) }
-        if let markdown { try LoadSetup.write(judgement.markdown, to: markdown) }
-        Console.out(json ? Self.object(run, judgement, folder).json : judgement.text(in: folder.path, flag: flag))
+    func write(_ run: RunRecord, _ evaluation: Evaluation, _ folder: RunFolder, flag: String = "") throws {
+        if let report { try LoadSetup.write(ReportPage.html(run, evaluation), to: report) }
+        if let junit { try LoadSetup.write(evaluation.junit, to: junit) }
+        if let markdown { try LoadSetup.write(evaluation.markdown, to: markdown) }
+        Console.out(json ? Self.object(run, evaluation, folder).json : evaluation.text(in: folder.path, flag: flag))
     }
 
-    private static func object(_ run: RunRecord, _ judgement: Judgement, _ folder: RunFolder) -> JSONObject {
-        let faults = judgement.rows.map { row -> JSONObject in
+    private static func object(_ run: RunRecord, _ evaluation: Evaluation, _ folder: RunFolder) -> JSONObject {
+        let faults = evaluation.rows.map { row -> JSONObject in
             [
                 "number": row.number, "text": row.text, "struck": row.hasStruck, "outagesMs": row.outages,
                 "calmAfterSeconds": row.calmAfter, "calmAfterHealingSeconds": row.calmAfterHealing, "late": row.late,
             ]
         }
         return [
-            "verdict": judgement.verdict.rawValue, "reasons": judgement.reasons, "directory": folder.path,
+            "verdict": evaluation.verdict.rawValue, "reasons": evaluation.reasons, "directory": folder.path,
             "seed": run.seed, "sent": run.sent, "accepted": run.accepted, "rejected": run.rejected,
             "refused": run.refused, "unknown": run.unknown, "lost": run.audit?.lost, "duplicated": run.audit?.duplicated,
             "faults": faults,

@@ -1,6 +1,6 @@
 import Text
 
-extension Judgement {
+extension Evaluation {
     /// One row for each fault. A long name takes several lines, and below it stands what else matters.
     var faultTable: String {
         guard !rows.isEmpty else { return "no faults\n" }
@@ -24,7 +24,7 @@ extension Judgement {
     }
 }
 
-extension Judgement.Row {
+extension Evaluation.Row {
     /// Struck shards, median and longest outage, calm after, and late payments.
     var cells: [String] {
         switch effect {
@@ -32,8 +32,8 @@ extension Judgement.Row {
         case .idle: return ["IDLE", "-", "-", "-", "0"]
         case .struck:
             return [
-                "\(figures.values.count)", Judgement.Outages.text(figures.median),
-                Judgement.Outages.text(figures.longest), calmAfter.map { "\(Fixed($0, 1)) s" } ?? "never", late.grouped,
+                "\(figures.values.count)", Evaluation.Outages.text(figures.median),
+                Evaluation.Outages.text(figures.longest), calmAfter.map { "\(Fixed($0, 1)) s" } ?? "never", late.grouped,
             ]
         }
     }

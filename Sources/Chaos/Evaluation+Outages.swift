@@ -1,6 +1,6 @@
 import Text
 
-extension Judgement {
+extension Evaluation {
     /// The outages of many shards, and what may be said about them.
     ///
     /// The shards of one fault fail together. So the number of faults decides how much is known, not that of shards.

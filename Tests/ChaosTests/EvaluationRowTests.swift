@@ -4,8 +4,8 @@ import Testing
 
 /// The definitions of docs/operating/chaos.md, with figures at their edges.
 @Suite("What a fault has done")
-struct JudgementRowTests {
-    private func row(_ change: (inout RunRecord) -> Void) -> Judgement.Row { JudgementSample.judged(change).rows[0] }
+struct EvaluationRowTests {
+    private func row(_ change: (inout RunRecord) -> Void) -> Evaluation.Row { EvaluationSample.judged(change).rows[0] }
 
     @Test("calm is a second whose tenths all have a p99 within the limit")
     func calmByLatency() {
@@ -27,23 +27,23 @@ struct JudgementRowTests {
 
     @Test("a second is not calm while a struck shard accepts nothing, even if this shard is small")
     func silentShard() {
-        let row = row { $0.faults = [JudgementSample.fault(outages: [30, 3_000])] }
+        let row = row { $0.faults = [EvaluationSample.fault(outages: [30, 3_000])] }
         #expect(row.calmAfter == 3 && row.calmAfterHealing == 1)
-        let silent = self.row { $0.faults = [JudgementSample.fault(outages: [30, nil])] }
+        let silent = self.row { $0.faults = [EvaluationSample.fault(outages: [30, nil])] }
         #expect(silent.calmAfter == nil && silent.silentShards == [2] && silent.outages == [30])
     }
 
     @Test("too little time after the fault is no calm second")
     func endOfTheLoad() {
-        #expect(row { $0.faults = [JudgementSample.fault(at: 14)] }.calmAfter == 0)
-        #expect(row { $0.faults = [JudgementSample.fault(at: 14.1)] }.calmAfter == nil)
+        #expect(row { $0.faults = [EvaluationSample.fault(at: 14)] }.calmAfter == 0)
+        #expect(row { $0.faults = [EvaluationSample.fault(at: 14.1)] }.calmAfter == nil)
     }
 
     @Test("late payments count after the fault and after its end, until it is calm again")
     func latePayments() {
         let row = row {
-            JudgementSample.disturb(&$0, 50..<53)
-            JudgementSample.disturb(&$0, 70..<72, late: 4)
+            EvaluationSample.disturb(&$0, 50..<53)
+            EvaluationSample.disturb(&$0, 70..<72, late: 4)
             // Before the fault, and in calm seconds.
             for place in [49, 53, 69, 72] { $0.tenths[place].late = 1_000 }
         }
@@ -53,16 +53,16 @@ struct JudgementRowTests {
 
     @Test("a late payment counts for each fault of its time")
     func overlappingFaults() {
-        var run = JudgementSample.run([
-            JudgementSample.fault(1), JudgementSample.fault(2, at: 5.2), JudgementSample.fault(3, at: 10),
+        var run = EvaluationSample.run([
+            EvaluationSample.fault(1), EvaluationSample.fault(2, at: 5.2), EvaluationSample.fault(3, at: 10),
         ])
-        JudgementSample.disturb(&run, 50..<54)
-        JudgementSample.disturb(&run, 100..<101)
-        let judgement = Judgement(run)
-        #expect(judgement.rows.map(\.late) == [40, 20, 10])
-        #expect(judgement.text(in: "RUN").contains("Faults 1, 2 overlap"))
+        EvaluationSample.disturb(&run, 50..<54)
+        EvaluationSample.disturb(&run, 100..<101)
+        let evaluation = Evaluation(run)
+        #expect(evaluation.rows.map(\.late) == [40, 20, 10])
+        #expect(evaluation.text(in: "RUN").contains("Faults 1, 2 overlap"))
         run.faults.remove(at: 1)
-        #expect(!Judgement(run).text(in: "RUN").contains("overlap"))
+        #expect(!Evaluation(run).text(in: "RUN").contains("overlap"))
     }
 
     @Test("a fault has struck if something shows it, and payments were under way to its shards")
@@ -85,7 +85,7 @@ struct JudgementRowTests {
     @Test("only shards with payments under way have an outage")
     func outages() {
         let row = row {
-            $0.faults = [JudgementSample.fault(outages: [70, 40, 900])]
+            $0.faults = [EvaluationSample.fault(outages: [70, 40, 900])]
             $0.faults[0].shards[2].hadPayments = false
         }
         #expect(row.outages == [40, 70])

@@ -5,7 +5,7 @@ import Faults
 /// ```
 /// RunRecord ──▶ rows: what each fault did ──▶ findings: why the run is not valid ──▶ verdict: the worst of them
 /// ```
-public struct Judgement: Sendable {
+public struct Evaluation: Sendable {
     /// The worst comes first.
     public enum Verdict: String, CaseIterable, Sendable {
         /// A payment was lost or duplicated, the books do not balance, a shard did not go on, or a limit was missed.

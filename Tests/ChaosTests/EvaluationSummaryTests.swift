@@ -3,16 +3,16 @@ import Faults
 import Testing
 
 @Suite("The summary of many runs")
-struct JudgementSummaryTests {
+struct EvaluationSummaryTests {
     /// A summary of runs with one fault each.
     private func summary(_ faults: [RunRecord.Fault], _ change: (inout RunRecord) -> Void = { _ in }) -> ChaosSummary {
         var summary = ChaosSummary()
         for fault in faults {
-            let judgement = JudgementSample.judged {
+            let evaluation = EvaluationSample.judged {
                 $0.faults = [fault]
                 change(&$0)
             }
-            summary.add(judgement, in: "runs/\(summary.runs.count + 1)")
+            summary.add(evaluation, in: "runs/\(summary.runs.count + 1)")
         }
         return summary
     }
@@ -27,7 +27,7 @@ struct JudgementSummaryTests {
     func medians() {
         func faults(_ count: Int, shards: Int) -> [RunRecord.Fault] {
             (1...count).map { number in
-                JudgementSample.fault(outages: [Double?](repeating: Double(number * 10), count: shards))
+                EvaluationSample.fault(outages: [Double?](repeating: Double(number * 10), count: shards))
             }
         }
         #expect(line("kill", of: summary(faults(5, shards: 1))) == "kill 5 0 5 30 ms - 50 ms")
@@ -39,14 +39,14 @@ struct JudgementSummaryTests {
 
     @Test("a p99 needs 300 faults")
     func tails() {
-        let faults = (1...300).map { JudgementSample.fault(outages: [Double($0)]) }
+        let faults = (1...300).map { EvaluationSample.fault(outages: [Double($0)]) }
         #expect(summary(faults).text.contains("kill: 99% of the outages took at most 297 ms."))
         #expect(!summary(Array(faults.dropLast())).text.contains("99% of"))
     }
 
     @Test("after ten faults without a failure, the summary says what that proves")
     func ruleOfThree() {
-        let faults = (1...10).map { _ in JudgementSample.fault() }
+        let faults = (1...10).map { _ in EvaluationSample.fault() }
         let claim = "kill: 10 faults without a failure. At 95%, the rate of failures is below 30.0%."
         func words(_ summary: ChaosSummary) -> String {
             summary.text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
@@ -55,20 +55,20 @@ struct JudgementSummaryTests {
         #expect(words(ten).contains(claim))
         #expect(!words(summary(Array(faults.dropLast()))).contains("without a failure"))
         // A run that was not judged to its end proves nothing, and a failed one the contrary.
-        ten.add(JudgementSample.judged { $0.audit = nil }, in: "runs/11")
+        ten.add(EvaluationSample.judged { $0.audit = nil }, in: "runs/11")
         #expect(words(ten).contains(claim))
-        ten.add(JudgementSample.judged { $0.audit?.lost = 1 }, in: "runs/12")
+        ten.add(EvaluationSample.judged { $0.audit?.lost = 1 }, in: "runs/12")
         #expect(!words(ten).contains("without a failure"))
     }
 
     @Test("the worst run decides, and every run that is not valid is named")
     func verdicts() {
         #expect(ChaosSummary().verdict == .unknown)
-        var runs = summary([JudgementSample.fault()]) { $0.seed = 41 }
+        var runs = summary([EvaluationSample.fault()]) { $0.seed = 41 }
         #expect(runs.verdict == .valid && runs.text.hasPrefix("1 run: 1 valid\n"))
-        runs.add(JudgementSample.judged { $0.generatorLimited = true }, in: "runs/2")
+        runs.add(EvaluationSample.judged { $0.generatorLimited = true }, in: "runs/2")
         #expect(runs.verdict == .void)
-        let lost = JudgementSample.judged {
+        let lost = EvaluationSample.judged {
             $0.seed = 42
             $0.audit?.lost = 1
         }
@@ -80,7 +80,7 @@ struct JudgementSummaryTests {
 
     @Test("an idle fault of a drawn schedule is named, but is no reason against the run")
     func idleFaults() {
-        var idle = JudgementSample.fault(3, .clock)
+        var idle = EvaluationSample.fault(3, .clock)
         idle.shards = []
         let drawn = summary([idle]) { $0.seed = 9 }
         #expect(drawn.verdict == .valid && line("clock", of: drawn) == "clock 0 1 0 - - -")
@@ -90,7 +90,7 @@ struct JudgementSummaryTests {
 
     @Test func widthOfTheLines() {
         let faults = Fault.Kind.allCases.map { kind in
-            var fault = JudgementSample.fault(1, kind, outages: [Double?](repeating: 123_456, count: 24))
+            var fault = EvaluationSample.fault(1, kind, outages: [Double?](repeating: 123_456, count: 24))
             fault.text = String(repeating: "word ", count: 40)
             if kind == .slow { fault.shards = [] }
             return fault

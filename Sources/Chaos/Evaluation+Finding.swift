@@ -1,7 +1,7 @@
 import Faults
 import Text
 
-extension Judgement {
+extension Evaluation {
     /// A reason why a run is not valid.
     struct Finding: Sendable {
         let verdict: Verdict

@@ -1,6 +1,6 @@
 import Text
 
-extension Judgement {
+extension Evaluation {
     /// A summary for the page of a CI job: the verdict, then the faults, then the books.
     public var markdown: String {
         let headings = [

@@ -3,17 +3,17 @@ import Faults
 import Testing
 
 @Suite("The verdict on a run")
-struct JudgementVerdictTests {
-    private func judged(_ change: (inout RunRecord) -> Void) -> Judgement { JudgementSample.judged(change) }
+struct EvaluationVerdictTests {
+    private func judged(_ change: (inout RunRecord) -> Void) -> Evaluation { EvaluationSample.judged(change) }
 
     private func audit(_ verdict: String, _ problems: [String]) -> RunRecord.Audit {
         RunRecord.Audit(verdict: verdict, acknowledged: 0, lost: 0, duplicated: 0, balances: true, problems: problems)
     }
 
     @Test func everythingWentWell() {
-        let judgement = judged { _ in }
-        #expect(judgement.verdict == .valid && judgement.exitCode == 0 && judgement.reasons.isEmpty)
-        #expect(Judgement(JudgementSample.run()).verdict == .valid, "a run without faults")
+        let evaluation = judged { _ in }
+        #expect(evaluation.verdict == .valid && evaluation.exitCode == 0 && evaluation.reasons.isEmpty)
+        #expect(Evaluation(EvaluationSample.run()).verdict == .valid, "a run without faults")
     }
 
     @Test func wrongBooksFail() {
@@ -26,15 +26,15 @@ struct JudgementVerdictTests {
     }
 
     @Test func aShardThatDoesNotGoOnFails() {
-        let judgement = judged { $0.standstill = "shard 3 has no leader" }
-        #expect(judgement.verdict == .failed)
-        #expect(judgement.reasons == ["the cluster did not recover after the last fault: shard 3 has no leader"])
+        let evaluation = judged { $0.standstill = "shard 3 has no leader" }
+        #expect(evaluation.verdict == .failed)
+        #expect(evaluation.reasons == ["the cluster did not recover after the last fault: shard 3 has no leader"])
     }
 
     @Test func missedLimitsFail() {
-        func judged(_ limit: Scenario.Limit, kind: String = "kill") -> Judgement {
+        func judged(_ limit: Scenario.Limit, kind: String = "kill") -> Evaluation {
             self.judged {
-                JudgementSample.disturb(&$0, 50..<53)
+                EvaluationSample.disturb(&$0, 50..<53)
                 $0.limits[kind] = limit
             }
         }
@@ -49,13 +49,13 @@ struct JudgementVerdictTests {
                 "fault 1 disturbed payments for 0.300 s; the limit is 0.200 s",
             ])
         let silent = self.judged {
-            $0.faults = [JudgementSample.fault(outages: [nil])]
+            $0.faults = [EvaluationSample.fault(outages: [nil])]
             $0.limits["kill"] = Scenario.Limit(outage: 60)
         }
         #expect(silent.reasons == ["fault 1 stopped a shard until the load ended; the limit is 60.000 s"])
         // After Ctrl-C, no shard had the time to go on.
         let interrupted = self.judged {
-            $0.faults = [JudgementSample.fault(outages: [nil])]
+            $0.faults = [EvaluationSample.fault(outages: [nil])]
             $0.limits["kill"] = Scenario.Limit(outage: 60, calm: 60)
             $0.interrupted = true
         }
@@ -68,7 +68,7 @@ struct JudgementVerdictTests {
             run.mayStop = true
             run.standstill = "shard 3 has no leader"
             run.unknown = 40
-            run.faults = [JudgementSample.fault(outages: [nil])]
+            run.faults = [EvaluationSample.fault(outages: [nil])]
             run.limits["kill"] = Scenario.Limit(outage: 1, calm: 1)
         }
         #expect(judged(stopped).verdict == .valid)
@@ -91,14 +91,14 @@ struct JudgementVerdictTests {
 
     @Test("faults that tested nothing are unknown, and share a reason")
     func idleFaults() {
-        let judgement = judged {
-            $0.faults = (1...4).map { JudgementSample.fault($0) }
+        let evaluation = judged {
+            $0.faults = (1...4).map { EvaluationSample.fault($0) }
             for place in [1, 3] { $0.faults[place].shards = [] }
             $0.faults[2].failure = "node 3 is gone"
         }
-        #expect(judgement.verdict == .unknown)
+        #expect(evaluation.verdict == .unknown)
         #expect(
-            judgement.reasons == [
+            evaluation.reasons == [
                 "faults 2, 4 met no payments: it could touch no shard", "fault 3 could not be caused: node 3 is gone",
             ])
     }
@@ -111,13 +111,13 @@ struct JudgementVerdictTests {
         }
         #expect(silent.verdict == .void && silent.reasons == ["no payment was accepted before the first fault"])
         // One calm second is enough.
-        #expect(judged { JudgementSample.disturb(&$0, 0..<40) }.verdict == .valid)
-        #expect(judged { JudgementSample.disturb(&$0, 0..<41) }.verdict == .void)
+        #expect(judged { EvaluationSample.disturb(&$0, 0..<40) }.verdict == .valid)
+        #expect(judged { EvaluationSample.disturb(&$0, 0..<41) }.verdict == .void)
     }
 
     @Test("the worst finding decides, and all are named")
     func severalFindings() {
-        func judged(lost: UInt64, unknown: UInt64) -> Judgement {
+        func judged(lost: UInt64, unknown: UInt64) -> Evaluation {
             self.judged {
                 $0.generatorLimited = true
                 $0.audit?.lost = lost

@@ -1,6 +1,6 @@
 import Text
 
-extension Judgement {
+extension Evaluation {
     /// Finds the seconds in which payments are as quick as before the first fault. Such a second may begin with any
     /// tenth.
     struct CalmSeconds {

@@ -2,7 +2,7 @@ import Chaos
 import Faults
 
 /// Runs to judge. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.
-enum JudgementSample {
+enum EvaluationSample {
     /// A run of 15 seconds without faults. The calm time ends after 5 seconds, and a payment is late after 20 ms.
     static func run(_ faults: [RunRecord.Fault] = []) -> RunRecord {
         var run = RunRecord(
@@ -41,10 +41,10 @@ enum JudgementSample {
     }
 
     /// Judges a run with one fault after a change.
-    static func judged(_ change: (inout RunRecord) -> Void = { _ in }) -> Judgement {
+    static func judged(_ change: (inout RunRecord) -> Void = { _ in }) -> Evaluation {
         var run = run([fault()])
         change(&run)
-        return Judgement(run)
+        return Evaluation(run)
     }
 
     /// Makes payments slow in some tenths, and some of them late.

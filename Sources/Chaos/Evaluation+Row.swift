@@ -1,6 +1,6 @@
 import Faults
 
-extension Judgement {
+extension Evaluation {
     /// What one fault has done to the payments.
     public struct Row: Sendable {
         /// Whether the fault has tested anything.

@@ -2,12 +2,12 @@ import Chaos
 import Faults
 import Testing
 
-@Suite("How a judgement is written")
-struct JudgementTextTests {
+@Suite("How a evaluation is written")
+struct EvaluationTextTests {
     /// A leader is killed, and then the clock of a node that leads nothing is changed.
     private static var run: RunRecord {
-        var run = JudgementSample.run([
-            JudgementSample.fault(outages: [41, 66, 41, 41]), JudgementSample.fault(2, .clock, at: 9, outages: []),
+        var run = EvaluationSample.run([
+            EvaluationSample.fault(outages: [41, 66, 41, 41]), EvaluationSample.fault(2, .clock, at: 9, outages: []),
         ])
         run.seed = 7
         run.faults[0].text = "kill of node 3, which led 4"
@@ -15,13 +15,13 @@ struct JudgementTextTests {
         run.accepted = 299_990
         run.rejected = 10
         run.unknownFirst = 12
-        JudgementSample.disturb(&run, 50..<53, late: 970)
+        EvaluationSample.disturb(&run, 50..<53, late: 970)
         return run
     }
 
     @Test func text() {
         #expect(
-            Judgement(Self.run).text(in: "RUN") == """
+            Evaluation(Self.run).text(in: "RUN") == """
                 leader-lost · seed 7 · 6 nodes in 3 cities, 12 shards · 20,000/s for 15 s
 
                                                 struck  median  longest   calm      late
@@ -44,7 +44,7 @@ struct JudgementTextTests {
     @Test("the next command fits the problem")
     func commands() {
         func command(_ change: (inout RunRecord) -> Void) -> String? {
-            JudgementSample.judged(change).text(in: "my run", flag: " --dir /x").split(separator: "\n")
+            EvaluationSample.judged(change).text(in: "my run", flag: " --dir /x").split(separator: "\n")
                 .first { $0.hasPrefix("again") }?.split(separator: " ").joined(separator: " ")
         }
         let again = "again suanpan chaos run \"my run/scenario.yaml\""
@@ -57,14 +57,14 @@ struct JudgementTextTests {
 
     @Test("below a fault stands what its figures do not say")
     func notes() {
-        func text(_ change: (inout RunRecord) -> Void) -> String { JudgementSample.judged(change).text(in: "RUN") }
+        func text(_ change: (inout RunRecord) -> Void) -> String { EvaluationSample.judged(change).text(in: "RUN") }
         #expect(!text { _ in }.contains("its"))
         #expect(text { $0.faults[0].end = nil }.contains("never healed"))
         #expect(text { $0.faults[0].caughtUp = nil }.contains("its nodes did not catch up"))
-        #expect(text { JudgementSample.disturb(&$0, 70..<85) }.contains("calm 1.5 s after its end"))
-        #expect(!text { JudgementSample.disturb(&$0, 70..<80) }.contains("after its end"))
-        #expect(text { JudgementSample.disturb(&$0, 70..<150) }.contains("not calm again after its end"))
-        let silent = text { $0.faults = [JudgementSample.fault(outages: [nil, 40, nil])] }
+        #expect(text { EvaluationSample.disturb(&$0, 70..<85) }.contains("calm 1.5 s after its end"))
+        #expect(!text { EvaluationSample.disturb(&$0, 70..<80) }.contains("after its end"))
+        #expect(text { EvaluationSample.disturb(&$0, 70..<150) }.contains("not calm again after its end"))
+        let silent = text { $0.faults = [EvaluationSample.fault(outages: [nil, 40, nil])] }
         #expect(silent.contains("shards 1, 3") && silent.contains("never"))
     }
 
@@ -72,10 +72,10 @@ struct JudgementTextTests {
     func width(shards: Int, faults: Int) {
         for name in ["x", "a name with many words ", "one-word-城市-"] {
             let long = String(repeating: name, count: 12)
-            var run = JudgementSample.run(
+            var run = EvaluationSample.run(
                 (0..<faults).map { place in
                     let outages: [Double?] = (0..<shards).map { $0 % 5 == 1 ? nil : Double($0 * 6_007) }
-                    var fault = JudgementSample.fault(place + 1, .powerOff, at: 5 + Double(place) / 8, outages: outages)
+                    var fault = EvaluationSample.fault(place + 1, .powerOff, at: 5 + Double(place) / 8, outages: outages)
                     fault.text = long
                     if place % 13 == 2 { fault.shards = [] }
                     return fault
@@ -83,8 +83,8 @@ struct JudgementTextTests {
             run.name = long
             run.shards = shards
             run.standstill = "shard 7 has no leader, and " + String(repeating: "more ", count: 30)
-            JudgementSample.disturb(&run, 50..<150, late: 123_456)
-            for line in Judgement(run).text(in: "RUN").split(separator: "\n") {
+            EvaluationSample.disturb(&run, 50..<150, late: 123_456)
+            for line in Evaluation(run).text(in: "RUN").split(separator: "\n") {
                 #expect(line.count < 80, "\(line)")
             }
         }
@@ -93,7 +93,7 @@ struct JudgementTextTests {
     @Test func markdown() {
         var run = Self.run
         run.faults[0].text = "a | b"
-        let lines = Judgement(run).markdown.split(separator: "\n")
+        let lines = Evaluation(run).markdown.split(separator: "\n")
         #expect(lines.first == "### leader-lost: unknown")
         #expect(lines.contains("- fault 2 met no payments: it could touch no shard"))
         #expect(lines.contains("| 1 | a \\| b | signal | process gone | 4 | 41 ms | 66 ms | 0.3 s | 2,910 |"))
@@ -111,7 +111,7 @@ struct JudgementTextTests {
         let missed = "stopped a shard for 0.066 s; the limit is 0.050 s"
         let idle = "met no payments: it could touch no shard"
         #expect(
-            Judgement(run).junit == """
+            Evaluation(run).junit == """
                 <?xml version="1.0" encoding="UTF-8"?>
                 <testsuite name="\(name)" tests="3" failures="2" errors="0" skipped="1">
                   <testcase classname="\(name)" name="1 kill"><failure message="\(missed)"/></testcase>
@@ -120,7 +120,7 @@ struct JudgementTextTests {
                 </testsuite>
 
                 """)
-        let valid = JudgementSample.judged().junit
+        let valid = EvaluationSample.judged().junit
         #expect(valid.contains("name=\"1 kill of node 3\"/>") && valid.contains("failures=\"0\""))
     }
 }

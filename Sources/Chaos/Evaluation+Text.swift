@@ -1,6 +1,6 @@
 import Text
 
-extension Judgement {
+extension Evaluation {
     /// What a person reads after the run. A line has fewer than 80 columns, unless a command or a path alone is longer.
     ///
     /// - Parameters:
