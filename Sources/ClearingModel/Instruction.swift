@@ -164,7 +164,7 @@ public struct Instruction: Hashable, Sendable {
 }
 
 /// Why a record is refused before it is logged.
-public enum RecordFault: UInt8, Error, Sendable {
+public enum RecordError: UInt8, Error, Sendable {
     /// This version does not support the kind, a flag or a field.
     case notSupported = 1
     /// The record contradicts itself. For example, its id has no debtor, or it asks somebody and gives no time.
@@ -176,7 +176,7 @@ extension Instruction {
     ///
     /// Business rules (amounts, dates, participants) are not checked here. Only apply decides them.
     @inlinable
-    public var fault: RecordFault? {
+    public var fault: RecordError? {
         guard let kind, let act, flags <= Self.creditorAuthorises else { return .notSupported }
         guard kind.isPlain else { return faultOfOthers(kind, act) }
         guard relatedID == .none, !id.isNote else { return .notSupported }
@@ -186,7 +186,7 @@ extension Instruction {
 
     /// Checks whom a payment asks, or what an answer to it says.
     @inlinable
-    func faultOfQuestion(_ act: Act) -> RecordFault? {
+    func faultOfQuestion(_ act: Act) -> RecordError? {
         switch act {
         case .payment:
             if flags == 0 { return timeoutOrReason == 0 ? nil : .malformed }

@@ -95,7 +95,7 @@ extension Instruction {
 
     /// The faults of records that are no plain payments.
     @usableFromInline
-    func faultOfOthers(_ kind: InstructionKind, _ act: Act) -> RecordFault? {
+    func faultOfOthers(_ kind: InstructionKind, _ act: Act) -> RecordError? {
         if id.debtor == .none || id.instructing == .none { return .malformed }
         if kind == .note { return wrongOwnField == nil ? nil : .malformed }
         if id.isNote || relatedID != .none && !(kind == .refund || kind == .sign) { return .notSupported }

@@ -6,7 +6,7 @@ public enum Code: Hashable, Sendable {
     case payer(PayerCode)
 
     /// Reads the text of a code. Payers' codes have only digits.
-    public init(_ text: String) throws(CodeFault) {
+    public init(_ text: String) throws(CodeError) {
         if text.isDigits {
             self = .payer(try PayerCode(text))
         } else {

@@ -20,15 +20,15 @@ struct CodeField: Hashable {
     var text: String { "\(id.zeroPadded(2))\(value.unicodeScalars.count.zeroPadded(2))\(value)" }
 
     /// Reads a whole code, or the fields in one of its values. No id occurs twice.
-    static func read(_ text: String) throws(CodeFault) -> [CodeField] {
+    static func read(_ text: String) throws(CodeError) -> [CodeField] {
         var rest = text.unicodeScalars[...]
-        func take(_ count: Int) throws(CodeFault) -> String {
+        func take(_ count: Int) throws(CodeError) -> String {
             let part = rest.prefix(count)
             guard part.count == count else { throw .endsEarly }
             rest = rest[part.endIndex...]
             return String(String.UnicodeScalarView(part))
         }
-        func number() throws(CodeFault) -> Int {
+        func number() throws(CodeError) -> Int {
             let digits = try take(2)
             guard let number = digits.number else { throw .noNumber(digits) }
             return Int(number)

@@ -52,9 +52,9 @@ public struct MerchantCode: Hashable, Sendable {
     }
 
     /// Reads the text of a code.
-    public init(_ text: String) throws(CodeFault) { try self.init(PrintedCode(text)) }
+    public init(_ text: String) throws(CodeError) { try self.init(PrintedCode(text)) }
 
-    init(_ printed: PrintedCode) throws(CodeFault) {
+    init(_ printed: PrintedCode) throws(CodeError) {
         merchant = try Self.merchant(printed)
         // These wallets would pay the amount alone.
         guard !printed.hasFee else { throw .fee }
@@ -67,7 +67,7 @@ public struct MerchantCode: Hashable, Sendable {
 
     /// The merchant whom all wallets of this network find in the code. If they found different ones, a payer could pay
     /// somebody else than the merchant in the shop.
-    private static func merchant(_ printed: PrintedCode) throws(CodeFault) -> MerchantID {
+    private static func merchant(_ printed: PrintedCode) throws(CodeError) -> MerchantID {
         var found: [MerchantID] = []
         for template in printed.ownTemplates {
             guard let number = template.value(1)?.number, number > 0 else { throw .noMerchant }

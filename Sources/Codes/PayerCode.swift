@@ -25,7 +25,7 @@ public struct PayerCode: Hashable, Sendable {
     }
 
     /// Reads a code. Only its wallet knows whether it was issued.
-    public init(_ text: String) throws(CodeFault) {
+    public init(_ text: String) throws(CodeError) {
         guard text.isDigits, text.utf8.count == Self.length else { throw .wrongLength }
         guard "\(Self.checkDigit(text.dropLast()))" == text.suffix(1) else { throw .wrongDigit }
         let prefix = Int(text.prefix(2)) ?? 0

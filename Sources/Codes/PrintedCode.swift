@@ -25,7 +25,7 @@ public struct PrintedCode: Hashable, Sendable {
     }
 
     /// Reads the text of a code. Fields that nobody here knows do not matter.
-    init(_ text: String) throws(CodeFault) {
+    init(_ text: String) throws(CodeError) {
         let covered = String(decoding: text.utf8.dropLast(4), as: UTF8.self)
         let checksum = MerchantCode.checksum(covered)
         guard covered.hasSuffix(MerchantCode.checksumHead), text.utf8.suffix(4).elementsEqual(checksum.utf8) else {

@@ -14,7 +14,7 @@ public enum Fault: Hashable, Sendable {
     case slow(Links, Pace)
     /// Connections break, and break again each time they come back.
     case reset(Links)
-    case disk(Target, DiskTrouble)
+    case disk(Target, DiskFault)
     /// The wall clocks are wrong by this time. Positive = ahead.
     case clock(Target, milliseconds: Int64)
     /// The nodes stop in order and start again, one after the other.
@@ -46,7 +46,7 @@ public enum Fault: Hashable, Sendable {
         }
     }
 
-    public enum DiskTrouble: Hashable, Sendable {
+    public enum DiskFault: Hashable, Sendable {
         /// No operation ends until the fault is over.
         case stall
         /// Every sync takes this much longer.

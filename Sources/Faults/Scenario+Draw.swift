@@ -175,7 +175,7 @@ extension FaultDraw {
         case .clock: return .clock(target, milliseconds: pick([-60_000, -3_000, -700, 300, 3_000, 60_000]))
         case .disk:
             let operation = number(in: 1...50)
-            var troubles: [Fault.DiskTrouble] = [.stall, .slow(milliseconds: 20), .full]
+            var troubles: [Fault.DiskFault] = [.stall, .slow(milliseconds: 20), .full]
             // A failing disk ends the process, so that no other fault finds it.
             if isAlone { troubles += [.failWrite(operation), .failSync(operation)] }
             return .disk(target, pick(troubles))

@@ -116,7 +116,7 @@ extension Fault.Pace {
     }
 }
 
-extension Fault.DiskTrouble {
+extension Fault.DiskFault {
     fileprivate func field(seconds: Double) -> String {
         switch self {
         case .stall: "stall: \(seconds.timeText)"

@@ -70,12 +70,12 @@ struct RowReader {
         let status: ParticipantStatus? = field("status") == nil ? .active : name("status")
         let currency = number("currency", atLeast: 1, atMost: 999)
         if let currency, CurrencyCode(number: UInt16(currency)) == nil {
-            fault("currency", DirectoryFault.invalidCurrency.message)
+            fault("currency", DirectoryError.invalidCurrency.message)
         }
         let limit = number("limit", atLeast: 0, atMost: Limits.maximumParticipantLimit)
         let responseTimeout = responseTimeout()
         if let id, let kind, (id.sponsor != nil) != (kind == .indirect) {
-            fault("id", DirectoryFault.invalidID.message)
+            fault("id", DirectoryError.invalidID.message)
         }
         guard faults.isEmpty, let id, let kind, let status, let currency, let limit else { return nil }
         return Participant(

@@ -170,7 +170,7 @@ public struct DirectoryFile: Sendable {
         var allMerchants = merchants
         var faults: [CSVTable.Fault] = []
         for (change, line) in zip(changes, lines) {
-            func fault(_ field: String, _ fault: DirectoryFault) {
+            func fault(_ field: String, _ fault: DirectoryError) {
                 faults.append(CSVTable.Fault(line: line, column: 1, field: field, reason: fault.message))
             }
             switch change {
@@ -198,10 +198,10 @@ public struct DirectoryFile: Sendable {
             faults.append(CSVTable.Fault(line: 1, column: 1, reason: error.description))
         }
         if allPermissions.count > Limits.maximumPermissions {
-            faults.append(CSVTable.Fault(line: 1, column: 1, reason: DirectoryFault.tooManyPermissions.message))
+            faults.append(CSVTable.Fault(line: 1, column: 1, reason: DirectoryError.tooManyPermissions.message))
         }
         if allMerchants.count > Limits.maximumMerchants {
-            faults.append(CSVTable.Fault(line: 1, column: 1, reason: DirectoryFault.tooManyMerchants.message))
+            faults.append(CSVTable.Fault(line: 1, column: 1, reason: DirectoryError.tooManyMerchants.message))
         }
         return faults
     }

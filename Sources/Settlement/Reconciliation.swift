@@ -6,10 +6,10 @@ public struct OwnPayments: Sendable {
     /// What is wrong in a file.
     public struct Faults: Error, Hashable, Sendable {
         /// The first 20 faults.
-        public fileprivate(set) var list: [FileFault] = []
+        public fileprivate(set) var list: [FileError] = []
         public fileprivate(set) var count = 0
 
-        fileprivate mutating func add(_ fault: FileFault) {
+        fileprivate mutating func add(_ fault: FileError) {
             count += 1
             if list.count < 20 { list.append(fault) }
         }
@@ -25,12 +25,12 @@ public struct OwnPayments: Sendable {
         var names: [String] = []
         if lines.advance() { names = lines.fields.indices.map { lines.text($0).lowercased() } }
         guard let idPlace = names.firstIndex(of: "id"), let amountPlace = names.firstIndex(of: "amount") else {
-            faults.add(FileFault(line: 1, reason: "the first line must name the columns 'id' and 'amount'"))
+            faults.add(FileError(line: 1, reason: "the first line must name the columns 'id' and 'amount'"))
             throw faults
         }
         let typePlace = names.firstIndex(of: "type")
         for name in ["id", "amount", "type"] where names.count(where: { $0 == name }) > 1 {
-            faults.add(FileFault(line: 1, field: name, reason: "several columns have this name"))
+            faults.add(FileError(line: 1, field: name, reason: "several columns have this name"))
         }
         guard faults.count == 0 else { throw faults }
         var payments: [BookedPayment] = []
@@ -40,17 +40,17 @@ public struct OwnPayments: Sendable {
         while lines.advance() {
             guard lines.fields.count == names.count else {
                 let reason = "\(lines.fields.count) fields where the first line has \(names.count)"
-                faults.add(FileFault(line: lines.number, reason: reason))
+                faults.add(FileError(line: lines.number, reason: reason))
                 continue
             }
             let (id, amount) = (ids.id(lines.field(idPlace)), lines.field(amountPlace).wholeNumber)
             if id == nil {
                 let reason = "'\(lines.text(idPlace))' is no transaction id as in 104-7-20261123-42"
-                faults.add(FileFault(line: lines.number, field: "id", reason: reason))
+                faults.add(FileError(line: lines.number, field: "id", reason: reason))
             }
             if amount == nil {
                 let reason = "'\(lines.text(amountPlace))' is no whole number; money is in minor units"
-                faults.add(FileFault(line: lines.number, field: "amount", reason: reason))
+                faults.add(FileError(line: lines.number, field: "amount", reason: reason))
             }
             // Without the column, the id alone says who has paid.
             var isCredit = id.map { $0.debtor != participant }
@@ -59,7 +59,7 @@ public struct OwnPayments: Sendable {
                 isCredit = type.isWord("credit") ? true : type.isWord("debit") ? false : nil
                 if isCredit == nil {
                     let reason = "'\(lines.text(typePlace))' is neither 'debit' nor 'credit'"
-                    faults.add(FileFault(line: lines.number, field: "type", reason: reason))
+                    faults.add(FileError(line: lines.number, field: "type", reason: reason))
                 }
             }
             if let id, let amount, let isCredit {

@@ -28,7 +28,7 @@ extension Settlement {
     }
 
     /// Reads a text that `csv` has written.
-    public init(csv text: String) throws(FileFault) {
+    public init(csv text: String) throws(FileError) {
         var reader = SettlementReader()
         var number = 0
         for line in text.split(omittingEmptySubsequences: false, whereSeparator: { $0.isNewline }) {
@@ -51,7 +51,7 @@ private struct SettlementReader {
     private var rows: [SettlementRow] = []
     private var sums: [SettlementRow] = []
 
-    mutating func take(_ text: Substring, number: Int) throws(FileFault) {
+    mutating func take(_ text: Substring, number: Int) throws(FileError) {
         line = number
         fields = text.split(separator: ",", omittingEmptySubsequences: false)
         let columns = Settlement.columns
@@ -70,7 +70,7 @@ private struct SettlementReader {
         if fields[1] == Settlement.sumName { try takeSum() } else { try takeRow() }
     }
 
-    private mutating func takeRow() throws(FileFault) {
+    private mutating func takeRow() throws(FileError) {
         let row = try row(of: ParticipantID(try number(1, atMost: .max)))
         guard sums.isEmpty else { throw fault("a participant below the sums", 1) }
         guard row.participant > rows.last?.participant ?? .none else {
@@ -79,7 +79,7 @@ private struct SettlementReader {
         rows.append(row)
     }
 
-    private mutating func takeSum() throws(FileFault) {
+    private mutating func takeSum() throws(FileError) {
         sums.append(try row(of: .none))
         guard let value = UInt64(fields[9], radix: 16), digest ?? value == value else {
             throw fault("'\(fields[9])' is not the digest", 9)
@@ -87,7 +87,7 @@ private struct SettlementReader {
         digest = value
     }
 
-    private func row(of participant: ParticipantID) throws(FileFault) -> SettlementRow {
+    private func row(of participant: ParticipantID) throws(FileError) -> SettlementRow {
         let row = SettlementRow(
             participant: participant, currency: try number(2, atMost: 999),
             debits: try number(3, atMost: Self.largestAmount), credits: try number(4, atMost: Self.largestAmount),
@@ -98,7 +98,7 @@ private struct SettlementReader {
     }
 
     /// Call this after the last line.
-    func settlement() throws(FileFault) -> Settlement {
+    func settlement() throws(FileError) -> Settlement {
         guard let window, let digest else { throw fault("the file ends before its sums: a part of it is missing") }
         let settlement = Settlement(window: window, digest: digest, rows: rows)
         guard settlement.closingSums == sums else { throw fault("the sums are not those of the lines above") }
@@ -106,14 +106,14 @@ private struct SettlementReader {
         return settlement
     }
 
-    private func number<Number: FixedWidthInteger>(_ column: Int, atMost limit: Number) throws(FileFault) -> Number {
+    private func number<Number: FixedWidthInteger>(_ column: Int, atMost limit: Number) throws(FileError) -> Number {
         guard let number = Number(fields[column]), (0...limit).contains(number) else {
             throw fault("'\(fields[column])' is no whole number from 0 to \(limit)", column)
         }
         return number
     }
 
-    private func fault(_ reason: String, _ column: Int? = nil) -> FileFault {
-        FileFault(line: line, field: column.map { Settlement.columns[$0] }, reason: reason)
+    private func fault(_ reason: String, _ column: Int? = nil) -> FileError {
+        FileError(line: line, field: column.map { Settlement.columns[$0] }, reason: reason)
     }
 }

@@ -92,7 +92,7 @@ public struct SettlementMessage: Hashable, Sendable {
     // MARK: - Reading
 
     /// Reads a text that `xml` has written.
-    public init(xml text: String) throws(FileFault) {
+    public init(xml text: String) throws(FileError) {
         let message = try XMLReader.read(text).child("FICdtTrf")
         let header = try message.child("GrpHdr")
         let id = try header.child("MsgId")
@@ -118,7 +118,7 @@ public struct SettlementMessage: Hashable, Sendable {
 
     private static func position(
         _ transfer: XMLElement, agent: ParticipantID, _ total: inout ControlSum
-    ) throws(FileFault) -> NetPosition {
+    ) throws(FileError) -> NetPosition {
         let amount = try transfer.child("IntrBkSttlmAmt")
         let letters = amount.attributes.first { $0.name == "Ccy" }?.value ?? ""
         guard let currency = CurrencyCode(letters: letters) else { throw amount.fault("'\(letters)' is no currency") }
@@ -136,13 +136,13 @@ public struct SettlementMessage: Hashable, Sendable {
             net: debtor == agent ? Int128(units) : -Int128(units))
     }
 
-    private static func party(_ role: XMLElement) throws(FileFault) -> ParticipantID {
+    private static func party(_ role: XMLElement) throws(FileError) -> ParticipantID {
         let member = try role.child("FinInstnId").child("ClrSysMmbId").child("MmbId")
         guard let id = UInt32(member.text), id > 0 else { throw member.fault("'\(member.text)' is no participant") }
         return ParticipantID(id)
     }
 
-    private static func day(_ element: XMLElement) throws(FileFault) -> BusinessDay {
+    private static func day(_ element: XMLElement) throws(FileError) -> BusinessDay {
         let numbers = element.text.split(separator: "-").compactMap { Int($0) }
         if numbers.count == 3, let day = BusinessDay(year: numbers[0], month: numbers[1], day: numbers[2]),
             text(of: day) == element.text
@@ -152,7 +152,7 @@ public struct SettlementMessage: Hashable, Sendable {
         throw element.fault("'\(element.text)' is no date as in 2026-12-21")
     }
 
-    private static func time(_ element: XMLElement) throws(FileFault) -> WallTime {
+    private static func time(_ element: XMLElement) throws(FileError) -> WallTime {
         let numbers = element.text.split { !$0.isNumber }.compactMap { UInt64($0) }
         if numbers.count == 7, numbers.allSatisfy({ $0 < 10_000 }),
             let day = BusinessDay(year: Int(numbers[0]), month: Int(numbers[1]), day: Int(numbers[2]))

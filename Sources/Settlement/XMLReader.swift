@@ -12,12 +12,12 @@ struct XMLElement {
         self.line = line
     }
 
-    func child(_ name: String) throws(FileFault) -> XMLElement {
+    func child(_ name: String) throws(FileError) -> XMLElement {
         guard let child = children.first(where: { $0.name == name }) else { throw fault("<\(name)> is missing in it") }
         return child
     }
 
-    func fault(_ reason: String) -> FileFault { FileFault(line: line, field: name, reason: reason) }
+    func fault(_ reason: String) -> FileError { FileError(line: line, field: name, reason: reason) }
 }
 
 /// Reads XML as far as banks use it in their messages: elements, attributes, text and comments.
@@ -32,7 +32,7 @@ struct XMLReader {
     private init(_ text: String) { bytes = Array(text.utf8) }
 
     /// The outermost element of a document.
-    static func read(_ text: String) throws(FileFault) -> XMLElement {
+    static func read(_ text: String) throws(FileError) -> XMLElement {
         var reader = XMLReader(text)
         while true {
             if reader.isAtSpace {
@@ -47,7 +47,7 @@ struct XMLReader {
         }
     }
 
-    private mutating func element(depth: Int) throws(FileFault) -> XMLElement {
+    private mutating func element(depth: Int) throws(FileError) -> XMLElement {
         guard isAt("<"), depth < Self.deepest else { throw fault("an element must begin here") }
         let begin = line
         step()
@@ -94,7 +94,7 @@ struct XMLReader {
     }
 
     /// Passes `end`, and returns what stood before it.
-    private mutating func pass(to end: String) throws(FileFault) -> String {
+    private mutating func pass(to end: String) throws(FileError) -> String {
         let start = place
         while place < bytes.count, !isAt(end) { step() }
         guard place < bytes.count else { throw fault("'\(end)' is missing: a part of the file is missing") }
@@ -102,5 +102,5 @@ struct XMLReader {
         return String(decoding: bytes[start..<place], as: UTF8.self)
     }
 
-    private func fault(_ reason: String) -> FileFault { FileFault(line: line, reason: reason) }
+    private func fault(_ reason: String) -> FileError { FileError(line: line, reason: reason) }
 }

@@ -16,7 +16,7 @@ public enum DirectoryChange: Hashable, Sendable {
 }
 
 /// Why the directory refused a change. The directory then refuses the whole request.
-public enum DirectoryFault: UInt8, Error, Sendable, CaseIterable {
+public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     /// The id is 0, or it is not an id for this kind of participant: see `ParticipantID`.
     case invalidID = 1
     /// No currency of ISO 4217 has this number.
@@ -94,8 +94,8 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
     public struct Failure: WireStruct, Hashable {
         /// Position of the change in the request, counted from 0.
         public var change: Int
-        public var fault: DirectoryFault
-        public init(change: Int, fault: DirectoryFault) {
+        public var fault: DirectoryError
+        public init(change: Int, fault: DirectoryError) {
             self.change = change
             self.fault = fault
         }

@@ -42,7 +42,7 @@ enum Program {
         case let error as LaunchError: code = error.exitCode
         case is ConfigurationError, is TopologyMismatch: code = ExitStatus.configuration
         case is FlagError: code = ExitStatus.usage
-        case is LoadError, is ClientError, is SettlementError, is DirectoryFile.Faults, is CodeFault:
+        case is LoadError, is ClientError, is SettlementError, is DirectoryFile.Faults, is CodeError:
             code = ExitStatus.failed
         default:
             // Only help, the version, and errors of the argument parser are left here.

@@ -23,8 +23,8 @@ struct MerchantCodeTests {
         city: "Hangzhou")
     private let yuan = CurrencyCode(number: 156)!
 
-    private func fault(_ text: String) -> CodeFault? {
-        do throws(CodeFault) {
+    private func fault(_ text: String) -> CodeError? {
+        do throws(CodeError) {
             _ = try MerchantCode(text)
             return nil
         } catch { return error }
@@ -116,7 +116,7 @@ struct MerchantCodeTests {
     @Test func codesThatNobodyShouldPay() {
         let shop = "00020101021126270015example.wallet101045001"
         #expect(fault(sealed("\(shop)5303156")) == nil)
-        let codes: [(text: String, fault: CodeFault)] = [
+        let codes: [(text: String, fault: CodeError)] = [
             ("\(shop)27270015example.wallet2010466665303156", .severalMerchants), (shop, .noCurrency),
             ("\(shop)5303999", .noCurrency), ("0002015303156", .noMerchant),
             ("00020126270015example.wallet10104shop5303156", .noMerchant),
@@ -141,7 +141,7 @@ struct MerchantCodeTests {
             func text(_ count: Int) -> String {
                 sealed("\(shop)\(id)\(count.zeroPadded(2))\(String(repeating: "1", count: count))")
             }
-            #expect(throws: CodeFault.fieldLength(id, 1...most)) { try Code(text(most + 1)) }
+            #expect(throws: CodeError.fieldLength(id, 1...most)) { try Code(text(most + 1)) }
             // The largest amount has fewer digits.
             if id != 54 { _ = try Code(text(most)) }
         }
@@ -181,13 +181,13 @@ struct MerchantCodeTests {
 
     /// The payer reads this at the till. Scanning again helps only if the checksum is wrong.
     @Test func everyFaultSaysWhatToDo() {
-        let faults: [CodeFault] = [
+        let faults: [CodeError] = [
             .wrongChecksum, .endsEarly, .unreadable, .noNumber("x5"), .emptyField(59), .fieldLength(60, 1...15),
             .fieldLength(53, 3...3), .repeatedField(1), .noCurrency, .noAmount("0", in: yuan), .noMerchant,
             .severalMerchants, .otherWallets, .fee, .wrongLength, .wrongDigit, .unknownWallet(prefix: 16),
         ]
         let steps = ["scan it again", "ask the merchant", "tell the merchant", "must use another wallet"]
         for text in faults.map(\.description) { #expect(steps.contains { text.contains($0) }, "\(text)") }
-        #expect(CodeFault.repeatedField(1).description.contains("field 01 twice"))
+        #expect(CodeError.repeatedField(1).description.contains("field 01 twice"))
     }
 }

@@ -6,8 +6,8 @@ import Testing
 struct PayerCodeTests {
     private static let text = "103740922185006364715298"
 
-    private func fault(_ text: String) -> CodeFault? {
-        do throws(CodeFault) {
+    private func fault(_ text: String) -> CodeError? {
+        do throws(CodeError) {
             _ = try PayerCode(text)
             return nil
         } catch { return error }

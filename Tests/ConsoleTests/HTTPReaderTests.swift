@@ -34,12 +34,12 @@ struct HTTPReaderTests {
         "GET / HTTP/1.1\r\nHost: \u{7F}",
     ])
     func whatIsNoRequest(text: String) {
-        #expect(throws: HTTPMistake.noRequest) { try read(text) }
+        #expect(throws: HTTPError.noRequest) { try read(text) }
     }
 
     @Test(arguments: ["Host", "Host : here", " Host: here", ": here", "Host: here\r\n and there"])
     func wrongHeaders(lines: String) {
-        #expect(throws: HTTPMistake.header) { try read(headers: lines) }
+        #expect(throws: HTTPError.header) { try read(headers: lines) }
     }
 
     @Test(arguments: [
@@ -47,12 +47,12 @@ struct HTTPReaderTests {
         "Content-Length: 99999999999999999999", "Content-Length: 1\r\nContent-Length: 1", "Transfer-Encoding: chunked",
     ])
     func wrongLengths(lines: String) {
-        #expect(throws: HTTPMistake.length) { try read(headers: lines) }
+        #expect(throws: HTTPError.length) { try read(headers: lines) }
     }
 
     @Test func headersThatAreTooLong() {
         let cookie = String(repeating: "x", count: 64 << 10)
-        #expect(throws: HTTPMistake.longHead) { try read(headers: "Cookie: \(cookie)") }
+        #expect(throws: HTTPError.longHead) { try read(headers: "Cookie: \(cookie)") }
     }
 
     /// Unicode counts the last two characters as ends of lines, but HTTP does not.

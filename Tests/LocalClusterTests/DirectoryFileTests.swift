@@ -180,6 +180,6 @@ struct DirectoryFileTests {
                 .faults(existing: [institution, bank], permissions: full, in: topology).map(\.reason)
         }
         #expect(try faults(7, "8").isEmpty)
-        #expect(try faults(8, "7") == [DirectoryFault.tooManyPermissions.message])
+        #expect(try faults(8, "7") == [DirectoryError.tooManyPermissions.message])
     }
 }

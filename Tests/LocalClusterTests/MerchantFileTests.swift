@@ -57,8 +57,8 @@ struct MerchantFileTests {
             file.faults(existing: existing, permissions: [], merchants: merchants, in: topology).map(\.reason)
         }
         #expect(reasons([acquirer]).isEmpty)
-        #expect(reasons([]) == [DirectoryFault.unknownAcquirer.message])
+        #expect(reasons([]) == [DirectoryError.unknownAcquirer.message])
         let others = Set((1...UInt64(Limits.maximumMerchants)).map { MerchantID($0 + 10_000) })
-        #expect(reasons([acquirer], others) == [DirectoryFault.tooManyMerchants.message])
+        #expect(reasons([acquirer], others) == [DirectoryError.tooManyMerchants.message])
     }
 }

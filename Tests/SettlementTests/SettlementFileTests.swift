@@ -31,16 +31,16 @@ struct SettlementFileTests {
     ])
     func brokenCSV(old: String, new: String, expected: String) throws {
         let text = try sample().csv.replacing(old, with: new)
-        let fault = #expect(throws: FileFault.self) { try Settlement(csv: text) }
+        let fault = #expect(throws: FileError.self) { try Settlement(csv: text) }
         let found = fault.map { "\($0)" } ?? ""
         #expect(found.hasPrefix(expected), "\(found)")
     }
 
     @Test func aFileThatWasCutShort() throws {
         let lines = try sample().csv.split(separator: "\n")
-        let fault = #expect(throws: FileFault.self) { try Settlement(csv: lines.dropLast().joined(separator: "\n")) }
+        let fault = #expect(throws: FileError.self) { try Settlement(csv: lines.dropLast().joined(separator: "\n")) }
         #expect("\(fault, default: "")" == "line 4: the file ends before its sums: a part of it is missing")
-        #expect(throws: FileFault.self) { try Settlement(csv: "") }
+        #expect(throws: FileError.self) { try Settlement(csv: "") }
     }
 
     private static let time = WallTime(milliseconds: 1_797_883_511_177)
@@ -103,14 +103,14 @@ struct SettlementFileTests {
     func brokenXML(old: String, new: String, expected: String) throws {
         let text = try message().xml()
         #expect(text.contains(old), "\(text)")
-        let fault = #expect(throws: FileFault.self) { try SettlementMessage(xml: text.replacing(old, with: new)) }
+        let fault = #expect(throws: FileError.self) { try SettlementMessage(xml: text.replacing(old, with: new)) }
         let found = fault.map { "\($0)" } ?? ""
         #expect(found.hasPrefix(expected), "\(found)")
     }
 
     @Test func whatIsNoXML() {
         for text in ["", "window,participant", "<", "<>", "<a", String(repeating: "<a>", count: 100_000)] {
-            #expect(throws: FileFault.self) { try SettlementMessage(xml: text) }
+            #expect(throws: FileError.self) { try SettlementMessage(xml: text) }
         }
     }
 }

@@ -57,7 +57,7 @@ final class ConsoleConnection: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard isSilent else { return }
-        do throws(HTTPMistake) {
+        do throws(HTTPError) {
             guard let request = try reader.read(unwrapInboundIn(data)) else { return }
             guard let port = context.localAddress?.port else { return close() }
             isSilent = false

@@ -20,7 +20,7 @@ final class ConsoleWatch {
     private var shown: [(name: String, markup: Markup)] = []
     /// From the last look. `nil` = there was none yet.
     private(set) var status: ClusterStatus?
-    private var strikes: [FaultStrike] = []
+    private var strikes: [FaultInjection] = []
 
     private var isLooking = false
     /// Whether somebody wanted a look while another one was under way.
@@ -128,7 +128,7 @@ final class ConsoleWatch {
     /// - Parameter before: the last look before the fault.
     func began(_ fault: ActiveFault, before: ClusterStatus?) {
         let end = Deadline.now() + UInt64(limits.elections.nanoseconds)
-        if let before { strikes.append(FaultStrike(of: fault, before: before, end: end)) }
+        if let before { strikes.append(FaultInjection(of: fault, before: before, end: end)) }
         look()
     }
 

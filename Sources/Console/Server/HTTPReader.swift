@@ -21,7 +21,7 @@ public struct HTTPReader {
     /// Returns the request when all of it has arrived, and `nil` before. Ignores what comes after the request.
     ///
     /// Do not call this again after a request or a mistake.
-    public mutating func read(_ bytes: ByteBuffer) throws(HTTPMistake) -> HTTPRequest? {
+    public mutating func read(_ bytes: ByteBuffer) throws(HTTPError) -> HTTPRequest? {
         var bytes = bytes
         while request == nil, let byte = bytes.readInteger(as: UInt8.self) { try addToHead(byte) }
         guard let length = request?.length else { return nil }
@@ -32,7 +32,7 @@ public struct HTTPReader {
         return bodyBytes == length ? request : nil
     }
 
-    private mutating func addToHead(_ byte: UInt8) throws(HTTPMistake) {
+    private mutating func addToHead(_ byte: UInt8) throws(HTTPError) {
         // A TLS client begins with a control character, and sends no whole line. It gets an answer at once.
         let isText = byte >= 32 && byte != 127
         // Lines end with \r\n. Neither of the two may stand alone.

@@ -1,7 +1,7 @@
 import NIOCore
 
 /// Why some bytes are no request for the console. The texts are for the user.
-public enum HTTPMistake: String, Error {
+public enum HTTPError: String, Error {
     case noRequest = "this port takes HTTP requests"
     case header = "a header of the request is not written correctly"
     case longHead = "the headers of the request are too long: delete the browser's cookies for this address"
@@ -21,7 +21,7 @@ public struct HTTPRequest: Equatable, Sendable {
     private let headers: [String: [String]]
 
     /// - Parameter head: all lines before the body.
-    init(head: [UInt8]) throws(HTTPMistake) {
+    init(head: [UInt8]) throws(HTTPError) {
         let lines = String(decoding: head, as: UTF8.self).split(separator: "\r\n")
         guard let first = lines.first?.wholeMatch(of: #/([A-Z]+) ([!-~]+) HTTP/1\.[01]/#) else { throw .noRequest }
         method = String(first.1)

@@ -136,7 +136,7 @@ extension DirectoryLedger {
         var merchants: Set<MerchantID> = []
     }
 
-    private func fault(in change: DirectoryChange, _ new: inout Additions) -> DirectoryFault? {
+    private func fault(in change: DirectoryChange, _ new: inout Additions) -> DirectoryError? {
         switch change {
         case .participant(let participant):
             if let fault = fault(in: participant, new) { return fault }
@@ -163,7 +163,7 @@ extension DirectoryLedger {
         new.participants[id] ?? participant(id)?.record
     }
 
-    private func fault(in participant: Participant, _ new: Additions) -> DirectoryFault? {
+    private func fault(in participant: Participant, _ new: Additions) -> DirectoryError? {
         let sponsor = participant.id.sponsor
         if participant.id == .none || (sponsor != nil) != (participant.kind == .indirect) { return .invalidID }
         if CurrencyCode(number: participant.currency) == nil { return .invalidCurrency }
@@ -178,7 +178,7 @@ extension DirectoryLedger {
         return nil
     }
 
-    private func fault(in permission: Permission, _ new: Additions) -> DirectoryFault? {
+    private func fault(in permission: Permission, _ new: Additions) -> DirectoryError? {
         guard known(permission.instructing, new) != nil else { return .unknownInstructing }
         switch permission.debtors {
         case .one(let debtor):
@@ -197,7 +197,7 @@ extension DirectoryLedger {
         return nil
     }
 
-    private func fault(in merchant: Merchant, _ new: Additions) -> DirectoryFault? {
+    private func fault(in merchant: Merchant, _ new: Additions) -> DirectoryError? {
         guard merchant.id != .zero, merchant.category <= 9_999,
             Merchant.isReadable(merchant.name, atMost: Limits.merchantName),
             Merchant.isReadable(merchant.city, atMost: Limits.merchantCity)

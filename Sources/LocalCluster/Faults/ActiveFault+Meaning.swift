@@ -73,7 +73,7 @@ extension Fault.Pace {
     }
 }
 
-extension Fault.DiskTrouble {
+extension Fault.DiskFault {
     fileprivate var disk: NodeFaults.Disk {
         var disk = NodeFaults.Disk()
         switch self {

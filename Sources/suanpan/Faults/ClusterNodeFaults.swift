@@ -33,7 +33,7 @@ struct ClusterDisk: ParsableCommand {
     @OptionGroup var duration: FaultOptions
 
     func run() throws {
-        var troubles: [Fault.DiskTrouble] = []
+        var troubles: [Fault.DiskFault] = []
         if stall { troubles.append(.stall) }
         if let slow { troubles.append(.slow(milliseconds: try FaultTime.milliseconds(slow, "--slow", limit: 60))) }
         if full { troubles.append(.full) }

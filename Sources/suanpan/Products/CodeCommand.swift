@@ -31,7 +31,7 @@ struct CodeRead: ParsableCommand {
             case .payer(let code): [("wallet", code.wallet.institution.rawValue)]
             }
         Console.out(json ? JSONObject(fields).json : Table(rows: fields.map { [$0, Self.text($1)] }).text)
-        if case .foreign = code { Console.note("\(CodeFault.otherWallets)") }
+        if case .foreign = code { Console.note("\(CodeError.otherWallets)") }
     }
 
     private func describe(_ code: MerchantCode) throws -> [(String, any JSONValue)] {

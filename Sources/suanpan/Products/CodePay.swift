@@ -41,7 +41,7 @@ struct CodePay: ParsableCommand {
         switch try Code(code) {
         case .merchant(let code): try pay(code, as: given)
         case .payer(let code): try pay(code, as: given)
-        case .foreign: throw CodeFault.otherWallets
+        case .foreign: throw CodeError.otherWallets
         }
     }
 

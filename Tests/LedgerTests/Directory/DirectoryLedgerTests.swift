@@ -69,7 +69,7 @@ struct DirectoryLedgerTests {
 
     @Test("every fault, and nothing of a faulty command applied")
     func faults() {
-        let bad: [(DirectoryChange, DirectoryFault)] = [
+        let bad: [(DirectoryChange, DirectoryError)] = [
             (.participant(bank(0)), .invalidID), (.participant(bank(1 << 20)), .invalidID),
             (.participant(bank(1 << 20 | 1)), .invalidID),
             (.participant(Participant(id: ParticipantID(9), kind: .indirect, currency: 156, limit: 1)), .invalidID),
@@ -115,7 +115,7 @@ struct DirectoryLedgerTests {
             #expect(driver.ledger.faults(in: [change]).map(\.fault) == [fault])
         }
         let reached = Set(bad.map(\.1))
-        let rest = Set(DirectoryFault.allCases).subtracting(reached)
+        let rest = Set(DirectoryError.allCases).subtracting(reached)
         #expect(rest == [.tooManyParticipants, .tooManyPermissions, .tooManyMerchants])
     }
 

@@ -1,5 +1,5 @@
 /// What is wrong in a file, and where.
-public struct FileFault: Error, Hashable, Sendable, CustomStringConvertible {
+public struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Counted from 1.
     public let line: Int
     /// The column of a CSV file, or the element of an XML file. `nil` = the whole line.

@@ -3,7 +3,7 @@ import LocalCluster
 import Reports
 
 /// Finds out whether a fault struck: which shards got another leader, and which have lost theirs.
-struct FaultStrike {
+struct FaultInjection {
     let fault: ActiveFault
     /// Who led the shards before the fault.
     private let leaders: [UInt16: UInt32]

@@ -2,7 +2,7 @@ import ClearingModel
 import Text
 
 /// Why nobody can pay with a text. The description also says what the payer or the cashier can do.
-public enum CodeFault: Error, Hashable, Sendable, CustomStringConvertible {
+public enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
     // Codes of merchants. A payer reads them.
     case wrongChecksum
     /// In this case and in those below, the checksum is right. So it does not help to scan the code again.
