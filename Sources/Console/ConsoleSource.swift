@@ -32,7 +32,7 @@ public protocol ConsoleSource: Sendable {
 public struct ClusterSnapshot: Sendable {
     /// In nanoseconds of `Deadline.now`.
     public var time: UInt64
-    public var directory: ClusterDirectory
+    public var directory: Workspace
     public var status: ClusterStatus
     public var faults: [ActiveFault]
     /// Whether the nodes take faults of links, disks and clocks. Other faults are always possible.
@@ -40,7 +40,7 @@ public struct ClusterSnapshot: Sendable {
 
     /// - Parameter directory: the cluster's directory. The commands on the page name it.
     public init(
-        time: UInt64, directory: ClusterDirectory = ClusterDirectory(), status: ClusterStatus, faults: [ActiveFault],
+        time: UInt64, directory: Workspace = Workspace(), status: ClusterStatus, faults: [ActiveFault],
         allowsFaults: Bool
     ) {
         self.time = time

@@ -10,7 +10,7 @@ public struct CatchUp {
     public init(node: NodeID) { self.node = node }
 
     /// Asks the node once. Returns the number of its shards if it has caught up with all of them, otherwise `nil`.
-    public mutating func look(_ directory: ClusterDirectory) throws(LaunchError) -> Int? {
+    public mutating func look(_ directory: Workspace) throws(LaunchError) -> Int? {
         let state = try directory.state()
         guard let entry = state.node(node), let report = NodeStatus.ask(entry) else { return nil }
         if goal.isEmpty {

@@ -111,7 +111,7 @@ extension Certificates {
     var listing: String { "suanpan cluster certificates\(flag)" }
 
     private var flag: String {
-        ClusterDirectory(path: String(directory[..<(directory.lastIndex(of: "/") ?? directory.endIndex)])).flag
+        Workspace(path: String(directory[..<(directory.lastIndex(of: "/") ?? directory.endIndex)])).flag
     }
 
     func issue(

@@ -15,20 +15,20 @@ public struct ClusterHealth: Hashable, Sendable {
 
     public let level: Level
     /// What is wrong, and what to do. A text that begins with a space explains the one before. The commands do not name
-    /// the cluster's directory yet: `ClusterDirectory.words` adds it.
+    /// the cluster's directory yet: `Workspace.words` adds it.
     public let reasons: [String]
 
     /// The level and its reasons, each with what to do. Lines fit 80 columns, unless a command alone is longer.
-    public func text(in directory: ClusterDirectory) -> String { lines(in: directory).map { "\($0)\n" }.joined() }
+    public func text(in directory: Workspace) -> String { lines(in: directory).map { "\($0)\n" }.joined() }
 
-    func lines(in directory: ClusterDirectory) -> [String] {
+    func lines(in directory: Workspace) -> [String] {
         (["\(level): \(reasons[0])"] + reasons.dropFirst()).flatMap { reason in
             directory.words(reason).wrapped(indent: "    ")
         }
     }
 }
 
-extension ClusterDirectory {
+extension Workspace {
     /// The words of a text. A whole command is one word: no line break tears it, so that it can be pasted. It ends at a
     /// semicolon, or at the end of the text, and gets the flag that finds the cluster.
     ///

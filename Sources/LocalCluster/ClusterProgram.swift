@@ -33,7 +33,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The file with everything that the process prints.
-    func log(in directory: ClusterDirectory) -> String {
+    func log(in directory: Workspace) -> String {
         switch self {
         case .node(let node): directory.logFile(node)
         case .banks: directory.bankLog
@@ -41,7 +41,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The words behind `suanpan`. No other process has the same ones.
-    private func arguments(in directory: ClusterDirectory) -> [String] {
+    private func arguments(in directory: Workspace) -> [String] {
         switch self {
         case .node(let node): ["node", "--config", directory.nodeFile(node)]
         case .banks: ["bank", "--attached", "--dir", directory.root]
@@ -74,7 +74,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
 
     /// Finds a running process of this program that is missing in the cluster's state. This happens if the launcher is
     /// killed right after it has started the program.
-    func find(in directory: ClusterDirectory) -> ProcessIdentity? {
+    func find(in directory: Workspace) -> ProcessIdentity? {
         let arguments = arguments(in: directory)
         for (pid, words) in Self.commands {
             guard let first = words.firstIndex(of: arguments[0]), words[first...].starts(with: arguments),
@@ -92,7 +92,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     ///     ends with the *thread* that started it, so call this on the launcher's main thread.
     ///   - group: the path of a control group that the process belongs to from its first moment.
     func spawn(
-        in directory: ClusterDirectory, binary: String, parent: Int32?, group: String?
+        in directory: Workspace, binary: String, parent: Int32?, group: String?
     ) throws(LaunchError) -> ProcessIdentity {
         var command = [binary] + arguments(in: directory)
         if let parent { command += ["--parent", String(parent)] }
@@ -108,7 +108,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
 
     /// The error for a program whose process has ended. If a node's disk is not the reason, the end of the node's log
     /// says why it has ended.
-    func death(_ pid: Int32, in directory: ClusterDirectory) -> LaunchError {
+    func death(_ pid: Int32, in directory: Workspace) -> LaunchError {
         let how = ChildProcess.reap(pid)?.description ?? "ended"
         guard case .node(let node) = self else { return .failed("\(self) \(how): see \(log(in: directory))") }
         if let entry = (try? directory.state())?.node(node), let error = directory.mustRejoin(entry) { return error }

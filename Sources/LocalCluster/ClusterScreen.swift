@@ -12,7 +12,7 @@ public struct ClusterScreen {
     public init() {}
 
     /// - Parameter time: when the status was taken, in nanoseconds of `Deadline.now`.
-    public mutating func text(_ status: ClusterStatus, at time: UInt64, in directory: ClusterDirectory) -> String {
+    public mutating func text(_ status: ClusterStatus, at time: UInt64, in directory: Workspace) -> String {
         let nodes = Self.nodes(status, rates: rates.take(status, at: time))
         let shards = Self.lines(status.states(in: directory))
         let room = Self.rows - nodes.count - shards.count - 2

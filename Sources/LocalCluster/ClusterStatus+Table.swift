@@ -5,7 +5,7 @@ extension ClusterStatus {
     ///
     /// - Parameter everyShard: whether each shard has a row. Otherwise one row names all shards in the same state, so
     ///   that the health does not scroll away.
-    public func table(in directory: ClusterDirectory, everyShard: Bool = false) -> String {
+    public func table(in directory: Workspace, everyShard: Bool = false) -> String {
         let nodeRows = nodes.map { node -> [String] in
             [
                 String(node.id), node.city.cellText, node.dataCentre.cellText,
@@ -30,7 +30,7 @@ extension ClusterStatus {
     }
 
     /// One row for all shards in the same state, one for the banks, and one for fixed shares of the processors.
-    func states(in directory: ClusterDirectory, withShards: Bool = true) -> Table {
+    func states(in directory: Workspace, withShards: Bool = true) -> Table {
         let banks = banks.map { [["banks", $0.text(in: directory)]] } ?? []
         let processors = processors.map { [["processors", $0.text]] } ?? []
         return Table(rows: (withShards ? shardStates : []) + banks + processors)
@@ -50,7 +50,7 @@ extension ClusterStatus {
 }
 
 extension ClusterStatus.Banks {
-    fileprivate func text(in directory: ClusterDirectory) -> String {
+    fileprivate func text(in directory: Workspace) -> String {
         if pid == nil { return "stopped: suanpan cluster restart banks\(directory.flag)" }
         guard let answering else { return "starting" }
         return answering == 0 ? "wait for participants" : "\(answering) participants answer questions"

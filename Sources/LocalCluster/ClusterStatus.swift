@@ -118,7 +118,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     /// The last settled window; `nil` = no node answers.
     public var settledWindow: UInt32?
 
-    /// Asks every node whose process is alive. Does not look at the disks: `ClusterDirectory.status` does.
+    /// Asks every node whose process is alive. Does not look at the disks: `Workspace.status` does.
     public static func take(state: ClusterState, topology: ClusterTopology) -> ClusterStatus {
         var reports: [NodeStatus] = []
         var nodes = state.nodes.map { node -> Node in

@@ -18,7 +18,7 @@ public struct IssuedCode: Hashable, Sendable {
 }
 
 /// The memory of the wallets: a file for each code, with the code as its name.
-extension ClusterDirectory {
+extension Workspace {
     public var codeDirectory: String { "\(root)/codes" }
     private func codeFile(_ digits: String) -> String { "\(codeDirectory)/\(digits)" }
 

@@ -17,14 +17,14 @@ public enum KnownClusters {
         return state.map { "\($0)/suanpan/clusters" }
     }
 
-    static func add(_ directory: ClusterDirectory, _ cluster: ClusterID) {
+    static func add(_ directory: Workspace, _ cluster: ClusterID) {
         guard let folder, FileStore.read("\(folder)/\(cluster)") != directory.root else { return }
         try? FileStore.makeDirectory(folder, mode: 0o700)
         try? FileStore.replace("\(folder)/\(cluster)", with: directory.root)
     }
 
     /// Sorted by path.
-    public static var all: [ClusterDirectory] {
+    public static var all: [Workspace] {
         var roots: Set<String> = []
         for path in made + running {
             // The same directory may be known by several paths.
@@ -32,7 +32,7 @@ public enum KnownClusters {
             defer { free(buffer) }
             roots.insert(String(cString: buffer))
         }
-        return roots.sorted().map { ClusterDirectory(path: $0) }.filter(\.hasCluster)
+        return roots.sorted().map { Workspace(path: $0) }.filter(\.hasCluster)
     }
 
     /// The ports of all these clusters, whether they run or not.
@@ -50,7 +50,7 @@ public enum KnownClusters {
         var roots: [String] = []
         for name in FileStore.names(folder) ?? [] where ClusterID(name) != nil {
             guard let root = FileStore.read("\(folder)/\(name)") else { continue }
-            if ClusterDirectory(path: root).hasCluster { roots.append(root) } else { unlink("\(folder)/\(name)") }
+            if Workspace(path: root).hasCluster { roots.append(root) } else { unlink("\(folder)/\(name)") }
         }
         return roots
     }

@@ -49,7 +49,7 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
         }
     }
 
-    private static func flag(_ directory: String) -> String { ClusterDirectory(path: directory).flag }
+    private static func flag(_ directory: String) -> String { Workspace(path: directory).flag }
 
     /// The exit code of a command that ends with this error.
     public var exitCode: Int32 {

@@ -8,7 +8,7 @@ public struct Launcher {
     /// does not start, so it never mistakes an erased disk for its own.
     public typealias Format = (_ directory: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws -> Void
 
-    public let directory: ClusterDirectory
+    public let directory: Workspace
     public var binary = ChildProcess.ownBinary
     public var startSeconds = 30
     public var stopSeconds = 15
@@ -21,7 +21,7 @@ public struct Launcher {
     /// The cluster's `stops` when this command began; `nil` = the launcher may always start nodes.
     var stops: Int?
 
-    public init(directory: ClusterDirectory, format: @escaping Format, progress: @escaping (String) -> Void) {
+    public init(directory: Workspace, format: @escaping Format, progress: @escaping (String) -> Void) {
         self.directory = directory
         self.format = format
         self.progress = progress

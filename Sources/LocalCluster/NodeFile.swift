@@ -21,7 +21,7 @@ public struct NodeFile: Hashable, Sendable {
     public var metrics: ClusterState.Listener?
 
     public init(path: String) throws(ConfigurationError) {
-        let path = ClusterDirectory.absolute(path)
+        let path = Workspace.absolute(path)
         let text = try TopologyFile.readText(path, what: "node file")
         let block = try YAMLValue.top(
             text, file: path, "the node file",

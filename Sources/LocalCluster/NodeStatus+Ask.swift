@@ -23,7 +23,7 @@ extension [NodeStatus] {
     }
 }
 
-extension ClusterDirectory {
+extension Workspace {
     /// Asks all nodes on this machine which credits between shards have stopped.
     public func stoppedCredits() throws(LaunchError) -> [NodeStatus.StoppedCredits] {
         try state().running.compactMap { NodeStatus.ask($0) }.stoppedCredits

@@ -9,17 +9,17 @@ import Wire
 /// Makes clients for the commands. Each command uses the certificate that its work needs, from the cluster's directory.
 enum Access {
     /// For changes to the directory, and for orders to nodes.
-    static func asOperator(_ directory: ClusterDirectory, timeoutSeconds: Double = 10) throws -> SuanpanClient {
+    static func asOperator(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
         try client(directory, "operator", timeoutSeconds)
     }
 
     /// For reading the data of any participant.
-    static func asRegulator(_ directory: ClusterDirectory, timeoutSeconds: Double = 10) throws -> SuanpanClient {
+    static func asRegulator(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
         try client(directory, "regulator", timeoutSeconds)
     }
 
     static func asParticipant(
-        _ participant: ParticipantID, _ directory: ClusterDirectory, timeoutSeconds: Double = 10
+        _ participant: ParticipantID, _ directory: Workspace, timeoutSeconds: Double = 10
     ) throws -> SuanpanClient {
         guard directory.hasCluster else { throw LaunchError.noCluster(directory: directory.root) }
         let certificates = directory.certificates
@@ -35,7 +35,7 @@ enum Access {
 
     /// The participant that moves money between the others and the central bank.
     static func settlementAgent(
-        of participants: [Participant], in directory: ClusterDirectory
+        of participants: [Participant], in directory: Workspace
     ) throws(LaunchError) -> ParticipantID {
         let agents = participants.filter { $0.kind == .settlementAgent && $0.status == .active }.map(\.id)
         guard let first = agents.first else {
@@ -48,7 +48,7 @@ enum Access {
 
     /// The certificates of these participants, as far as they are in the cluster's directory and can be used. For a
     /// load.
-    static func identities(_ participants: [ParticipantID], _ directory: ClusterDirectory) -> [ClientIdentity] {
+    static func identities(_ participants: [ParticipantID], _ directory: Workspace) -> [ClientIdentity] {
         var identities: [ClientIdentity] = []
         for participant in directory.certificates.participants where participants.contains(participant) {
             let name = Certificates.name(of: participant)
@@ -62,20 +62,20 @@ enum Access {
     }
 
     /// The same participants, but with one certificate for all of them.
-    static func bureau(_ directory: ClusterDirectory) throws -> [ClientIdentity] {
+    static func bureau(_ directory: Workspace) throws -> [ClientIdentity] {
         let participants = directory.certificates.participants
         return participants.isEmpty ? [] : [try bureau(for: participants, directory)]
     }
 
     /// One certificate that names all these participants, like the certificate of a service bureau.
-    static func bureau(for participants: [ParticipantID], _ directory: ClusterDirectory) throws -> ClientIdentity {
+    static func bureau(for participants: [ParticipantID], _ directory: Workspace) throws -> ClientIdentity {
         let (certificates, cluster) = (directory.certificates, try directory.topology().cluster)
         let issue = { @Sendable in try certificates.bureau(participants, cluster: cluster) }
         return ClientIdentity(credentials: try issue(), participants: participants, renew: issue)
     }
 
     /// The certificates of a service bureau for any number of participants. A certificate has room for some 1,600.
-    static func bureaus(for participants: [ParticipantID], _ directory: ClusterDirectory) throws -> [ClientIdentity] {
+    static func bureaus(for participants: [ParticipantID], _ directory: Workspace) throws -> [ClientIdentity] {
         let size = 1_500
         return try stride(from: 0, to: participants.count, by: size).map { first in
             try bureau(for: Array(participants[first...].prefix(size)), directory)
@@ -84,7 +84,7 @@ enum Access {
 
     /// A certificate of the cluster's directory. If it is replaced there, the client uses the new one.
     private static func identity(
-        _ name: String, _ directory: ClusterDirectory, participants: [ParticipantID] = []
+        _ name: String, _ directory: Workspace, participants: [ParticipantID] = []
     ) throws -> ClientIdentity {
         let certificates = directory.certificates
         let load = { @Sendable in try certificates.credentials(name) }
@@ -102,7 +102,7 @@ enum Access {
     }
 
     private static func client(
-        _ directory: ClusterDirectory, _ name: String, _ timeoutSeconds: Double
+        _ directory: Workspace, _ name: String, _ timeoutSeconds: Double
     ) throws -> SuanpanClient {
         guard timeoutSeconds > 0, timeoutSeconds <= 86_400 else {
             throw FlagError("--timeout \(timeoutSeconds): give seconds, more than 0 and at most 86400")
@@ -117,7 +117,7 @@ enum Access {
     }
 }
 
-extension ClusterDirectory {
+extension Workspace {
     /// Asks the cluster something that changes nothing. If the cluster cannot answer now, the error says where to look.
     func ask<SubmitStatus>(_ question: () throws -> SubmitStatus) throws -> SubmitStatus {
         do {
@@ -132,7 +132,7 @@ extension ClusterDirectory {
 
 extension LaunchError {
     /// - Parameter reason: what the cluster lacks, as in `no leader in shard 1`.
-    static func noAnswer(_ reason: String, in directory: ClusterDirectory) -> LaunchError {
+    static func noAnswer(_ reason: String, in directory: Workspace) -> LaunchError {
         .failed("the cluster cannot answer now: \(reason), see 'suanpan cluster status\(directory.flag)'")
     }
 }

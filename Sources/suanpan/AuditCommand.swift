@@ -10,7 +10,7 @@ struct AuditCommand: ParsableCommand {
         commandName: "audit",
         abstract: "Replay every shard's log with a decoder and a model of its own, and compare; changes nothing.",
         discussion: "Works on a running or stopped cluster. Exit codes: 0 valid, 1 invalid, 2 unknown.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "A journal of 'suanpan load': every decision in it must stand in the log.", completion: .file())
     var journal: String?
     @Option(
@@ -38,7 +38,7 @@ struct AuditCommand: ParsableCommand {
 
 enum AuditSetup {
     static func run(
-        _ directory: ClusterDirectory, journal: String?, heard: String? = nil,
+        _ directory: Workspace, journal: String?, heard: String? = nil,
         progress: @escaping @Sendable (String) -> Void
     ) throws -> AuditReport {
         let topology = try directory.topology()

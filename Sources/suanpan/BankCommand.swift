@@ -26,7 +26,7 @@ struct BankCommand: ParsableCommand {
     /// Stands in the line that says that no question is missed from now on.
     static let ready = "answer questions now"
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "Who answers: 'all' (without FX providers), or numbers as in 104,105.") var participants = "all"
     @Option(help: "Who of them does not answer, as in 104,105.") var except: String?
     @OptionGroup var answers: BankResponseOptions
@@ -73,7 +73,7 @@ struct BankCommand: ParsableCommand {
     }
 
     /// The participants that the user has chosen.
-    private func banks(in directory: ClusterDirectory) throws -> [ParticipantID] {
+    private func banks(in directory: Workspace) throws -> [ParticipantID] {
         let chosen = participants == "all" ? nil : try Self.numbers(participants, flag: "participants")
         let left = try except.map { try Self.numbers($0, flag: "except") } ?? []
         let client = try Access.asRegulator(directory)

@@ -121,7 +121,7 @@ struct BenchSuite {
         for one in BenchCase.all { try ScratchCluster.removeEarlier(directory(one), maker: .bench) }
     }
 
-    private func directory(_ one: BenchCase) -> ClusterDirectory { ClusterDirectory(path: "\(root)/\(one.name)") }
+    private func directory(_ one: BenchCase) -> Workspace { Workspace(path: "\(root)/\(one.name)") }
 
     func manifest(commit: String) -> Manifest {
         Manifest(

@@ -16,7 +16,7 @@ struct CalendarCommand: ParsableCommand {
 
     /// Changes the operator's orders for business days.
     static func order(
-        in directory: ClusterDirectory, mayClose: Bool = false,
+        in directory: Workspace, mayClose: Bool = false,
         _ change: (inout CalendarOrders, _ usual: ClosedRange<BusinessDay>) -> Void
     ) throws {
         let client = try Access.asOperator(directory)
@@ -39,7 +39,7 @@ struct CalendarCommand: ParsableCommand {
 struct CalendarShow: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "Hours, orders, and the days that each shard has open.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -89,7 +89,7 @@ struct CalendarHold: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "hold", abstract: "Keep the days that are open now open past their hours, until --release.",
         discussion: "A day that has closed never opens again. At most three days are open: a fourth closes the first.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Let days close at their usual hours again.") var release = false
 
     func run() throws {
@@ -109,7 +109,7 @@ struct CalendarOpenNext: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open-next",
         abstract: "Open the next business day now: payments go on where today has closed early.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
         try CalendarCommand.order(in: location.directory) { orders, usual in
@@ -125,7 +125,7 @@ struct CalendarConfirm: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
         discussion: "The shards then close all earlier business days, for good. So check the date first.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Look at a calendar, not at these clocks.")
     var date: String
 

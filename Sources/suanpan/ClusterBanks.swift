@@ -15,7 +15,7 @@ struct ClusterBanks {
     /// A restart of the only node takes less time than this.
     private static let secondsWithoutNodes = 20
 
-    let directory: ClusterDirectory
+    let directory: Workspace
     let behaviour: BankBehaviour
 
     func run() -> Never {

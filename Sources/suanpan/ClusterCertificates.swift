@@ -24,7 +24,7 @@ struct ClusterCertificates: ParsableCommand {
             A certificate that is not 'valid' is 'revoked' (by --revoke), 'expired' or 'not yet valid' (by the clock \
             of this machine), or 'refused': its authority was replaced. '--renew NAME' makes a new one.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "Files without '.pem', as in node-3 or participant-7.", completion: .certificates)
     var names: [String] = []
     @Flag(help: "Make new certificates with new keys (default: all that are accepted).") var renew = false

@@ -25,12 +25,12 @@ struct ClusterCommand: ParsableCommand {
 
 extension Launcher {
     /// A launcher that writes its progress to standard error.
-    static func local(_ directory: ClusterDirectory) -> Launcher {
+    static func local(_ directory: Workspace) -> Launcher {
         Launcher(directory: directory, format: DataFormat.write) { Console.note($0) }
     }
 
     /// The same, but Ctrl-C only ends its waits. So the command can say what it leaves behind.
-    static func interruptible(_ directory: ClusterDirectory) -> Launcher {
+    static func interruptible(_ directory: Workspace) -> Launcher {
         Interrupts.install()
         var launcher = local(directory)
         launcher.shouldStop = { Interrupts.count > 0 }
@@ -47,7 +47,7 @@ extension Target {
 
 /// The arguments that `kill`, `restart` and their like share.
 struct TargetOptions: ParsableArguments {
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(
         help: """
             Node numbers (3 or 3,4), 'all', 'site:NAME' (city, data centre or its number), 'leader:SHARD', or \
@@ -155,7 +155,7 @@ struct ClusterDown: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "down", abstract: "Stop every node in order: leadership handed over, log synced.",
         discussion: "The simulated banks end with the last node, and so does everything that is broken on purpose.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
         let directory = location.directory
@@ -169,7 +169,7 @@ struct ClusterDown: ParsableCommand {
 struct ClusterPurge: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "purge", abstract: "Remove a stopped cluster with all its data.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
         let directory = location.directory

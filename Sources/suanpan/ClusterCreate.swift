@@ -9,7 +9,7 @@ struct ClusterCreate: ParsableCommand {
         abstract: "Make the topology, certificates and node files of a new cluster, and start nothing.",
         discussion: "For nodes on several machines, docs/operating/runbook.md says what to copy where.")
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
     @Flag(help: "Only check the topology, and print what it says. Writes nothing.") var check = false
 

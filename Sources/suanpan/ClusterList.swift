@@ -17,7 +17,7 @@ struct ClusterList: ParsableCommand {
         Console.out(Table(["nodes", "ports", "admin ports", "directory"], rows: clusters.map(Self.row)).text)
     }
 
-    private static func object(_ directory: ClusterDirectory) -> JSONObject {
+    private static func object(_ directory: Workspace) -> JSONObject {
         let state = try? directory.state()
         let running: Int? = state?.running.count
         let ports: [UInt16]? = state?.nodes.map(\.port)
@@ -25,7 +25,7 @@ struct ClusterList: ParsableCommand {
         return ["directory": directory.root, "running": running, "ports": ports, "adminPorts": adminPorts]
     }
 
-    private static func row(_ directory: ClusterDirectory) -> [String] {
+    private static func row(_ directory: Workspace) -> [String] {
         // The file of another user's cluster cannot be read.
         guard let state = try? directory.state() else { return ["?", "?", "?", directory.root] }
         let isElsewhere = (try? directory.isElsewhere()) ?? false

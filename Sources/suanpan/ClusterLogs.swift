@@ -9,7 +9,7 @@ struct ClusterLogs: ParsableCommand {
         commandName: "logs", abstract: "Show the logs of the nodes as one, in the order of time.",
         discussion: "Each line begins with the number of its node, unless you choose only one node.")
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(
         help: "The nodes, as in 'suanpan cluster kill': for example 3, site:Beijing or leader:1.", completion: .targets)
     var target = "all"

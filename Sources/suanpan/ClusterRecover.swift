@@ -18,7 +18,7 @@ struct ClusterRecover: ParsableCommand {
             With --credits it only restarts the credits between shards that have stopped. 'suanpan cluster status' \
             shows them.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Do it, and lose what only the lost disks had.") var acceptLoss = false
     @Flag(help: "Restart credits between shards that have stopped, and nothing else.") var credits = false
     @Option(help: "On several machines: a node whose disk is gone. Each one that does not answer has to be named.")

@@ -13,7 +13,7 @@ struct ClusterRejoin: ParsableCommand {
             Nothing is changed before every shard has shown that it decides without the node. The same command again \
             goes on with a try that was cut short.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The node's number.") var node: UInt32
     @Flag(help: "Delete the node's old data, but only when every shard has the new replica.") var wipe = false
     @Option(

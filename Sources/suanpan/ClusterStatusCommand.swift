@@ -16,7 +16,7 @@ struct ClusterStatusCommand: ParsableCommand {
             move, 5 some shards cannot clear payments.
             """)
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
     @Flag(help: "A row for each shard: its leader, its log, and its version of the directory.") var shards = false
     @Flag(help: "Again every second until Ctrl-C.") var watch = false

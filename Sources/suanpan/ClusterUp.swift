@@ -18,7 +18,7 @@ struct ClusterUp: ParsableCommand {
             profit when a node is dead. This needs root.
             """)
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
     @Option(help: "How many processors each node may use, for example 0.4 (default: no limit).") var cpus: Double?
     @Flag(help: "Leave the cluster running and return.") var detach = false

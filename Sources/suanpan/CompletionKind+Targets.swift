@@ -16,6 +16,6 @@ private func nodes(_ words: [String]) -> [String] {
 }
 
 /// The cluster's directory. `words` is the command that the user is typing, perhaps with `--dir`.
-private func cluster(_ words: [String]) -> ClusterDirectory {
-    ClusterDirectory(path: words.firstIndex(of: "--dir").flatMap { words.dropFirst($0 + 1).first })
+private func cluster(_ words: [String]) -> Workspace {
+    Workspace(path: words.firstIndex(of: "--dir").flatMap { words.dropFirst($0 + 1).first })
 }

@@ -12,7 +12,7 @@ struct CreditRestarts {
     }
 
     let client: SuanpanClient
-    let directory: ClusterDirectory
+    let directory: Workspace
     let deadline: Deadline
 
     /// The credits from and to these shards.

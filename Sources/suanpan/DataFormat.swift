@@ -70,7 +70,7 @@ enum DataFormat {
     /// The command that makes the node a new replica on an empty disk.
     private static func rejoin(_ node: NodeID, _ data: String, wipe: Bool) -> String {
         let end = "/node-\(node)/data"
-        let cluster = data.hasSuffix(end) ? ClusterDirectory(path: String(data.dropLast(end.count))) : nil
+        let cluster = data.hasSuffix(end) ? Workspace(path: String(data.dropLast(end.count))) : nil
         if let cluster, cluster.hasCluster {
             return "'suanpan cluster rejoin \(node)\(wipe ? " --wipe" : "")\(cluster.flag)' gives the node new replicas"
         }

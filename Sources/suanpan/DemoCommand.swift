@@ -20,7 +20,7 @@ struct DemoCommand: ParsableCommand {
         guard (1...100_000_000).contains(rate) else { throw FlagError("--rate \(rate): give 1 to 100000000") }
         // A node is killed after a third of this time, and restarted after another third.
         guard (3...3_600).contains(seconds) else { throw FlagError("--seconds \(seconds): give 3 to 3600") }
-        let directory = ClusterDirectory(path: dir)
+        let directory = Workspace(path: dir)
         let started = Deadline.now()
         try ScratchCluster.removeEarlier(directory, maker: .demo)
         Interrupts.install()

@@ -6,7 +6,7 @@ import Wire
 /// Sends changes to the directory.
 enum DirectoryImport {
     /// Imports the generated participants of a new cluster. Does nothing if they are already imported.
-    static func generated(in directory: ClusterDirectory, launcher: Launcher) throws {
+    static func generated(in directory: Workspace, launcher: Launcher) throws {
         let state = try directory.state()
         guard state.participants > 0, state.importedVersion == nil else { return }
         let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil)
@@ -22,7 +22,7 @@ enum DirectoryImport {
     /// Sends changes as an operator. If the directory refuses a change, throws an error that names the first refused
     /// change.
     @discardableResult
-    static func send(_ changes: [DirectoryChange], to directory: ClusterDirectory) throws -> DirectoryVersion {
+    static func send(_ changes: [DirectoryChange], to directory: Workspace) throws -> DirectoryVersion {
         let client = try Access.asOperator(directory, timeoutSeconds: 20)
         defer { client.close() }
         let reply = try client.change(changes)

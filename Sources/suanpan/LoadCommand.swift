@@ -18,7 +18,7 @@ struct LoadCommand: ParsableCommand {
 
             Exit codes: 0 done, 1 nothing was accepted, 3 the generator was the limit, 130 interrupted.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "Payments a second, or steps as in 20000:30s,80000:30s (default 10000).") var rate: String?
     @Flag(help: "As many as the cluster takes.") var max = false
     @Option(help: "Payments in one request at most.") var batch = 1
@@ -143,7 +143,7 @@ struct LoadCommand: ParsableCommand {
 
 enum LoadSetup {
     static func configuration(
-        _ directory: ClusterDirectory, plan: LoadPlan, asBureau: Bool = false
+        _ directory: Workspace, plan: LoadPlan, asBureau: Bool = false
     ) throws -> LoadConfiguration {
         let state = try directory.state()
         try directory.requireRunning()
@@ -164,7 +164,7 @@ enum LoadSetup {
     }
 
     /// The mix that suits a cluster. Says which one it is, and why.
-    static func usualMix(_ directory: ClusterDirectory) throws -> LoadMix {
+    static func usualMix(_ directory: Workspace) throws -> LoadMix {
         let state = try directory.state()
         // If the nodes are on other machines, nobody has started banks.
         guard let banks = state.banks, !state.running.isEmpty else {
@@ -182,7 +182,7 @@ enum LoadSetup {
 
     /// The generated participants, or the participants in the directory if they came from a file. In the second case
     /// all banks send equally many payments, and so do all institutions with a certificate.
-    private static func population(_ directory: ClusterDirectory, _ state: ClusterState) throws -> Population {
+    private static func population(_ directory: Workspace, _ state: ClusterState) throws -> Population {
         if state.participants > 0 { return Population.generate(count: state.participants) }
         let client = try Access.asRegulator(directory)
         defer { client.close() }

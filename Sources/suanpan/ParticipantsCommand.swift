@@ -64,7 +64,7 @@ struct ParticipantsImport: ParsableCommand {
             The command shows what it changes. A row without a status or a cap keeps the present one, and no import \
             ends a default.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
     @Flag(help: "Only show what would change.") var dryRun = false
 
@@ -96,7 +96,7 @@ struct ParticipantsList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
         abstract: "Participants, or permissions with --permissions, or merchants with --merchants.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Permissions instead of participants.") var permissions = false
     @Flag(help: "Merchants instead of participants.") var merchants = false
     @Flag(help: "CSV that can be imported again.") var csv = false
@@ -144,7 +144,7 @@ struct ParticipantsList: ParsableCommand {
 struct ParticipantsSet: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set", abstract: "Change one participant; takes effect on every shard without a restart.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant's number.") var participant: UInt32
     @Option(
         help: "onboarding, active, sendSuspended, suspended or closing.",

@@ -17,7 +17,7 @@ struct ParticipantsReservations: ParsableCommand {
 
             Exit codes: 0 done, 2 some outcomes are unknown: type the command again.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The debtor's number.") var participant: UInt32
     @Option(help: "Only the reservations that this participant has instructed.") var instructing: UInt32?
     @Option(help: "Only the reservation with this id.") var id: String?

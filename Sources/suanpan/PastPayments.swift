@@ -53,7 +53,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
 
     private let state: Mutex<State>
     private let shards: [ShardID]
-    private let directory: ClusterDirectory
+    private let directory: Workspace
     private let collect: @Sendable (inout Collected, [FeedLine]) -> Void
 
     /// Goes on hearing payments until the client is closed.
@@ -62,7 +62,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
     ///   - participant: whose payments to hear; `none` = those of everybody whom the certificate may hear of.
     ///   - collect: adds payments to what was collected. It is called on the client's event loop.
     init(
-        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in directory: ClusterDirectory,
+        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in directory: Workspace,
         _ client: SuanpanClient, into start: Collected,
         _ collect: @escaping @Sendable (inout Collected, [FeedLine]) -> Void
     ) {
@@ -83,7 +83,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
     /// - Parameter isComplete: whether nothing more is wanted; `nil` = everything is wanted.
     /// - Returns: `isExpired` says that payments may be missing, because the cluster no longer keeps their day.
     static func read(
-        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in directory: ClusterDirectory,
+        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in directory: Workspace,
         into start: Collected, until isComplete: (@Sendable (Collected) -> Bool)? = nil,
         _ collect: @escaping @Sendable (inout Collected, [FeedLine]) -> Void
     ) throws -> (collected: Collected, isExpired: Bool) {
@@ -186,7 +186,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
 }
 
 /// Finds the last record of a payment or note in the log of its shard. A query tells only the outcome.
-func findRecord(of id: TransactionID, in directory: ClusterDirectory) throws -> FeedLine {
+func findRecord(of id: TransactionID, in directory: Workspace) throws -> FeedLine {
     let shard = try directory.topology().slots.route(id)
     let found = try PastPayments.read(
         of: id.instructing, .instructed, from: [shard], in: directory, into: FeedLine?.none, until: { $0 != nil }

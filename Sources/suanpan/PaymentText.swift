@@ -13,7 +13,7 @@ import Text
 enum PaymentText {
     /// The fields of a journal line, and also the answer, the ISO reason, and how the payer can go on.
     static func object(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: ClusterDirectory
+        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
     ) -> JSONObject {
         let fields: JSONObject =
             switch result {
@@ -38,14 +38,14 @@ enum PaymentText {
     ///
     /// - Parameter directory: the cluster, for the commands that the text suggests.
     static func text(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: ClusterDirectory
+        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
     ) -> String {
         let line = "\(id)  \(describe(id, result, isRepeated: isRepeated, in: directory))"
         return ([line] + advice(id, result, isRepeated: isRepeated, in: directory)).joined(separator: "\n")
     }
 
     static func describe(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: ClusterDirectory
+        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
     ) -> String {
         switch result {
         case .decided(let decision): describe(decision)
@@ -59,7 +59,7 @@ enum PaymentText {
 
     /// What to know or do next, in sentences. Empty if nothing is left to do.
     static func advice(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: ClusterDirectory
+        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
     ) -> [String] {
         let command = "suanpan transaction \(id)"
         let lookUp = "look up the outcome with '\(command)\(directory.flag)'"
@@ -86,7 +86,7 @@ enum PaymentText {
     }
 
     /// Why a payment was refused. If the cause is in the cluster, also where to look.
-    private static func reason(_ code: RefusalCode, _ id: TransactionID, in directory: ClusterDirectory) -> String {
+    private static func reason(_ code: RefusalCode, _ id: TransactionID, in directory: Workspace) -> String {
         guard code.isTransient, let slots = try? directory.topology().slots else { return code.reason }
         return "\(code.reason) in shard \(slots.route(id)), see 'suanpan cluster status\(directory.flag)'"
     }
@@ -99,7 +99,7 @@ enum PaymentText {
     /// What became of the question to a participant, or why a refund was rejected, and what the payer can do next.
     ///
     /// Only some outcomes tell of a question. An accepted payment, for example, may have asked somebody or nobody.
-    private static func story(_ id: TransactionID, _ outcome: Outcome, in directory: ClusterDirectory) -> [String] {
+    private static func story(_ id: TransactionID, _ outcome: Outcome, in directory: Workspace) -> [String] {
         let wasNotAsked = "was not asked: it leaves questions unanswered, or too many payments wait for answers."
         let cause: String? =
             switch outcome {
@@ -123,7 +123,7 @@ enum PaymentText {
 
     /// Until when a failed payment can be resumed. `nil` = it cannot.
     private static func resumable(
-        _ id: TransactionID, _ outcome: Outcome, in directory: ClusterDirectory
+        _ id: TransactionID, _ outcome: Outcome, in directory: Workspace
     ) -> WallTime? {
         guard outcome.canBeResumed,
             let end = (try? directory.topology())?.calendar.closingTime(of: id.day), Clocks.wall() < end
@@ -152,7 +152,7 @@ enum PaymentText {
 
     /// Prints the result, and ends the command with the right exit code.
     static func tell(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, json: Bool, in directory: ClusterDirectory
+        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, json: Bool, in directory: Workspace
     ) throws {
         Console.out(
             json

@@ -9,7 +9,7 @@ import Wire
 struct PositionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "position", abstract: "Where one participant stands, in minor units.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant's number.") var participant: UInt32
     @Option(help: "Seconds to wait for the answer.") var timeout = 10.0
     @Flag(help: "Print JSON.") var json = false

@@ -8,7 +8,7 @@ import Workload
 /// The cluster of a run that breaks it: a new one that belongs to the run, or one that is there already. It runs and is
 /// healthy.
 struct RunCluster {
-    let directory: ClusterDirectory
+    let directory: Workspace
     let topology: ClusterTopology
     /// Ctrl-C ends the run in order, for which this launcher is needed. So only the second one ends its waits.
     let launcher: Launcher
@@ -17,7 +17,7 @@ struct RunCluster {
     private let watchdog: Watchdog
 
     /// The cluster of a scenario.
-    init(_ scenario: Scenario, _ folder: RunFolder, existing: ClusterDirectory) throws {
+    init(_ scenario: Scenario, _ folder: RunFolder, existing: Workspace) throws {
         if scenario.cluster == nil { try Self.requireGates(scenario, existing) }
         try self.init(
             scenario.cluster, in: scenario.cluster == nil ? existing : folder.cluster, maker: .chaos,
@@ -29,7 +29,7 @@ struct RunCluster {
     ///   - banksAuthorise: whether a new cluster has simulated banks.
     ///   - cpus: how many processors each node of a new cluster may use; `nil` = as many as it needs.
     init(
-        _ shape: Scenario.Cluster?, in directory: ClusterDirectory, maker: ScratchCluster.Maker,
+        _ shape: Scenario.Cluster?, in directory: Workspace, maker: ScratchCluster.Maker,
         banksAuthorise: Bool = false, cpus: Double? = nil
     ) throws {
         self.directory = directory
@@ -79,7 +79,7 @@ struct RunCluster {
     }
 
     /// Throws an error if the nodes do not take the faults that they should cause in themselves.
-    private static func requireGates(_ scenario: Scenario, _ directory: ClusterDirectory) throws {
+    private static func requireGates(_ scenario: Scenario, _ directory: Workspace) throws {
         let steps = scenario.steps.filter { $0.fault.kind.isInsideNode }.map { "\($0.number)" }
         if steps.isEmpty { return }
         if try directory.state().allowFaults { return }

@@ -8,7 +8,7 @@ import LocalCluster
 struct ScratchCluster {
     static let participants = 3_000
 
-    let directory: ClusterDirectory
+    let directory: Workspace
     let launcher: Launcher
     let population: Population
     let topology: ClusterTopology
@@ -34,11 +34,11 @@ struct ScratchCluster {
 
         /// A file that marks the directory as made by this command. The command removes only directories with this
         /// file.
-        func mark(_ directory: ClusterDirectory) -> String { "\(directory.root)/\(self)" }
+        func mark(_ directory: Workspace) -> String { "\(directory.root)/\(self)" }
     }
 
     /// Stops and removes the cluster of an earlier run.
-    static func removeEarlier(_ directory: ClusterDirectory, maker: Maker) throws {
+    static func removeEarlier(_ directory: Workspace, maker: Maker) throws {
         guard directory.hasCluster else { return }
         guard access(maker.mark(directory), F_OK) == 0 else {
             throw LaunchError.configuration(
@@ -52,7 +52,7 @@ struct ScratchCluster {
     /// Makes the cluster, but does not start it. Other commands that choose ports wait until `start` has ended.
     ///
     /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments must ask them.
-    init(_ directory: ClusterDirectory, maker: Maker, _ plan: TopologyPlan, banksAuthorise: Bool = false) throws {
+    init(_ directory: Workspace, maker: Maker, _ plan: TopologyPlan, banksAuthorise: Bool = false) throws {
         self.directory = directory
         self.maker = maker
         var launcher = Launcher(directory: directory, format: DataFormat.write) { _ in }

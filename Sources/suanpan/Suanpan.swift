@@ -27,9 +27,9 @@ struct Suanpan: ParsableCommand {
         ])
 }
 
-struct DirectoryOptions: ParsableArguments {
+struct WorkspaceOptions: ParsableArguments {
     @Option(help: "The cluster's directory. Default: $SUANPAN_DIR, then ./.suanpan", completion: .directory)
     var dir: String?
 
-    var directory: ClusterDirectory { ClusterDirectory(path: dir) }
+    var directory: Workspace { Workspace(path: dir) }
 }

@@ -29,7 +29,7 @@ struct SubmitCommand: ParsableCommand {
             gets the same answer. If the cluster cannot decide a payment with --id now, the exit code is 2, because \
             an earlier try may have been accepted.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "Who pays: a participant's number.") var debtor: UInt32?
     @Option(help: "Who sends the payment: a participant with a certificate in the cluster's directory.")
     var instructing: UInt32?
@@ -239,7 +239,7 @@ extension SuanpanClient {
 ///   - plan: what the payment does, as in `wants to pay 5200 to participant 2`.
 ///   - conflict: what to say if another payment has this id.
 func payOnce(
-    _ id: TransactionID, _ plan: String, in directory: ClusterDirectory,
+    _ id: TransactionID, _ plan: String, in directory: Workspace,
     conflict: String = "the first payment with this id was different", _ send: () throws -> RecordResult
 ) throws -> RecordResult {
     // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
@@ -263,7 +263,7 @@ struct TransactionCommand: ParsableCommand {
 
             Exit codes: 0 accepted, 1 rejected, voided or not found, 2 unknown, or nobody has answered yet.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var id: String
     @Flag(help: "If it has no final outcome yet, make it void: it can never be paid.") var void = false
     @Option(help: "Seconds to wait for the answer.") var timeout = 10.0

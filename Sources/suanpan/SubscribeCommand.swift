@@ -22,7 +22,7 @@ struct SubscribeCommand: ParsableCommand {
 
             Exit codes: 130 interrupted, 1 refused.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant's number, or 'all'.") var participant: String
     @Option(help: "Begin with the payments after this cursor, or with 'start'. Default: only new payments.")
     var from: String?

@@ -7,11 +7,11 @@ import Testing
 /// Changes of the certificate files, for nodes on other machines. Running nodes are in ClusterTests.
 struct CertificatesTests {
     private let temporary: TemporaryDirectory
-    private let directory: ClusterDirectory
+    private let directory: Workspace
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = ClusterDirectory(path: temporary.path + "/cluster")
+        directory = Workspace(path: temporary.path + "/cluster")
         var plan = try TopologyPlan(nodes: 3, shards: 1, replicas: 3)
         for place in plan.nodes.indices { plan.nodes[place].address = "192.0.2.\(place + 1)" }
         try launcher().create(Launcher.Request(plan: plan, participants: 0), isForHere: false)

@@ -4,7 +4,7 @@ import Testing
 import Wire
 
 struct ClusterHealthTests {
-    private let here = ClusterDirectory()
+    private let here = Workspace()
 
     private func full(_ shards: [Int], stores: Bool = false) throws -> ClusterStatus {
         var status = try ClusterStatus.sample()
@@ -144,7 +144,7 @@ struct ClusterHealthTests {
         var status = try ClusterStatus.sample()
         for node in 1...3 { status.stop(node) }
         #expect(status.health.text(in: here) == "down: no node runs: suanpan cluster up\n")
-        let elsewhere = ClusterDirectory(path: "/srv/my pay")
+        let elsewhere = Workspace(path: "/srv/my pay")
         #expect(status.health.text(in: elsewhere) == "down: no node runs: suanpan cluster up --dir \"/srv/my pay\"\n")
     }
 
@@ -164,7 +164,7 @@ struct ClusterHealthTests {
                 suanpan cluster rejoin 2 --wipe --dir /srv/payments/clusters/beijing-1
 
             """
-        #expect(status.health.text(in: ClusterDirectory(path: "/srv/payments/clusters/beijing-1")) == text)
+        #expect(status.health.text(in: Workspace(path: "/srv/payments/clusters/beijing-1")) == text)
     }
 
     @Test func aWarningBeforeTheLastMajorityGoes() throws {

@@ -4,7 +4,7 @@ import Testing
 
 /// What `cluster status` shows, with and without `--watch`.
 struct ClusterTableTests {
-    private let here = ClusterDirectory()
+    private let here = Workspace()
 
     private func expectToFit(_ text: String, rows: Int = .max, sourceLocation: SourceLocation = #_sourceLocation) {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
@@ -47,7 +47,7 @@ struct ClusterTableTests {
             2            none     1       1        1  3 1 2           1
 
             """
-        let directory = ClusterDirectory(path: "/srv/pay")
+        let directory = Workspace(path: "/srv/pay")
         #expect(status.table(in: directory) == text + states)
         #expect(status.table(in: directory, everyShard: true) == text + rows)
     }
@@ -60,7 +60,7 @@ struct ClusterTableTests {
     func theBanksHaveARow(banks: String, text: String) throws {
         var status = try ClusterStatus.sample(shards: 2)
         status.banks = try JSONDecoder().decode(ClusterStatus.Banks.self, from: Data(banks.utf8))
-        let directory = ClusterDirectory(path: "/srv/pay")
+        let directory = Workspace(path: "/srv/pay")
         #expect(status.table(in: directory).hasSuffix("\nfine   the directory and shards 1 2\nbanks  \(text)\n"))
         #expect(status.table(in: directory, everyShard: true).hasSuffix("\nbanks  \(text)\n"))
         var screen = ClusterScreen()

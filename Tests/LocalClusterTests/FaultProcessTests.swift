@@ -8,14 +8,14 @@ import Wire
 /// Faults that begin and end, also when a command is killed in between. Shell scripts stand in for the nodes.
 @Suite(.serialized) struct FaultProcessTests {
     private let temporary: TemporaryDirectory
-    private let directory: ClusterDirectory
+    private let directory: Workspace
     private let one = NodeID(1)
     private let two = NodeID(2)
     private let three = NodeID(3)
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = ClusterDirectory(path: temporary.path + "/cluster")
+        directory = Workspace(path: temporary.path + "/cluster")
     }
 
     /// The launcher of a new cluster with three nodes. They do not run yet.

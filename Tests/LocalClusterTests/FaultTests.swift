@@ -128,7 +128,7 @@ struct FaultTests {
             broken on purpose, freeze of node 2: suanpan cluster heal
 
             """
-        #expect(status.health.text(in: ClusterDirectory()) == text)
+        #expect(status.health.text(in: Workspace()) == text)
         #expect(!status.areBack([2]) && status.areBack([1, 3]))
     }
 }

@@ -11,7 +11,7 @@ import Testing
 
     /// Makes a cluster of one node.
     private func make(_ name: String) throws -> Launcher {
-        var launcher = Launcher(directory: ClusterDirectory(path: "\(temporary.path)/\(name)")) { path, _, _ in
+        var launcher = Launcher(directory: Workspace(path: "\(temporary.path)/\(name)")) { path, _, _ in
             try Data().write(to: URL(fileURLWithPath: path + "/identity"))
         } progress: { _ in
         }
@@ -37,7 +37,7 @@ import Testing
     /// Their ports must not depend on the machine on which somebody has made their files.
     @Test func nodesOnOtherMachinesHaveTheUsualPorts() throws {
         let here = try make("a")
-        let directory = ClusterDirectory(path: "\(temporary.path)/b")
+        let directory = Workspace(path: "\(temporary.path)/b")
         let launcher = Launcher(directory: directory, format: { _, _, _ in }, progress: { _ in })
         var plan = try TopologyPlan(nodes: 1, shards: 1, replicas: 1)
         plan.nodes[0].address = "192.0.2.1"

@@ -7,11 +7,11 @@ import Testing
 /// The launcher around a stand-in for the node: a shell script in place of the binary. Real nodes are in ClusterTests.
 @Suite(.serialized) struct LauncherTests {
     private let temporary: TemporaryDirectory
-    private let directory: ClusterDirectory
+    private let directory: Workspace
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = ClusterDirectory(path: temporary.path + "/cluster")
+        directory = Workspace(path: temporary.path + "/cluster")
     }
 
     private func launcher(script: String = "exec sleep 60") -> Launcher {

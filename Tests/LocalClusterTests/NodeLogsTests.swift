@@ -6,11 +6,11 @@ import Testing
 /// What `cluster logs` shows.
 struct NodeLogsTests {
     private let temporary: TemporaryDirectory
-    private let directory: ClusterDirectory
+    private let directory: Workspace
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = ClusterDirectory(path: temporary.path)
+        directory = Workspace(path: temporary.path)
         for node in [1, 2, 10] {
             try FileManager.default.createDirectory(
                 atPath: directory.nodeDirectory(NodeID(UInt32(node))), withIntermediateDirectories: false)

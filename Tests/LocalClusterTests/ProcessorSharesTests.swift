@@ -6,12 +6,12 @@ import Testing
 /// Real control groups around a stand-in for the node. ClusterTests measures how much time a real node gets.
 struct ProcessorSharesTests {
     private let temporary: TemporaryDirectory
-    private let directory: ClusterDirectory
+    private let directory: Workspace
     private let one = NodeID(1)
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = ClusterDirectory(path: temporary.path + "/cluster")
+        directory = Workspace(path: temporary.path + "/cluster")
     }
 
     /// A new cluster with one node. The first thing that the node does is to write down its groups.

@@ -5,7 +5,7 @@
 /// is killed leaves groups behind that the next `up`, `down` or `purge` does not find.
 extension Launcher {
     /// Limits all nodes, those that run and those that start later. Replaces earlier shares. They last until
-    /// `ClusterDirectory.endShares`, or until the cluster stops.
+    /// `Workspace.endShares`, or until the cluster stops.
     ///
     /// - Parameter onlyOwn: whether this process must be the cluster's owner.
     public func shareProcessors(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
@@ -33,7 +33,7 @@ extension Launcher {
     }
 }
 
-extension ClusterDirectory {
+extension Workspace {
     /// Removes the limits of all nodes, and their groups. Nodes that run continue without limits.
     public func endShares() throws(LaunchError) { try update { $0.endShares() } }
 }

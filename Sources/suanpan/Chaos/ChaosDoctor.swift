@@ -13,7 +13,7 @@ struct ChaosDoctor: ParsableCommand {
             This looks at the cluster in --dir. A scenario with 'cluster:' makes its own cluster, in which all faults \
             are possible. No fault needs root.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -40,7 +40,7 @@ struct ChaosDoctor: ParsableCommand {
     private static let noGates = "its nodes do not take it"
 
     /// What a cluster lacks for this fault. `nil` = it can be caused.
-    private func blocker(_ kind: Fault.Kind, _ directory: ClusterDirectory) throws -> String? {
+    private func blocker(_ kind: Fault.Kind, _ directory: Workspace) throws -> String? {
         guard directory.hasCluster else { return nil }
         let state = try directory.state()
         if try directory.isElsewhere() { return "its nodes run on other machines" }

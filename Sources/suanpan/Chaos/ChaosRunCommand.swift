@@ -19,7 +19,7 @@ struct ChaosRunCommand: ParsableCommand {
             2 unknown (a fault met no payments, or not everything could be checked), 3 void (the machine was too busy \
             to measure times), 130 interrupted.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The scenario, a YAML file.", completion: .file(extensions: ["yaml"])) var file: String?
     @OptionGroup var draw: DrawOptions
     @Option(help: "Cause only the faults with these numbers, as in 1,4.") var only: String?

@@ -25,7 +25,7 @@ final class ClusterSampler: Sendable {
     private let isDone = Atomic<Bool>(false)
     private let hasEnded = Atomic<Bool>(false)
 
-    init(_ directory: ClusterDirectory, _ topology: ClusterTopology, _ clock: RunClock) throws {
+    init(_ directory: Workspace, _ topology: ClusterTopology, _ clock: RunClock) throws {
         let first = try Self.sample(directory, topology, clock)
         state = Mutex(State(last: first))
         see(first)
@@ -41,7 +41,7 @@ final class ClusterSampler: Sendable {
     }
 
     private static func sample(
-        _ directory: ClusterDirectory, _ topology: ClusterTopology, _ clock: RunClock
+        _ directory: Workspace, _ topology: ClusterTopology, _ clock: RunClock
     ) throws -> Sample {
         let time = clock.now
         return Sample(time: time, status: .take(state: try directory.state(), topology: topology))

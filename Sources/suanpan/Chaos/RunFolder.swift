@@ -22,7 +22,7 @@ struct RunFolder {
     var scenario: String { "\(path)/scenario.yaml" }
     var report: String { "\(path)/report.html" }
     var journal: String { "\(path)/journal.jsonl" }
-    var cluster: ClusterDirectory { ClusterDirectory(path: "\(path)/cluster") }
+    var cluster: Workspace { Workspace(path: "\(path)/cluster") }
     private var record: String { "\(path)/run.json" }
 
     /// The directory of an earlier run.

@@ -12,14 +12,14 @@ import Synchronization
 /// begin, heal        what 'suanpan cluster cut' and its like do
 /// ```
 final class ClusterSource: ConsoleSource {
-    let directory: ClusterDirectory
+    let directory: Workspace
     let regulator: KeptClient
     private let windows = WindowFigures()
     private let measured = MeasuredRuns()
     /// The last topology, and the text of its file.
     private let known = Mutex<(text: String, topology: ClusterTopology)?>(nil)
 
-    init(_ directory: ClusterDirectory) {
+    init(_ directory: Workspace) {
         self.directory = directory
         regulator = KeptClient(directory)
     }

@@ -15,7 +15,7 @@ struct ConsoleCommand: ParsableCommand {
             """)
     static let usualPort = 7390
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "The port of the page on 127.0.0.1.") var port = ConsoleCommand.usualPort
     @Flag(help: "Only show the cluster: nobody can break anything.") var readOnly = false
     /// The process number of the command that has started this one. The console ends together with it.

@@ -4,11 +4,11 @@ import Synchronization
 
 /// A regulator's client that stays connected between questions. After an error, the next question gets a new one.
 final class KeptClient: Sendable {
-    private let directory: ClusterDirectory
+    private let directory: Workspace
     /// `nil` while somebody uses it.
     private let kept = Mutex<SuanpanClient?>(nil)
 
-    init(_ directory: ClusterDirectory) { self.directory = directory }
+    init(_ directory: Workspace) { self.directory = directory }
 
     deinit { exchange(nil)?.close() }
 

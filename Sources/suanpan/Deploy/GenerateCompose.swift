@@ -37,7 +37,7 @@ struct GenerateCompose: ParsableCommand {
     }
 
     /// The container has the rights of the user who types this command, because the data belongs to that user.
-    private func service(_ node: TopologyNode, in directory: ClusterDirectory) -> String {
+    private func service(_ node: TopologyNode, in directory: Workspace) -> String {
         """
           node-\(node.id):
             image: suanpan:\(Suanpan.configuration.version)

@@ -8,7 +8,7 @@ import Text
 struct ClusterFaults: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "faults", abstract: "Show what is broken on purpose, and who ends it.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -42,7 +42,7 @@ struct ClusterHeal: ParsableCommand {
             Nodes stay as they are if 'cluster kill' or 'cluster pause' has stopped them: use 'cluster restart' and \
             'cluster resume'.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "Numbers, as 'cluster faults' shows them. Default: everything.") var numbers: [Int] = []
     /// Waits until the process that has started this one is gone, and then heals. So nothing stays broken even after
     /// SIGKILL. That process holds the other end of the standard input, and writes `done` if there is nothing to heal.

@@ -12,7 +12,7 @@ struct FaultOptions: ParsableArguments {
     var time: String?
 
     /// Causes the fault. Waits for its end if the user has said when that is.
-    func cause(_ fault: Fault, in directory: ClusterDirectory) throws {
+    func cause(_ fault: Fault, in directory: Workspace) throws {
         let seconds = try time.map { try FaultTime.seconds($0, "--for") }
         let launcher = Launcher.interruptible(directory)
         let topology = try directory.topology()

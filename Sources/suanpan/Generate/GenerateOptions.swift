@@ -13,7 +13,7 @@ struct GeneratedFile {
 
 /// Which cluster the generated files are for, and where they go.
 struct GenerateOptions: ParsableArguments {
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(
         help: "Instead of --dir: the topology.yaml that 'suanpan cluster create' has made.",
         completion: .file(extensions: ["yaml"]))
@@ -27,8 +27,8 @@ struct GenerateOptions: ParsableArguments {
     var file: String { topology ?? location.directory.topologyFile }
 
     /// The directory with the topology file.
-    var directory: ClusterDirectory {
-        ClusterDirectory(path: file.lastIndex(of: "/").map { String(file[...$0]) } ?? ".")
+    var directory: Workspace {
+        Workspace(path: file.lastIndex(of: "/").map { String(file[...$0]) } ?? ".")
     }
 
     func read() throws -> ClusterTopology {

@@ -31,7 +31,7 @@ struct Footprint {
     mutating func nodesStart() { recent = [:] }
 
     /// Adds the payments of a load that has just ended.
-    mutating func add(_ heard: Acceptances, _ topology: ClusterTopology, in directory: ClusterDirectory) throws {
+    mutating func add(_ heard: Acceptances, _ topology: ClusterTopology, in directory: Workspace) throws {
         let isFirst = recent.isEmpty
         let now = Clocks.monotonic()
         for placement in topology.placements {

@@ -85,7 +85,7 @@ struct PlanCommand: ParsableCommand {
             throw FlagError("--budget '\(text)': give 10s to 24h, as in 30m")
         }
         let question = try self.question.read()
-        let existing = dir.map { ClusterDirectory(path: $0) }
+        let existing = dir.map { Workspace(path: $0) }
         var record = try record(question, existing)
         // Before the first trial, only one thing can be certain: no such cluster survives what it should.
         if Forecast(record, question).exitCode == ExitStatus.failed { return try answer(record, question) }
@@ -112,7 +112,7 @@ struct PlanCommand: ParsableCommand {
     }
 
     /// The record of a run that has measured nothing yet.
-    private func record(_ question: PlanQuestion, _ existing: ClusterDirectory?) throws -> PlanRecord {
+    private func record(_ question: PlanQuestion, _ existing: Workspace?) throws -> PlanRecord {
         let machine = PlanRecord.Machine(
             name: Host.processorName, cores: Host.processors, memoryBytes: UInt64(Host.memoryBytes), coresPerNode: nil)
         let words = ["suanpan"] + CommandLine.arguments.dropFirst()

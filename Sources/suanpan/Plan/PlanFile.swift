@@ -10,7 +10,7 @@ struct PlanFile {
     let path: String
 
     /// The cluster of the run, next to the file, and so on the same disk. It is gone when the run has ended.
-    var cluster: ClusterDirectory { ClusterDirectory(path: "\(path).cluster") }
+    var cluster: Workspace { Workspace(path: "\(path).cluster") }
 
     /// The directory of the file.
     var folder: String { path.lastIndex(of: "/").map { String(path[...$0]) } ?? "." }

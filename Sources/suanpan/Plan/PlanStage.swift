@@ -20,7 +20,7 @@ final class PlanStage {
     private static let bytesPerPayment = (disk: 220.0, memory: 35.0)
     private static let memoryReserve = 512.0 * 1_048_576
 
-    let directory: ClusterDirectory
+    let directory: Workspace
     private let isOwn: Bool
     private(set) var cluster: RunCluster
     private(set) var loss = Trial.Loss.nothing
@@ -33,7 +33,7 @@ final class PlanStage {
     /// - Parameters:
     ///   - existing: a cluster that runs. With `nil`, a new one is made.
     ///   - own: the directory of a new one.
-    init(_ existing: ClusterDirectory?, own: ClusterDirectory) throws {
+    init(_ existing: Workspace?, own: Workspace) throws {
         let cluster = try Self.open(existing ?? own, isOwn: existing == nil)
         self.cluster = cluster
         directory = cluster.directory
@@ -43,7 +43,7 @@ final class PlanStage {
     /// Each node's share of the processors. `nil` = all nodes use all processors.
     var shares: ProcessorShares? { (try? directory.state()).flatMap { ProcessorShares($0) } }
 
-    private static func open(_ directory: ClusterDirectory, isOwn: Bool) throws -> RunCluster {
+    private static func open(_ directory: Workspace, isOwn: Bool) throws -> RunCluster {
         guard isOwn else { return try RunCluster(nil, in: directory, maker: .plan) }
         let cpus = (nodesPart * Double(Host.processors) / Double(shape.nodes)).rounded(places: 2)
         let isPossible = (try? ProcessorShares.check(cpus: cpus)) != nil

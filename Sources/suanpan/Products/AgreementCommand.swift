@@ -40,7 +40,7 @@ struct AgreementShow: ParsableCommand {
             """)
     private static let shown = 50
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The agreement's number. Default: all agreements.") var number: UInt64?
     @Flag(help: "Print JSON, with all agreements, their accounts and their signings.") var json = false
 
@@ -74,7 +74,7 @@ struct AgreementShow: ParsableCommand {
 
 /// An agreement that the user has chosen by its number.
 struct AgreementChoice: ParsableArguments {
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The agreement's number, as 'suanpan agreement show' has it.") var number: UInt64
 
     func change(to status: Agreement.Status) throws {
@@ -95,12 +95,12 @@ struct AgreementChoice: ParsableArguments {
 
 extension AgreementBook {
     /// The agreements that the simulated banks of a cluster keep.
-    convenience init(in directory: ClusterDirectory) throws {
+    convenience init(in directory: Workspace) throws {
         guard directory.hasCluster else { throw LaunchError.noCluster(directory: directory.root) }
         try self.init(path: directory.agreementFile)
     }
 
-    func get(_ number: UInt64, in directory: ClusterDirectory) throws -> Agreement {
+    func get(_ number: UInt64, in directory: Workspace) throws -> Agreement {
         if let agreement = try find(number) { return agreement }
         throw LaunchError.failed(
             "the banks keep no agreement \(number): 'suanpan agreement show\(directory.flag)' shows all of them")

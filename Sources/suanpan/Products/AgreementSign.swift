@@ -23,7 +23,7 @@ struct AgreementSign: ParsableCommand {
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown, or the bank has not answered yet. After 2 or \
             Ctrl-C, type the command again with --id and the id that it has shown. So nobody signs or pays twice.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "The payer's bank: a participant's number.") var debtor: UInt32
     @Option(help: "The payer's account at this bank. 'suanpan submit' debits account 0.") var account: UInt64 = 0
     @Option(help: "The institution that may debit: a participant with a certificate in the cluster's directory.")

@@ -17,7 +17,7 @@ struct CodeRead: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "read",
         abstract: "What a code says. If the directory knows the merchant, the name comes from there.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The text of the code, in quotes.") var code: String
     @Flag(help: "Print JSON.") var json = false
 
@@ -76,7 +76,7 @@ struct Price: JSONValue, CustomStringConvertible {
 
 extension SuanpanClient {
     /// What the directory says about a merchant.
-    func known(_ merchant: MerchantID, in directory: ClusterDirectory) throws -> Merchant {
+    func known(_ merchant: MerchantID, in directory: Workspace) throws -> Merchant {
         if let known = try self.merchant(merchant) { return known }
         throw LaunchError.failed(
             "there is no merchant \(merchant): 'suanpan participants list --merchants\(directory.flag)' shows all of "

@@ -17,7 +17,7 @@ struct CodeMake: ParsableCommand {
             All wallets can read a merchant's code. With --bill, the code is for one purchase. Without it, the code is \
             for many. A payer's code is good for one purchase, within a minute.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "A merchant's number in the directory.") var merchant: UInt64?
     @Option(help: "In a merchant's code: how much to pay, in minor units (default: the payer says it).")
     var amount: UInt64?

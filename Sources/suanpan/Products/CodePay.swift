@@ -22,7 +22,7 @@ struct CodePay: ParsableCommand {
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown, or nobody has answered yet. After 2 or Ctrl-C, \
             type the command again with --id and the id that it has shown. So nobody pays twice.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The text of the code, in quotes.") var code: String
     @Option(help: "With a merchant's code: the payer's bank and account, BANK:ACCOUNT.") var from: String?
     @Option(help: "With a merchant's code: the institution that runs the payer's wallet (default: 1).")

@@ -32,7 +32,7 @@ struct ExchangeList: ParsableCommand {
             """)
     private static let shown = 50
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print a line of JSON for each exchange.") var json = false
 
     func run() throws {

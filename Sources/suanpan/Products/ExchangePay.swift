@@ -23,7 +23,7 @@ struct ExchangePay: ParsableCommand {
             Exit codes: 0 both are accepted, 1 the payee gets nothing, 2 unknown. After 2 or Ctrl-C, type the command \
             again with --id and the id that it has shown first. So nobody pays twice.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "Who pays: a participant's number.") var debtor: UInt32
     @Option(help: "Who sends the payment: a participant with a certificate in the cluster's directory.")
     var instructing: UInt32

@@ -23,7 +23,7 @@ struct ExchangeProviderCommand: ParsableCommand {
 
             Exit codes: 1 failed, 130 interrupted.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
         Interrupts.install()

@@ -20,7 +20,7 @@ struct ExchangeWatch {
     let client: SuanpanClient
     private let payments: PastPayments<ExchangeBook>
 
-    init(_ directory: ClusterDirectory) throws {
+    init(_ directory: Workspace) throws {
         let reader = try Access.asRegulator(directory, timeoutSeconds: 5)
         defer { reader.close() }
         let providers = try directory.ask { try DirectoryContents(reader).exchangeProviders }
@@ -64,7 +64,7 @@ struct ExchangeWatch {
 
 extension LaunchError {
     /// - Parameter currency: the currency that nobody has; `nil` = there is no FX provider at all.
-    static func noExchangeProvider(of currency: UInt16? = nil, in directory: ClusterDirectory) -> LaunchError {
+    static func noExchangeProvider(of currency: UInt16? = nil, in directory: Workspace) -> LaunchError {
         .failed(
             "the cluster has no active FX provider" + (currency.map { " for the currency \($0)" } ?? "")
                 + ": 'suanpan participants import FILE\(directory.flag)' adds one, as a participant of the kind "

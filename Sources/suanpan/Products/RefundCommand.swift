@@ -20,7 +20,7 @@ struct RefundCommand: ParsableCommand {
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown. After 2 or Ctrl-C, type the command again with \
             --id and the id that it has shown. The same --id gets the same answer, so the money is given back only once.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The payment: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var payment: String
     @Option(help: "How much to give back: 1000 is 10.00 (default: the whole payment).") var amount: UInt64?
     @Option(help: "To try again: the id of the refund, as the first try has shown it.") var id: String?
@@ -45,7 +45,7 @@ struct RefundCommand: ParsableCommand {
     }
 
     /// - Parameter given: the id of the first try; `nil` = this is the first try.
-    private func giveBack(_ payment: TransactionID, as given: TransactionID?, in directory: ClusterDirectory) throws {
+    private func giveBack(_ payment: TransactionID, as given: TransactionID?, in directory: Workspace) throws {
         let original = try original(payment, in: directory)
         let payee = original.creditor
         let client = try Access.asParticipant(payee, directory, timeoutSeconds: timeout)
@@ -57,7 +57,7 @@ struct RefundCommand: ParsableCommand {
         try tell(refund, result, in: directory)
     }
 
-    private func tell(_ refund: Instruction, _ result: RecordResult, in directory: ClusterDirectory) throws {
+    private func tell(_ refund: Instruction, _ result: RecordResult, in directory: Workspace) throws {
         if case .decided(let decision) = result,
             decision.outcome == .refundExceeded || decision.outcome == .insufficientFunds
         {
@@ -85,7 +85,7 @@ struct RefundCommand: ParsableCommand {
     }
 
     /// The payment, as the cluster says. If the cluster no longer keeps it, the user must know it.
-    private func original(_ id: TransactionID, in directory: ClusterDirectory) throws -> Instruction {
+    private func original(_ id: TransactionID, in directory: Workspace) throws -> Instruction {
         let client = try Access.asRegulator(directory, timeoutSeconds: timeout)
         defer { client.close() }
         let decision = try directory.ask { try client.query([id])[0] }
@@ -112,7 +112,7 @@ struct RefundCommand: ParsableCommand {
     }
 
     private func forgotten(
-        _ id: TransactionID, _ client: SuanpanClient, in directory: ClusterDirectory
+        _ id: TransactionID, _ client: SuanpanClient, in directory: Workspace
     ) throws -> Instruction {
         let doubt = "Suanpan cannot check this payment, because it no longer keeps the payments of its business day"
         guard let payee, let paid else {
@@ -131,7 +131,7 @@ struct RefundCommand: ParsableCommand {
 
     /// Whether the refund is more than what is left of the payment, as far as the cluster keeps the earlier refunds. If
     /// so, says why.
-    private func isTooMuch(_ refund: Instruction, in directory: ClusterDirectory) throws -> Bool {
+    private func isTooMuch(_ refund: Instruction, in directory: Workspace) throws -> Bool {
         let (payee, original, paid) = (refund.id.debtor, refund.relatedID, refund.originalAmount)
         let home = try directory.topology().slots.home(of: payee)
         let past = try PastPayments.read(

@@ -19,7 +19,7 @@ struct ResumeCommand: ParsableCommand {
 
             Exit codes: 0 paid, now or before, 1 not paid, 2 unknown, or nobody has answered yet.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "A failed payment: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var id: String
     @Option(help: "Pay from another account: BANK:ACCOUNT, as in 18:42.") var from: String?
     @Option(help: "The number of the agreement, if the payer has signed a new one.") var agreement: UInt64?

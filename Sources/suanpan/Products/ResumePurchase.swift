@@ -13,7 +13,7 @@ import Wire
 struct Purchase {
     let first: TransactionID
     let client: SuanpanClient
-    let directory: ClusterDirectory
+    let directory: Workspace
     /// How many seconds another program has to send a payment that it has named.
     let patience: Double
 
@@ -68,7 +68,7 @@ struct Purchase {
 
 extension SuanpanClient {
     /// The payment that has paid for the purchase of a failed one. `nil` = nothing has.
-    func payment(insteadOf failed: TransactionID, in directory: ClusterDirectory) throws -> TransactionID? {
+    func payment(insteadOf failed: TransactionID, in directory: Workspace) throws -> TransactionID? {
         var last = failed
         var passed: Set = [failed]
         while try isDecided(last.note, as: .noted) {

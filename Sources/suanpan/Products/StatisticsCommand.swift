@@ -23,7 +23,7 @@ struct StatisticsGuidance: ParsableCommand {
             """)
     private static let shown = 50
 
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON, with all rows.") var json = false
 
     func run() throws {

@@ -17,7 +17,7 @@ struct CentralBankCommand: ParsableCommand {
 
             What you set here stays until you change it.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "How long it takes to answer 'suanpan settle', as in 2s; 0 = it answers at once.") var delay: String?
     @Option(help: "Of 100 such answers, so many get lost after it has booked.") var loseReplies: Int?
     @Option(help: "Participants that have no other money there, as in 17,18, or 'none'.") var short: String?

@@ -33,7 +33,7 @@ struct ParticipantsWithdraw: ParsableCommand {
 
 /// A deposit or a withdrawal. The central bank gives it a number, and the id in the ledger is made from this number.
 struct CashOptions: ParsableArguments {
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant's number.") var participant: UInt32
     @Argument(help: "A whole number of minor units: 5200 is 52.00.") var amount: UInt64
     @Option(help: "Continue this transfer, which was cut short. It counts only once.") var transfer: UInt64?
@@ -191,14 +191,14 @@ struct CashOptions: ParsableArguments {
 
 extension ParticipantID {
     /// The command that ends the participant's default.
-    func release(in directory: ClusterDirectory) -> String {
+    func release(in directory: Workspace) -> String {
         "'suanpan participants set \(self) --end-default\(directory.flag)'"
     }
 }
 
 extension CentralBank.Transfer {
     /// The command that continues this transfer.
-    func command(_ directory: ClusterDirectory) -> String {
+    func command(_ directory: Workspace) -> String {
         "suanpan participants \(isWithdrawal ? "withdraw" : "fund") \(participant) \(amount) "
             + "--transfer \(number)\(directory.flag)"
     }

@@ -16,7 +16,7 @@ struct SettleCommand: ParsableCommand {
 
             Exit codes: 0 every window that was cut off is settled, 1 failed, 130 interrupted.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Until Ctrl-C, settle each window as soon as it is closed.") var follow = false
     @Option(
         help: """

@@ -22,7 +22,7 @@ struct Settler {
         case settled(Settlement, CentralBank.Booking)
     }
 
-    private let directory: ClusterDirectory
+    private let directory: Workspace
     private let file: String?
     private let agent: ParticipantID
     private let client: SuanpanClient
@@ -30,7 +30,7 @@ struct Settler {
 
     /// - Parameter file: where the settlement file of each window is written. The name ends in .csv or .xml. The number
     ///   of the window is added to it.
-    init(_ directory: ClusterDirectory, file: String? = nil) throws {
+    init(_ directory: Workspace, file: String? = nil) throws {
         self.directory = directory
         self.file = file
         let reader = try Access.asRegulator(directory)

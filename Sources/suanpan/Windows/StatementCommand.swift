@@ -10,7 +10,7 @@ import Wire
 
 /// Whose payments of which window.
 struct StatementOptions: ParsableArguments {
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Option(help: "The number of a closed window.") var window: UInt32
 
     func statement(of participant: UInt32) throws -> Statement {

@@ -8,7 +8,7 @@ import Wire
 enum StatementReader {
     /// Returns the statement, and its sums.
     static func read(
-        _ participant: ParticipantID, _ window: WindowID, in directory: ClusterDirectory
+        _ participant: ParticipantID, _ window: WindowID, in directory: Workspace
     ) throws -> (statement: Statement, sums: SettlementRow) {
         let client = try Access.asRegulator(directory)
         defer { client.close() }
@@ -39,7 +39,7 @@ enum StatementReader {
     }
 
     private static func difference(
-        _ row: SettlementRow?, _ heard: SettlementRow, isExpired: Bool, _ directory: ClusterDirectory
+        _ row: SettlementRow?, _ heard: SettlementRow, isExpired: Bool, _ directory: Workspace
     ) -> LaunchError {
         let (booked, told) = ((row?.debitCount ?? 0) + (row?.creditCount ?? 0), heard.debitCount + heard.creditCount)
         return .failed(

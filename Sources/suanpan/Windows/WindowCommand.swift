@@ -24,7 +24,7 @@ struct WindowList: ParsableCommand {
             Accepted payments are booked in the open window. When it is cut off, the next one opens. The old one is \
             closed as soon as every shard has all credits of it. Then 'suanpan settle' can settle it.
             """)
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -58,7 +58,7 @@ struct WindowList: ParsableCommand {
 
 /// A window, and the cluster that has it.
 struct WindowOptions: ParsableArguments {
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The window's number.") var window: UInt32
 
     func id() throws(FlagError) -> WindowID {
@@ -173,7 +173,7 @@ struct WindowPositions: ParsableCommand {
 struct WindowCutOff: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cut-off", abstract: "End the open window now. Later payments are booked in the next one.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
         let directory = location.directory
@@ -194,7 +194,7 @@ struct WindowCutOff: ParsableCommand {
 struct WindowSchedule: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "schedule", abstract: "Cut off by the clock: 2h = at midnight, and then every two hours.")
-    @OptionGroup var location: DirectoryOptions
+    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The time between two cut-offs, 1s to 24h, or 'off'.") var every: String
 
     func run() throws {
@@ -209,7 +209,7 @@ struct WindowSchedule: ParsableCommand {
     }
 
     /// - Parameter seconds: 0 = there is no schedule.
-    static func text(_ seconds: UInt32, _ calendar: ClearingCalendar, in directory: ClusterDirectory) -> String {
+    static func text(_ seconds: UInt32, _ calendar: ClearingCalendar, in directory: Workspace) -> String {
         if seconds == 0 { return "cut-offs: only by 'suanpan window cut-off\(directory.flag)'" }
         let units: [(UInt32, String)] = [(3_600, "h"), (60, "m"), (1, "s")]
         let unit = units.first { seconds % $0.0 == 0 } ?? (1, "s")

@@ -62,7 +62,7 @@ extension SuanpanClient {
     }
 
     /// Throws an error if the window was not cut off yet.
-    func requireCutOff(_ window: WindowID, in directory: ClusterDirectory) throws {
+    func requireCutOff(_ window: WindowID, in directory: Workspace) throws {
         let open = try windows().windows.open
         guard window >= open else { return }
         throw LaunchError.failed(

@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-extension ClusterDirectory {
+extension Workspace {
     /// Asks every node. Looks at the disks of the nodes that do not run, and at the certificates of those that do not
     /// count.
     public func status(_ topology: ClusterTopology) throws(LaunchError) -> ClusterStatus {

@@ -11,7 +11,7 @@ struct FaultList: Codable {
     var commands: [ProcessIdentity] = []
 }
 
-extension ClusterDirectory {
+extension Workspace {
     var faultFile: String { "\(root)/faults.json" }
     /// What a node breaks in itself. The node reads this file.
     public func nodeFaultFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/faults.json" }

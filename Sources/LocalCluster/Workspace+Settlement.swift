@@ -3,7 +3,7 @@ import Wire
 
 /// No node can know why a closed window cannot be settled. Only the command that tries it does, and it leaves a note
 /// for `cluster status`. The note counts until that window is settled.
-extension ClusterDirectory {
+extension Workspace {
     /// The window in the first line, and the reason after it.
     var settlementRefusalFile: String { "\(root)/settlement-refused.txt" }
 

@@ -18,7 +18,7 @@ import Text
 /// DIR/settlement-refused.txt       why 'settle' has last failed to settle a window
 /// DIR/prometheus-targets.json      where Prometheus finds the metrics of the nodes
 /// ```
-public struct ClusterDirectory: Hashable, Sendable {
+public struct Workspace: Hashable, Sendable {
     /// Absolute path, without a slash at the end.
     public let root: String
 
@@ -54,7 +54,7 @@ public struct ClusterDirectory: Hashable, Sendable {
     func request(_ program: ClusterProgram) -> String { "\(requestDirectory)/start-\(program.name)" }
 
     /// What a command needs in order to find this directory; empty if it is the default.
-    public var flag: String { self == ClusterDirectory() ? "" : flagForOthers }
+    public var flag: String { self == Workspace() ? "" : flagForOthers }
     /// The same for people who may have another default.
     public var flagForOthers: String { " --dir \(root.shellWord)" }
 

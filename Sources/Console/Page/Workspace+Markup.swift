@@ -1,7 +1,7 @@
 import LocalCluster
 import Reports
 
-extension ClusterDirectory {
+extension Workspace {
     /// A text that may end with a command. People can copy the command as it stands: it names the cluster's directory.
     func markup(_ text: String) -> Markup {
         let words = words(text).map { word -> Markup in

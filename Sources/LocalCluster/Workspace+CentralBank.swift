@@ -5,7 +5,7 @@ import Settlement
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
 /// them before it goes on. A slow bank is a pause afterwards, and a lost answer is one that the caller does not look
 /// at. So no process has to be started, watched or ended.
-extension ClusterDirectory {
+extension Workspace {
     public var centralBankFile: String { "\(root)/central-bank.json" }
 
     /// The content of the file.
