@@ -142,10 +142,10 @@ struct SimCommand: ParsableCommand {
         guard let path = scenario else { return nil }
         do throws(ConfigurationError) {
             let read = try SimScenario(path: path)
-            for difference in read.differences { Console.note(difference) }
+            for difference in read.differences { Terminal.note(difference) }
             return read
         } catch {
-            Console.note("simulator: \(error)")
+            Terminal.note("simulator: \(error)")
             throw ExitCode(ExitStatus.configuration)
         }
     }
@@ -153,25 +153,25 @@ struct SimCommand: ParsableCommand {
     private func one(_ seed: UInt64, of worlds: SimWorlds) throws -> Int32 {
         let omitted = try omitted
         let parameters = worlds.parameters(seed: seed)
-        Console.note("seed \(seed): \(parameters.summary)")
+        Terminal.note("seed \(seed): \(parameters.summary)")
         // Run the simulation in a child process. If the simulated system crashes, this command can still report the
         // crash.
         guard let outcome = SimRun.start([parameters], omitting: omitted, verbose: verbose, follow: true)?.finish()
         else {
-            Console.note("simulator: no process can be started for the simulation")
+            Terminal.note("simulator: no process can be started for the simulation")
             return ExitStatus.failed
         }
         if let violation = outcome.violation {
             let explained = verbose ? violation : SimRun.explained(violation, in: parameters, omitting: omitted)
-            Console.note(explained.report(command: worlds.repeating(seed: seed, omitting: omitted)))
+            Terminal.note(explained.report(command: worlds.repeating(seed: seed, omitting: omitted)))
         } else {
-            Console.note("no violation in \(Double(outcome.simulated) / 1e6) simulated seconds, \(outcome.steps) steps")
-            Console.note("checked: " + SweepCoverage.text(outcome.coverage.checks))
-            Console.note("faults that struck: " + SweepCoverage.text(outcome.coverage.faults))
-            Console.note("rare events: " + SweepCoverage.text(outcome.coverage.rareEvents))
-            for number in outcome.idle { Console.note("fault \(number) found nothing to break") }
+            Terminal.note("no violation in \(Double(outcome.simulated) / 1e6) simulated seconds, \(outcome.steps) steps")
+            Terminal.note("checked: " + SweepCoverage.text(outcome.coverage.checks))
+            Terminal.note("faults that struck: " + SweepCoverage.text(outcome.coverage.faults))
+            Terminal.note("rare events: " + SweepCoverage.text(outcome.coverage.rareEvents))
+            for number in outcome.idle { Terminal.note("fault \(number) found nothing to break") }
         }
-        if let hash = outcome.hash { Console.out("hash \(hash)") }
+        if let hash = outcome.hash { Terminal.out("hash \(hash)") }
         return outcome.exitCode
     }
 }

@@ -62,10 +62,10 @@ struct SimRun {
             suanpan_keep_large_allocations()
             for parameters in worlds {
                 suanpan_limit_processor_time(patience)
-                Console.out("\(mark)seed \(parameters.seed)")
+                Terminal.out("\(mark)seed \(parameters.seed)")
                 let begun = suanpan_process_cpu_nanoseconds()
                 let world = World(parameters: parameters, omitting: omitted)
-                if verbose { world.watch { Console.note(follow ? $0 : "\(mark)event \($0)") } }
+                if verbose { world.watch { Terminal.note(follow ? $0 : "\(mark)event \($0)") } }
                 let result = world.run()
                 tell(result, cpu: suanpan_process_cpu_nanoseconds() - begun)
             }
@@ -87,7 +87,7 @@ struct SimRun {
             lines.append("violation \(violation.invariant) \(violation.details) [\(violation.rule)]")
             lines += result.latest.map { "event \($0)" }
         }
-        Console.out(lines.map { mark + $0 }.joined(separator: "\n"))
+        Terminal.out(lines.map { mark + $0 }.joined(separator: "\n"))
     }
 
     // MARK: In the parent
@@ -108,7 +108,7 @@ struct SimRun {
             let ended = ForkedRun.wait([forked], milliseconds: 200)
             if follow {
                 let lines = forked.text.split(separator: "\n").dropLast(ended.isEmpty ? 1 : 0)
-                for line in lines.dropFirst(shown) where !line.hasPrefix(Self.mark) { Console.note(String(line)) }
+                for line in lines.dropFirst(shown) where !line.hasPrefix(Self.mark) { Terminal.note(String(line)) }
                 shown = max(shown, lines.count)
             }
             if let first = ended.first { return outcomes(first.end)[0] }

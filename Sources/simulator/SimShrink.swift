@@ -11,14 +11,14 @@ struct SimShrink {
 
     func run() -> Int32 {
         let parameters = worlds.parameters(seed: seed)
-        Console.note("seed \(seed): \(parameters.summary)")
+        Terminal.note("seed \(seed): \(parameters.summary)")
         let all = World(parameters: parameters).plan.map(\.number)
         var omitted = omitted
         guard let first = violation(omitting: omitted) else {
-            Console.note("seed \(seed) shows no violation: nothing to shrink")
+            Terminal.note("seed \(seed) shows no violation: nothing to shrink")
             return ExitStatus.ok
         }
-        Console.note("\(first.invariant) with \(all.count - omitted.count) faults")
+        Terminal.note("\(first.invariant) with \(all.count - omitted.count) faults")
         var chunk = max(1, all.count / 2)
         while true {
             var left = all.filter { !omitted.contains($0) }
@@ -29,7 +29,7 @@ struct SimShrink {
                 guard violation(omitting: omitted + candidates)?.invariant == first.invariant else { continue }
                 omitted += candidates
                 shrunk = true
-                Console.note("still \(first.invariant) with \(all.count - omitted.count) faults")
+                Terminal.note("still \(first.invariant) with \(all.count - omitted.count) faults")
             }
             if chunk == 1 && !shrunk { break }
             chunk = max(1, chunk / 2)
@@ -37,10 +37,10 @@ struct SimShrink {
         omitted.sort()
         guard let last = violation(omitting: omitted) else { return ExitStatus.failed }
         for fault in World(parameters: parameters).plan where !omitted.contains(fault.number) {
-            Console.note("needed: \(fault)")
+            Terminal.note("needed: \(fault)")
         }
         let explained = SimRun.explained(last, in: parameters, omitting: omitted)
-        Console.note(explained.report(command: worlds.repeating(seed: seed, omitting: omitted)))
+        Terminal.note(explained.report(command: worlds.repeating(seed: seed, omitting: omitted)))
         return ExitStatus.failed
     }
 

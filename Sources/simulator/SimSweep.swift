@@ -62,7 +62,7 @@ struct SimSweep {
                     next += UInt64(seeds.count)
                 }
                 guard let run = SimRun.start(seeds.map(worlds.parameters)) else {
-                    Console.note("simulator: no process can be started for the simulation")
+                    Terminal.note("simulator: no process can be started for the simulation")
                     return ExitStatus.failed
                 }
                 running.append(run)
@@ -74,15 +74,15 @@ struct SimSweep {
                     let world = worlds.parameters(seed: outcome.seed)
                     sum.add(outcome, isBeyondBudget: world.isBeyondBudget)
                     if let violation = outcome.violation {
-                        Console.note("seed \(outcome.seed): \(world.summary)")
+                        Terminal.note("seed \(outcome.seed): \(world.summary)")
                         let explained = SimRun.explained(violation, in: world)
-                        Console.note(explained.report(command: worlds.repeating(seed: outcome.seed)))
+                        Terminal.note(explained.report(command: worlds.repeating(seed: outcome.seed)))
                     }
                 }
             }
             if time(nil) >= told + 10 {
                 told = time(nil)
-                Console.note(
+                Terminal.note(
                     "\(sum.seeds) seeds, \(sum.hours) simulated hours, \(sum.speed) times real time, "
                         + "\(sum.failed.count) violations")
             }
@@ -94,31 +94,31 @@ struct SimSweep {
     private func isOver(_ sum: Sum) -> Bool { command.stopAtFirst && !sum.failed.isEmpty }
 
     private func report(_ sum: Sum) -> Int32 {
-        Console.out(
+        Terminal.out(
             "\(sum.seeds) seeds, \(sum.hours) simulated hours, \(sum.speed) times real time on one core, "
                 + "\(sum.stepsPerSecond) steps a second")
-        Console.out("faults that struck   " + SweepCoverage.text(sum.coverage.faults))
-        Console.out("checks               " + SweepCoverage.text(sum.coverage.checks))
-        Console.out("rare events          " + SweepCoverage.text(sum.coverage.rareEvents.filter { $0.count > 0 }))
-        for line in sum.coverage.missed { Console.out(line) }
+        Terminal.out("faults that struck   " + SweepCoverage.text(sum.coverage.faults))
+        Terminal.out("checks               " + SweepCoverage.text(sum.coverage.checks))
+        Terminal.out("rare events          " + SweepCoverage.text(sum.coverage.rareEvents.filter { $0.count > 0 }))
+        for line in sum.coverage.missed { Terminal.out(line) }
         for outcome in sum.failed {
             let again = worlds.repeating(seed: outcome.seed)
-            Console.out("VIOLATION seed \(outcome.seed): \(outcome.violation!.invariant)   \(again)")
+            Terminal.out("VIOLATION seed \(outcome.seed): \(outcome.violation!.invariant)   \(again)")
         }
         if !sum.unknownBeyond.isEmpty {
-            Console.out("beyond the budget, and undecided   seeds " + Self.list(sum.unknownBeyond))
+            Terminal.out("beyond the budget, and undecided   seeds " + Self.list(sum.unknownBeyond))
         }
-        if !sum.unknown.isEmpty { Console.out("undecided            seeds " + Self.list(sum.unknown)) }
+        if !sum.unknown.isEmpty { Terminal.out("undecided            seeds " + Self.list(sum.unknown)) }
         if !sum.failed.isEmpty { return ExitStatus.failed }
         if Interrupts.count > 0, !command.forever { return ExitStatus.interrupted }
         if worlds.scenario == nil, sum.coverage.isTooLittle(for: sum.seeds) {
-            Console.out(
+            Terminal.out(
                 "a sweep of this size checks every invariant, has every rare event and every kind of fault: these "
                     + "seeds prove less than they should")
             return ExitStatus.failed
         }
         if !sum.unknown.isEmpty { return ExitStatus.unknown }
-        Console.out("no violation")
+        Terminal.out("no violation")
         return ExitStatus.ok
     }
 

@@ -55,7 +55,7 @@ enum Access {
             do {
                 try identities.append(identity(name, directory, participants: [participant]))
             } catch {
-                Console.note("participant \(participant) sends no payments. \(error)")
+                Terminal.note("participant \(participant) sends no payments. \(error)")
             }
         }
         return identities

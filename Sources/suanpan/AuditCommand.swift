@@ -29,8 +29,8 @@ struct AuditCommand: ParsableCommand {
             throw FlagError("--\(flag) \(file) cannot be read: \(String(cString: strerror(errno)))")
         }
         try LoadSetup.requireWritable(lost, flag: "lost")
-        let report = try AuditSetup.run(location.directory, journal: journal, heard: heard) { Console.note($0) }
-        Console.out(json ? report.json : report.table)
+        let report = try AuditSetup.run(location.directory, journal: journal, heard: heard) { Terminal.note($0) }
+        Terminal.out(json ? report.json : report.table)
         if let lost { try LoadSetup.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }
         if report.verdict != .valid { throw ExitCode(report.verdict.exitCode) }
     }

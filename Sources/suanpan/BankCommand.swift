@@ -59,16 +59,16 @@ struct BankCommand: ParsableCommand {
         configuration.hearsBookings = bookings
         configuration.isFromStart = fromStart
         configuration.seconds = seconds
-        configuration.live = { Console.note($0) }
+        configuration.live = { Terminal.note($0) }
         configuration.ready = {
-            Console.note("\(banks.count) participants \(Self.ready)")
-            Console.note(BankResult.heading)
+            Terminal.note("\(banks.count) participants \(Self.ready)")
+            Terminal.note(BankResult.heading)
         }
         Interrupts.install()
         configuration.stops = { Interrupts.count }
         let result = try BankRunner.run(configuration)
-        for trouble in result.troubles.suffix(5) { Console.note("connection: \(trouble)") }
-        Console.out(json ? result.json : result.table)
+        for trouble in result.troubles.suffix(5) { Terminal.note("connection: \(trouble)") }
+        Terminal.out(json ? result.json : result.table)
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
     }
 

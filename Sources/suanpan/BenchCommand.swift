@@ -43,26 +43,26 @@ struct BenchCommand: ParsableCommand {
         let suite = try BenchSuite(dir, plan: plan, seed: seed, verbose: verbose)
         Interrupts.install()
         var report = BenchReport(manifest: suite.manifest(commit: commit ?? Self.commit))
-        Console.note(report.manifest.text)
+        Terminal.note(report.manifest.text)
         var (interrupted, failed) = (false, false)
         for one in plan.cases where !interrupted {
             do {
                 let result = try suite.run(one)
-                Console.note("  \(result.line)")
+                Terminal.note("  \(result.line)")
                 report.cases.append(result)
             } catch LaunchError.interrupted {
                 interrupted = true
-                Console.note("interrupted in \(one.name), which does not count; its cluster is gone")
+                Terminal.note("interrupted in \(one.name), which does not count; its cluster is gone")
             } catch {
                 // The other cases can still give results.
                 failed = true
-                Console.note("  \(one.name) failed: \(error)")
+                Terminal.note("  \(one.name) failed: \(error)")
             }
         }
-        Console.out(json ? report.json : report.text)
+        Terminal.out(json ? report.json : report.text)
         if let old {
             let text = try Comparison(old: old, new: BenchFile(report.json, path: "the new result")).text
-            if json { Console.note(text) } else { Console.out(text) }
+            if json { Terminal.note(text) } else { Terminal.out(text) }
         }
         if interrupted { throw ExitCode(ExitStatus.interrupted) }
         let code = failed ? ExitStatus.failed : CaseResult.exitCode(report.cases)
@@ -134,14 +134,14 @@ struct BenchSuite {
     /// files are kept only if something is wrong.
     func run(_ one: BenchCase) throws -> CaseResult {
         if case .payments = one.offer { try checkSpace() }
-        Console.note("\(one.name): \(one.summary)")
+        Terminal.note("\(one.name): \(one.summary)")
         // It has no banks of its own: `BenchRun` starts them, for the cases that need them.
         let cluster = try ScratchCluster(
             directory(one), maker: .bench, TopologyPlan(nodes: Self.nodes, shards: plan.shards, replicas: 3))
         do {
             let result = try BenchRun(case: one, cluster: cluster, plan: plan, seed: seed, verbose: verbose).run()
             if result.verdict == .failed || result.verdict == .unknown {
-                Console.note("  its files are kept in \(cluster.directory.root) until the next run")
+                Terminal.note("  its files are kept in \(cluster.directory.root) until the next run")
             } else {
                 try cluster.remove()
             }

@@ -47,7 +47,7 @@ extension BenchRun {
         let texts = pauses.map { pause in
             "\(pause.shard): " + (pause.milliseconds.map { "\($0.rounded(places: 1)) ms" } ?? "never")
         }
-        Console.note("  kill \(number) of node \(victim), pause of shard \(texts.joined(separator: ", "))")
+        Terminal.note("  kill \(number) of node \(victim), pause of shard \(texts.joined(separator: ", "))")
         return pauses
     }
 
@@ -69,7 +69,7 @@ extension BenchRun {
             }
             let resident = try cluster.directory.state().running.reduce(0) { try $0 + reading($1).residentBytes }
             marks.append(LongMark(payments: mark, shared.intervals.withLock { $0 }, residentBytes: resident))
-            Console.note("  \(mark / 1_000_000) million accepted, nodes \(resident >> 20) MB")
+            Terminal.note("  \(mark / 1_000_000) million accepted, nodes \(resident >> 20) MB")
         }
         shared.isDone.store(true, ordering: .relaxed)
         return marks

@@ -110,8 +110,8 @@ final class BenchRun {
         configuration.interval = { interval in shared.intervals.withLock { $0.append(interval) } }
         configuration.stops = { Interrupts.count + (shared.isDone.load(ordering: .relaxed) ? 1 : 0) }
         if verbose {
-            Console.note("    \(LoadInterval.heading)")
-            configuration.live = { Console.note("    \($0)") }
+            Terminal.note("    \(LoadInterval.heading)")
+            configuration.live = { Terminal.note("    \($0)") }
         }
         return configuration
     }

@@ -60,7 +60,7 @@ struct CalendarShow: ParsableCommand {
                 "zoneOffsetMinutes": Int(calendar.zoneOffsetMinutes), "heldFrom": heldFrom,
                 "openedThrough": openedThrough, "shards": openDays,
             ]
-            return Console.out(fields.json)
+            return Terminal.out(fields.json)
         }
         var rows = [
             ["today", today.compactText], ["opens the day before at", opens], ["closes the day after at", closes],
@@ -71,7 +71,7 @@ struct CalendarShow: ParsableCommand {
         for (shard, days) in open {
             rows.append(["shard \(shard) has open", days.isEmpty ? "none" : days.joined(separator: " ")])
         }
-        Console.out(Table(["calendar", ""], rows: rows).text)
+        Terminal.out(Table(["calendar", ""], rows: rows).text)
     }
 
     /// As in `UTC+08:00`.
@@ -98,7 +98,7 @@ struct CalendarHold: ParsableCommand {
             let held = orders.heldFrom == .none ? usual.lowerBound : min(orders.heldFrom, usual.lowerBound)
             orders.heldFrom = release ? .none : held
         }
-        Console.out(
+        Terminal.out(
             release
                 ? "days close at their usual hours again"
                 : "days that are open stay open until 'suanpan calendar hold --release\(location.directory.flag)'")
@@ -115,7 +115,7 @@ struct CalendarOpenNext: ParsableCommand {
         try CalendarCommand.order(in: location.directory) { orders, usual in
             orders.openedThrough = usual.upperBound.next
         }
-        Console.out(
+        Terminal.out(
             "every shard opens the next day with its next entry; "
                 + "'suanpan calendar\(location.directory.flag)' shows it")
     }
@@ -144,7 +144,7 @@ struct CalendarConfirm: ParsableCommand {
                 Deadline.pause(milliseconds: 20)
             }
         }
-        Console.out("all shards follow their clocks")
+        Terminal.out("all shards follow their clocks")
     }
 
     /// Returns whether the shard's log has reached the date.

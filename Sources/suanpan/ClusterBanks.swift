@@ -22,9 +22,9 @@ struct ClusterBanks {
         var status = ExitStatus.ok
         do {
             try answer()
-            Console.note("the banks end, because their cluster does not run any more")
+            Terminal.note("the banks end, because their cluster does not run any more")
         } catch {
-            Console.note("suanpan: \(error)")
+            Terminal.note("suanpan: \(error)")
             status = ExitStatus.failed
         }
         // The threads of the banks still run. A normal exit would clear away what they use.
@@ -53,7 +53,7 @@ struct ClusterBanks {
             }
             if let error = shift?.error {
                 // For example, a shard was recovered without payments of which these banks had heard.
-                Console.note("new banks begin, because these have ended: \(error)")
+                Terminal.note("new banks begin, because these have ended: \(error)")
                 (shift, answering, version) = (nil, nil, nil)
             }
             if let answering, state.banks?.answering != answering {
@@ -83,15 +83,15 @@ struct ClusterBanks {
             topology: try directory.topology(), identities: try Access.bureaus(for: participants, directory),
             agreementFile: directory.agreementFile)
         configuration.behaviour = behaviour
-        configuration.live = { Console.note($0) }
+        configuration.live = { Terminal.note($0) }
         let shift = BankShift(configuration)
         // If a shard has no leader, the banks hear its questions later.
         _ = try Deadline(seconds: 10).await(every: 20) { () -> Bool? in
             if let error = shift.error { throw error }
             return shift.isReady ? true : nil
         }
-        Console.note("\(Clocks.wall().timeOfDay) UTC: \(participants.count) participants \(BankCommand.ready)")
-        Console.note(BankResult.heading)
+        Terminal.note("\(Clocks.wall().timeOfDay) UTC: \(participants.count) participants \(BankCommand.ready)")
+        Terminal.note(BankResult.heading)
         return shift
     }
 }

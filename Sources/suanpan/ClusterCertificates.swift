@@ -49,7 +49,7 @@ struct ClusterCertificates: ParsableCommand {
         let entries = try directory.certificates.entries(cluster: cluster)
         show(changed.isEmpty ? entries : entries.filter { changed.contains($0.name) })
         // After a step on other machines, the command has just said how to go on.
-        if !newAuthority, let advice = try launcher.unfinishedReplacement() { Console.note(advice) }
+        if !newAuthority, let advice = try launcher.unfinishedReplacement() { Terminal.note(advice) }
     }
 
     /// Returns the names of the certificates to show; empty = all.
@@ -76,9 +76,9 @@ struct ClusterCertificates: ParsableCommand {
     }
 
     private func show(_ entries: [Certificates.Entry]) {
-        if json { return Console.out("[" + entries.map { Self.object($0).json }.joined(separator: ",\n ") + "]") }
+        if json { return Terminal.out("[" + entries.map { Self.object($0).json }.joined(separator: ",\n ") + "]") }
         let header = ["name", "issued (UTC)", "ends", "days left", "authority", "state"]
-        Console.out(Table(header, rows: entries.map { Self.row($0) }, right: [3], left: [4]).text)
+        Terminal.out(Table(header, rows: entries.map { Self.row($0) }, right: [3], left: [4]).text)
     }
 
     private static func object(_ entry: Certificates.Entry) -> JSONObject {

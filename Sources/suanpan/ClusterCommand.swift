@@ -26,7 +26,7 @@ struct ClusterCommand: ParsableCommand {
 extension Launcher {
     /// A launcher that writes its progress to standard error.
     static func local(_ directory: Workspace) -> Launcher {
-        Launcher(directory: directory, format: DataFormat.write) { Console.note($0) }
+        Launcher(directory: directory, format: DataFormat.write) { Terminal.note($0) }
     }
 
     /// The same, but Ctrl-C only ends its waits. So the command can say what it leaves behind.
@@ -72,7 +72,7 @@ struct TargetOptions: ParsableArguments {
     func warnOfLostMajorities() throws {
         let directory = location.directory
         let warning = try directory.status(directory.topology()).warning(without: try nodes())
-        if let warning { Console.note(warning) }
+        if let warning { Terminal.note(warning) }
     }
 
     /// Sends a signal to the target's nodes. Throws an error if none of them runs. From then on, faults that last leave
@@ -85,7 +85,7 @@ struct TargetOptions: ParsableArguments {
                 "nothing \(verb): no node of '\(target)' runs (see 'suanpan cluster status\(location.directory.flag)')")
         }
         try launcher.takeFromFaults(hit)
-        Console.out("\(verb): \(hit.named)")
+        Terminal.out("\(verb): \(hit.named)")
     }
 }
 
@@ -99,7 +99,7 @@ struct ClusterKill: ParsableCommand {
         if options.isBanks {
             let isHit = try Launcher.local(options.location.directory).killBanks()
             guard isHit else { throw LaunchError.failed("nothing killed: no simulated banks run") }
-            return Console.out("killed: the simulated banks")
+            return Terminal.out("killed: the simulated banks")
         }
         try options.warnOfLostMajorities()
         try options.signal("killed") { try $0.kill($1) }
@@ -140,14 +140,14 @@ struct ClusterRestart: ParsableCommand {
         let launcher = try Launcher.interruptible(options.location.directory).untilStopped()
         if options.isBanks {
             try launcher.restartBanks()
-            return Console.out("restarted: the simulated banks")
+            return Terminal.out("restarted: the simulated banks")
         }
         let nodes = try options.nodes()
         if allowFaults { try launcher.allowFaults() }
         if !asFault { try launcher.takeFromFaults(nodes) }
         try launcher.restart(nodes)
         try launcher.awaitBanks()
-        Console.out("restarted: \(nodes.named)")
+        Terminal.out("restarted: \(nodes.named)")
     }
 }
 
@@ -161,7 +161,7 @@ struct ClusterDown: ParsableCommand {
         let directory = location.directory
         let ran = try Launcher.interruptible(directory).down()
         if !ran { try directory.requireNodesHere() }
-        Console.out(
+        Terminal.out(
             ran ? "all nodes stopped; 'suanpan cluster up\(directory.flag)' starts them again" : "no node was running")
     }
 }
@@ -174,6 +174,6 @@ struct ClusterPurge: ParsableCommand {
     func run() throws {
         let directory = location.directory
         try Launcher.local(directory).purge()
-        Console.out("removed the cluster in \(directory.root)")
+        Terminal.out("removed the cluster in \(directory.root)")
     }
 }

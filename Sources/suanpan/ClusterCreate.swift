@@ -17,8 +17,8 @@ struct ClusterCreate: ParsableCommand {
         let request = try cluster.request()
         if check {
             let topology = try request.topology()
-            Console.out(topology.summary)
-            if let warning = topology.warning { Console.note("warning: \(warning)") }
+            Terminal.out(topology.summary)
+            if let warning = topology.warning { Terminal.note("warning: \(warning)") }
             return
         }
         let directory = location.directory
@@ -30,7 +30,7 @@ struct ClusterCreate: ParsableCommand {
             try directory.isElsewhere()
             ? "docs/operating/runbook.md, \"Not on one machine\", says what to copy to which machine"
             : "'suanpan cluster up\(directory.flag)' starts it"
-        Console.out("the cluster's files are in \(directory.root). \(next)")
+        Terminal.out("the cluster's files are in \(directory.root). \(next)")
     }
 }
 

@@ -12,9 +12,9 @@ struct ClusterList: ParsableCommand {
 
     func run() throws {
         let clusters = KnownClusters.all
-        if json { return Console.out(clusters.map(Self.object).json) }
-        guard !clusters.isEmpty else { return Console.out("there is no cluster: 'suanpan cluster up' makes one") }
-        Console.out(Table(["nodes", "ports", "admin ports", "directory"], rows: clusters.map(Self.row)).text)
+        if json { return Terminal.out(clusters.map(Self.object).json) }
+        guard !clusters.isEmpty else { return Terminal.out("there is no cluster: 'suanpan cluster up' makes one") }
+        Terminal.out(Table(["nodes", "ports", "admin ports", "directory"], rows: clusters.map(Self.row)).text)
     }
 
     private static func object(_ directory: Workspace) -> JSONObject {

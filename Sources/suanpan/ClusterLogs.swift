@@ -24,9 +24,9 @@ struct ClusterLogs: ParsableCommand {
         if follow { Interrupts.install() }
         let text = logs.next()
         if !text.isEmpty {
-            Console.out(text)
+            Terminal.out(text)
         } else if lines > 0 {
-            Console.note(
+            Terminal.note(
                 "the nodes have written nothing to \(directory.root)/node-N/node.log. If they run on other machines, "
                     + "type there: journalctl -u suanpan-node@N")
         }
@@ -34,7 +34,7 @@ struct ClusterLogs: ParsableCommand {
         while Interrupts.count == 0 {
             Deadline.pause(milliseconds: 100)
             let text = logs.next()
-            if !text.isEmpty { Console.out(text) }
+            if !text.isEmpty { Terminal.out(text) }
         }
         throw ExitCode(ExitStatus.interrupted)
     }

@@ -51,10 +51,10 @@ struct ClusterRecover: ParsableCommand {
         defer { client.close() }
         let restarts = CreditRestarts(client: client, directory: location.directory, deadline: deadline)
         if credits { return try recoverCredits(restarts) }
-        Console.note("looking for shards without a leader; this takes up to \(Self.standstillSeconds) s")
+        Terminal.note("looking for shards without a leader; this takes up to \(Self.standstillSeconds) s")
         var survey = try standstill(client)
         let standing = survey.leaderless
-        if json, standing.isEmpty { Console.out("[]") }
+        if json, standing.isEmpty { Terminal.out("[]") }
         if !standing.isEmpty {
             try goOnAlone(survey, client, launcher)
             survey = try standstill(client)
@@ -104,7 +104,7 @@ struct ClusterRecover: ParsableCommand {
             let rows = stopped.map { one -> JSONObject in
                 ["source": one.source, "destination": one.destination, "why": one.why]
             }
-            Console.out(rows.json)
+            Terminal.out(rows.json)
         }
         let isElsewhere = try directory.isElsewhere()
         if stopped.isEmpty, !isElsewhere { return tell("no credits have stopped: there is nothing to restart") }
@@ -123,14 +123,14 @@ struct ClusterRecover: ParsableCommand {
     }
 
     /// With `--json`, standard output has only the JSON.
-    private func tell(_ text: String) { json ? Console.note(text) : Console.out(text) }
+    private func tell(_ text: String) { json ? Terminal.note(text) : Terminal.out(text) }
 
     /// For every shard without a leader, tells the best remaining replica to continue alone. The nodes of these shards
     /// that do not run have to come back as new replicas.
     private func goOnAlone(_ survey: StatusPoll, _ client: SuanpanClient, _ launcher: Launcher) throws {
         try requireEveryDisk(survey, launcher)
         let best = try survey.best(client.topology)
-        Console.out(json ? Self.json(best, survey) : Self.table(best, survey))
+        Terminal.out(json ? Self.json(best, survey) : Self.table(best, survey))
         guard acceptLoss else {
             throw LaunchError.failed(
                 "nothing was changed. Payments that only the lost disks had would be gone, even if they were "

@@ -53,7 +53,7 @@ struct ClusterRejoin: ParsableCommand {
         // be enough.
         if incarnation == nil { try launcher.awaitReplica(replica, in: shards, deadline) }
         try launcher.endRejoin(replica.node)
-        Console.out("node \(node) is back as replica \(replica) of \(shards.named)")
+        Terminal.out("node \(node) is back as replica \(replica) of \(shards.named)")
     }
 
     private func named(_ incarnation: UInt32, in topology: ClusterTopology) throws -> ReplicaID {
@@ -78,7 +78,7 @@ struct ClusterRejoin: ParsableCommand {
         guard !others.isEmpty else { throw LaunchError.notRunning(directory: launcher.directory.root) }
         if !goesOn { try launcher.awaitQuorum(without: id, in: shards, deadline) }
         let replica = try launcher.beginRejoin(id)
-        Console.note("node \(node) has an empty disk, incarnation \(replica.incarnation)")
+        Terminal.note("node \(node) has an empty disk, incarnation \(replica.incarnation)")
         if try launcher.directory.state().node(id)?.isRunning != true, try !launcher.startOne(id) {
             throw LaunchError.failed("node \(node) has to wait until that fault ends: then the same command goes on")
         }

@@ -42,12 +42,12 @@ struct ClusterStatusCommand: ParsableCommand {
         var told = ""
         while status.health.level != .healthy, !deadline.hasPassed {
             let reason = status.health.text(in: directory)
-            if reason != told { Console.note("waiting, but at most \(deadline.seconds) s:\n\(reason)") }
+            if reason != told { Terminal.note("waiting, but at most \(deadline.seconds) s:\n\(reason)") }
             told = reason
             Deadline.pause(milliseconds: 200)
             status = try directory.status(topology)
         }
-        Console.out(json ? status.json : Self.coloured(status.table(in: directory, everyShard: shards)))
+        Terminal.out(json ? status.json : Self.coloured(status.table(in: directory, everyShard: shards)))
         switch status.health.level {
         case .healthy: break
         case .degraded: throw ExitCode(ExitStatus.degraded)
@@ -61,14 +61,14 @@ struct ClusterStatusCommand: ParsableCommand {
         while Interrupts.count == 0 {
             let status = try location.directory.status(topology)
             if json {
-                Console.out(status.json)
+                Terminal.out(status.json)
             } else {
-                Console.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.directory)))
+                Terminal.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.directory)))
             }
             Deadline.pause(milliseconds: 1_000) { Interrupts.count > 0 }
         }
         throw ExitCode(ExitStatus.interrupted)
     }
 
-    private static func coloured(_ text: String) -> String { Console.hasColours ? text.coloured(colours) : text }
+    private static func coloured(_ text: String) -> String { Terminal.hasColours ? text.coloured(colours) : text }
 }

@@ -60,15 +60,15 @@ struct ClusterUp: ParsableCommand {
                 if case LaunchError.interrupted = error {
                     // Nobody has used a new cluster yet. Without it, the user can repeat the same command.
                     if isNew { try launcher.purge(onlyOwn: true, keepsDirectory: hadDirectory) }
-                    Console.note(isNew ? "nothing is left of the new cluster" : "the nodes are stopped again")
+                    Terminal.note(isNew ? "nothing is left of the new cluster" : "the nodes are stopped again")
                 }
                 throw error
             }
             // An existing cluster may only need more time, or `cluster rejoin` for a node that lost its disk. So the
             // running nodes continue.
-            Console.note("running: \(running.named). 'suanpan cluster status\(directory.flag)' shows the cluster")
+            Terminal.note("running: \(running.named). 'suanpan cluster status\(directory.flag)' shows the cluster")
             if detach { throw error }
-            Console.note("\(error)")
+            Terminal.note("\(error)")
         }
         if detach { return }
         page.start(beside: launcher)
@@ -107,7 +107,7 @@ struct ClusterUp: ParsableCommand {
             return status.isOperational ? status : nil
         }
         let status = try healthy ?? directory.status(topology)
-        Console.out(json ? status.json : "\(status.table(in: directory))\(nextCommands)")
+        Terminal.out(json ? status.json : "\(status.table(in: directory))\(nextCommands)")
     }
 
     private var nextCommands: String {

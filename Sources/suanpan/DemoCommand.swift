@@ -24,16 +24,16 @@ struct DemoCommand: ParsableCommand {
         let started = Deadline.now()
         try ScratchCluster.removeEarlier(directory, maker: .demo)
         Interrupts.install()
-        Console.out("Suanpan demo: \(Host.description)")
-        Console.out("Six nodes and the load share these cores; a real cluster has one machine for each.\n")
+        Terminal.out("Suanpan demo: \(Host.description)")
+        Terminal.out("Six nodes and the load share these cores; a real cluster has one machine for each.\n")
         let cluster = try ScratchCluster(
             directory, maker: .demo, TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2"), banksAuthorise: true)
         do {
             page.start(beside: cluster.launcher)
             let times = try cluster.start()
             try cluster.launcher.awaitBanks()
-            Console.out(try cluster.status().table(in: directory))
-            Console.out(
+            Terminal.out(try cluster.status().table(in: directory))
+            Terminal.out(
                 "\(cluster.topology.nodes.count) processes and a leader for every shard after \(times.leaders) ms; "
                     + "\(ScratchCluster.participants) participants in force on every shard after another "
                     + "\(times.directory) ms.\n")
@@ -43,16 +43,16 @@ struct DemoCommand: ParsableCommand {
             try load.run()
             try DemoSettlement(cluster: cluster).run()
             let verdict = try load.finish()
-            Console.out("\nThe demo took \((Deadline.now() - started) / 1_000_000_000) s.")
+            Terminal.out("\nThe demo took \((Deadline.now() - started) / 1_000_000_000) s.")
             // A wrong cluster stays as it is, so that its disks can show what went wrong.
             let goesOn = page.console && verdict == ExitStatus.ok
             if goesOn {
                 try cluster.launcher.start(foreground: true)
                 try cluster.launcher.awaitLeaders()
-                Console.out("The cluster runs again, so that the console can show it, and break it.")
+                Terminal.out("The cluster runs again, so that the console can show it, and break it.")
             }
             let up = goesOn ? "" : "\n  .build/release/suanpan cluster up --detach"
-            Console.out(
+            Terminal.out(
                 """
 
                 Next, on the same cluster\(goesOn ? ", in another terminal" : ""):

@@ -46,8 +46,8 @@ final class DemoLoad {
         let shared = shared
         configuration.live = { line in shared.lines.withLock { $0.append(line) } }
         configuration.stops = { Interrupts.count }
-        Console.out("Load: \(rate) payments a second for \(seconds) s. Most ask a bank, and some are rejected.")
-        Console.out(LoadInterval.heading)
+        Terminal.out("Load: \(rate) payments a second for \(seconds) s. Most ask a bank, and some are rejected.")
+        Terminal.out(LoadInterval.heading)
         let before = Host.time
         result = try watch(BackgroundLoad(configuration))
         let span = Host.time - before
@@ -79,7 +79,7 @@ final class DemoLoad {
             return lines
         }
         guard !lines.isEmpty else { return }
-        for line in lines { Console.out(line) }
+        for line in lines { Terminal.out(line) }
         // The console, or a command in another terminal, may want a node back.
         _ = try cluster.launcher.superviseOnce(ended: &ended)
         let status = try cluster.status()
@@ -88,7 +88,7 @@ final class DemoLoad {
             return node.state == .stopped ? "\(node.id):stopped" : "\(node.id):\(count)"
         }
         let text = "    shards that each node leads: " + counts.joined(separator: " ")
-        if text != leaders { Console.out(text) }
+        if text != leaders { Terminal.out(text) }
         leaders = text
     }
 }
@@ -135,9 +135,9 @@ final class DemoFailover {
         }
         killed = Deadline.now()
         death = Clocks.wall()
-        Console.out("    kill -9 of node \(victim) (\(busiest.dataCentre)), leader of \(Self.names(led.map(\.id)))")
+        Terminal.out("    kill -9 of node \(victim) (\(busiest.dataCentre)), leader of \(Self.names(led.map(\.id)))")
         let (payer, payee) = (payment.id.debtor, payment.creditor)
-        Console.out("    just before, it accepted a payment of bank \(payer) to institution \(payee)")
+        Terminal.out("    just before, it accepted a payment of bank \(payer) to institution \(payee)")
         isFollowing = true
     }
 
@@ -145,14 +145,14 @@ final class DemoFailover {
         restarted = Deadline.now()
         try cluster.launcher.startNode(victim, foreground: true)
         catchUp = CatchUp(node: victim)
-        Console.out("    node \(victim) is started again")
+        Terminal.out("    node \(victim) is started again")
     }
 
     /// Looks at the nodes once, if the demo waits for something.
     func look() throws {
         if isFollowing, let told = subscribers.told {
             isFollowing = false
-            Console.out("    heard of that payment: \(told)")
+            Terminal.out("    heard of that payment: \(told)")
         }
         guard let killed, isUrgent else { return }
         let state = try cluster.directory.state()
@@ -168,12 +168,12 @@ final class DemoFailover {
             }
             if takeovers.allSatisfy({ $0.leader != nil }) {
                 let text = takeovers.map { "\(Self.name($0.shard)) by node \($0.leader!) (\(Int($0.milliseconds)) ms)" }
-                Console.out("    seen to be taken over: \(text.joined(separator: ", "))")
+                Terminal.out("    seen to be taken over: \(text.joined(separator: ", "))")
             }
         } else if let restarted, let shards = try catchUp?.look(cluster.directory) {
             catchUp = nil
             let milliseconds = (Deadline.now() - restarted) / 1_000_000
-            Console.out(
+            Terminal.out(
                 "    node \(victim) has caught up with all \(shards) of its shards \(milliseconds) ms after its start")
         }
     }
@@ -189,11 +189,11 @@ final class DemoFailover {
             return all ? Deadline.now() : nil
         }
         if let back {
-            Console.out(
+            Terminal.out(
                 "    node \(victim) leads \(Self.names(preferred)) again "
                     + "\((back - restarted) / 1_000_000_000) s after its start")
         } else {
-            Console.out("    node \(victim) does not lead all of \(Self.names(preferred)) again yet")
+            Terminal.out("    node \(victim) does not lead all of \(Self.names(preferred)) again yet")
         }
     }
 

@@ -21,24 +21,24 @@ struct DemoPayment {
         let debtor = cluster.population.banks[0].participant
         let (payment, question, end) = try payWithQuestion(client, from: debtor)
         let shard = topology.slots.route(payment.id)
-        Console.out("One payment: institution \(institution) takes 52.00 from an account at bank \(debtor).")
-        Console.out(
+        Terminal.out("One payment: institution \(institution) takes 52.00 from an account at bank \(debtor).")
+        Terminal.out(
             "  id        \(payment.id)   (debtor-instructing-day-sequence; routes to shard \(shard) without a look-up)")
-        Console.out("  question  to bank \(debtor): may this be paid? Until the answer, 52.00 are reserved")
+        Terminal.out("  question  to bank \(debtor): may this be paid? Until the answer, 52.00 are reserved")
         let milliseconds = (end.ledgerTime.rawValue - question.ledgerTime.rawValue) / 1_000
-        Console.out(
+        Terminal.out(
             "  answer    yes after \(milliseconds) ms: \(PaymentText.name(end)) in shard \(end.shard), "
                 + "index \(end.index), slot \(end.slot)")
         for node in topology.placement(of: shard)!.nodes {
             let place = try locate(payment.accepting, node)
-            Console.out("  on disk   node \(node), \(topology.node(node)!.dataCentre): \(place)")
+            Terminal.out("  on disk   node \(node), \(topology.node(node)!.dataCentre): \(place)")
         }
         let told = Deadline(seconds: 5).await(every: 5) { subscribers.told }
-        Console.out("  told      \(told ?? "not everybody within 5 s")")
+        Terminal.out("  told      \(told ?? "not everybody within 5 s")")
         var altered = payment
         altered.amount += 1
         let answers = try [payment, altered].map { answer(try client.submit([$0])[0].result) }
-        Console.out("  again     \(answers[0]); with 52.01 instead: \(answers[1])\n")
+        Terminal.out("  again     \(answers[0]); with 52.01 instead: \(answers[1])\n")
     }
 
     /// Pays 52.00 from this bank, after a question to the bank. If the simulated bank says no, pays again under another

@@ -10,7 +10,7 @@ extension DemoLoad {
     func finish() throws -> Int32 {
         try subscribers.finish()
         let killed = try cluster.launcher.drain { false }
-        Console.out(
+        Terminal.out(
             killed.isEmpty
                 ? "\nAll nodes stopped in order. Auditing their disks against the load's journal …"
                 : "\nKilled, because they did not stop: \(killed.named). Auditing the disks …")
@@ -18,7 +18,7 @@ extension DemoLoad {
 
         for balance in report.balances {
             let holds = balance.debits == balance.credits + balance.inFlight
-            Console.out(
+            Terminal.out(
                 "  Σ debits \(balance.debits.money) \(holds ? "=" : "≠") Σ credits \(balance.credits.money) "
                     + "+ in flight \(balance.inFlight.money)   (currency \(balance.currency), window \(balance.window))"
             )
@@ -42,10 +42,10 @@ extension DemoLoad {
             rows.append(["kill to the next accepted payment by shard, ms", text])
         }
         rows.append(["audit of six disks", "\(report.verdict)"])
-        for line in Table(rows: rows).text.split(separator: "\n") { Console.out("  \(line)") }
-        Console.out(Self.told(report))
-        for text in (report.problems + report.unchecked).prefix(10) { Console.out("  ! \(text)") }
-        if let shortfall { Console.out("  \(shortfall)") }
+        for line in Table(rows: rows).text.split(separator: "\n") { Terminal.out("  \(line)") }
+        Terminal.out(Self.told(report))
+        for text in (report.problems + report.unchecked).prefix(10) { Terminal.out("  ! \(text)") }
+        if let shortfall { Terminal.out("  \(shortfall)") }
         // This journal is large, and only useful to find out what went wrong.
         if report.verdict == .valid { unlink(cluster.heard) }
         return report.verdict.exitCode

@@ -23,14 +23,14 @@ struct DemoSettlement {
         let sum = settlement.sums.first ?? SettlementRow(participant: .none, currency: Population.currency)
         let positions = settlement.positions
         let net = positions.reduce(0) { $0 + $1.net }
-        Console.out(
+        Terminal.out(
             "\nSettlement: within \(milliseconds) ms, window \(window) was cut off, closed on all "
                 + "\(cluster.topology.shardCount) shards, and settled.")
-        Console.out("  payments      \(sum.debitCount), \(sum.debits.money) in all")
-        Console.out("  net           the positions of \(positions.count) participants add up to \(net)")
-        Console.out("  central bank  has collected \(sum.due.money) for those who are owed money")
+        Terminal.out("  payments      \(sum.debitCount), \(sum.debits.money) in all")
+        Terminal.out("  net           the positions of \(positions.count) participants add up to \(net)")
+        Terminal.out("  central bank  has collected \(sum.due.money) for those who are owed money")
         let count = try compare(positions)
-        Console.out("  money         central bank and ledger agree about the \(count) largest participants")
+        Terminal.out("  money         central bank and ledger agree about the \(count) largest participants")
     }
 
     private func settle() throws -> Settlement {

@@ -38,7 +38,7 @@ final class DemoSubscribers: Sendable {
     /// Runs on the client's event loop.
     private func hear(_ news: FeedEvent, for participants: Set<ParticipantID>) {
         switch news {
-        case .refused(let refusal): Console.note("a subscription was \(ClientError.refused(refusal))")
+        case .refused(let refusal): Terminal.note("a subscription was \(ClientError.refused(refusal))")
         case .told(let part):
             let now = Clocks.wall().rawValue
             journal.hear(part, for: participants)

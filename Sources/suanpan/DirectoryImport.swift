@@ -10,7 +10,7 @@ enum DirectoryImport {
         let state = try directory.state()
         guard state.participants > 0, state.importedVersion == nil else { return }
         let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil)
-        Console.note(
+        Terminal.note(
             "importing \(population.participants.count) participants, \(population.permissions.count) permissions")
         let version = try send(
             population.participants.map { .participant($0) } + population.permissions.map { .permission($0) },

@@ -11,18 +11,18 @@ extension Launcher {
     ///
     /// - Parameter started: when the cluster started.
     func supervise(since started: UInt64) throws {
-        Console.note("running in the foreground; Ctrl-C stops the cluster")
+        Terminal.note("running in the foreground; Ctrl-C stops the cluster")
         let killed: [NodeID]
         do throws(LaunchError) {
             try watchUntilInterrupt()
-            Console.note("stopping; Ctrl-C again kills")
+            Terminal.note("stopping; Ctrl-C again kills")
             killed = try drain { Interrupts.count > 1 }
         } catch {
             guard case .takenOver = error else { throw error }
-            return Console.note("another command has stopped the cluster")
+            return Terminal.note("another command has stopped the cluster")
         }
         let seconds = (Deadline.now() - started) / 1_000_000_000
-        Console.note(
+        Terminal.note(
             "ran \(seconds) s; " + (killed.isEmpty ? "every node stopped in order" : "killed: \(killed.named)"))
         throw ExitCode(ExitStatus.interrupted)
     }
@@ -33,7 +33,7 @@ extension Launcher {
             // A fault that has killed all nodes starts them again when it ends. It asks for them, and then it leaves
             // the list. So this has to look at the list before it looks for requests.
             let wereHeld = areNodesHeld
-            for (program, how) in try superviseOnce(ended: &ended) { Console.note("\(program) \(how)") }
+            for (program, how) in try superviseOnce(ended: &ended) { Terminal.note("\(program) \(how)") }
             let state = try directory.state()
             try requireOwnership(in: state)
             if state.running.isEmpty, !state.isRestarting, !wereHeld, !areNodesHeld {

@@ -102,20 +102,20 @@ struct LoadCommand: ParsableCommand {
         configuration.warmUpSeconds = warmUpSeconds
         configuration.journalPath = journal
         configuration.seriesPath = series
-        configuration.live = { Console.note($0) }
+        configuration.live = { Terminal.note($0) }
         Interrupts.install()
         configuration.stops = { Interrupts.count }
-        Console.note(LoadInterval.heading)
+        Terminal.note(LoadInterval.heading)
         let result = try LoadRunner.run(configuration)
-        for trouble in result.troubles.suffix(5) { Console.note("connection: \(trouble)") }
-        Console.out(json ? result.json : result.table)
+        for trouble in result.troubles.suffix(5) { Terminal.note("connection: \(trouble)") }
+        Terminal.out(json ? result.json : result.table)
         if let undecided = result.undecided {
             let reason = result.refusal ?? "'suanpan cluster status\(directory.flag)' shows what is wrong now"
-            Console.note("\(undecided); \(reason)")
+            Terminal.note("\(undecided); \(reason)")
         }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
         if result.generatorLimited {
-            Console.note("the generator was the limit: the cluster may carry more than this shows")
+            Terminal.note("the generator was the limit: the cluster may carry more than this shows")
             throw ExitCode(ExitStatus.void)
         }
         if result.accepted == 0 { throw ExitCode(ExitStatus.failed) }
@@ -168,12 +168,12 @@ enum LoadSetup {
         let state = try directory.state()
         // If the nodes are on other machines, nobody has started banks.
         guard let banks = state.banks, !state.running.isEmpty else {
-            Console.note("mix: transfers, which ask no bank, because this cluster has no simulated banks")
+            Terminal.note("mix: transfers, which ask no bank, because this cluster has no simulated banks")
             return .transfers
         }
-        Console.note("mix: clearing, because this cluster has simulated banks. They reject some payments")
+        Terminal.note("mix: clearing, because this cluster has simulated banks. They reject some payments")
         if !banks.isRunning {
-            Console.note(
+            Terminal.note(
                 "these banks are stopped. Unless you run 'suanpan bank', start them: "
                     + "suanpan cluster restart banks\(directory.flag)")
         }

@@ -33,7 +33,7 @@ struct NodeCommand: ParsableCommand {
         if let incarnation {
             let replica = ReplicaID(node: file.node, incarnation: Incarnation(incarnation))
             try DataFormat.write(file.data, try Self.topology(of: file, config), replica)
-            Console.out("\(file.data) now belongs to node \(replica.node), incarnation \(replica.incarnation)")
+            Terminal.out("\(file.data) now belongs to node \(replica.node), incarnation \(replica.incarnation)")
             return
         }
         try ClearingNode.run(file.node, logLevel: Logger.Level(rawValue: file.logLevel) ?? .info) {

@@ -33,13 +33,13 @@ extension Launcher {
     func apply(_ changes: [DirectoryChange]) throws {
         let version = try DirectoryImport.send(changes, to: directory)
         if try directory.isElsewhere() {
-            return Console.out("changed; every shard uses it within a second (directory version \(version))")
+            return Terminal.out("changed; every shard uses it within a second (directory version \(version))")
         }
         guard let behind = try shards(behind: version) else {
-            return Console.out("changed; every shard uses it now (directory version \(version))")
+            return Terminal.out("changed; every shard uses it now (directory version \(version))")
         }
-        Console.out("changed (directory version \(version))")
-        Console.note(
+        Terminal.out("changed (directory version \(version))")
+        Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "
                 + "See 'suanpan cluster status\(directory.flag)'")
     }
@@ -83,12 +83,12 @@ struct ParticipantsImport: ParsableCommand {
             existing.participants.map { .participant($0) } + existing.permissions.map { .permission($0) }
             + merchants.map { .merchant($0) }
         contents.keepRestrictions(of: present)
-        Console.out(contents.differences(from: present).joined(separator: "\n"))
-        if dryRun { return Console.note("nothing was imported, because of --dry-run") }
+        Terminal.out(contents.differences(from: present).joined(separator: "\n"))
+        if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }
         // No shard has to hear of merchants.
         guard contents.hasMerchants else { return try Launcher.local(directory).apply(contents.changes) }
         try DirectoryImport.send(contents.changes, to: directory)
-        Console.out("imported \(contents.changes.count.counted("merchant"))")
+        Terminal.out("imported \(contents.changes.count.counted("merchant"))")
     }
 }
 
@@ -108,7 +108,7 @@ struct ParticipantsList: ParsableCommand {
         let client = try Access.asRegulator(location.directory)
         defer { client.close() }
         let (text, inDefault) = try contents(client)
-        if csv { return Console.out(text) }
+        if csv { return Terminal.out(text) }
         // The table and the JSON have the columns of the CSV. They also show defaults, which no import can change.
         var faults: [CSVTable.Fault] = []
         let table = CSVTable(text, faults: &faults)
@@ -118,7 +118,7 @@ struct ParticipantsList: ParsableCommand {
             header.append("inDefault")
             rows = zip(rows, inDefault).map { $0 + ["\($1)"] }
         }
-        Console.out(json ? Self.json(header, rows) : Table(header, rows: rows).text)
+        Terminal.out(json ? Self.json(header, rows) : Table(header, rows: rows).text)
     }
 
     private func contents(_ client: SuanpanClient) throws -> (csv: String, inDefault: [Bool]?) {
@@ -183,7 +183,7 @@ struct ParticipantsSet: ParsableCommand {
         }
         if certificate {
             try directory.certificates.issue(participant: id, cluster: try directory.topology().cluster)
-            Console.out("issued \(directory.certificates.certificate(Certificates.name(of: id)))")
+            Terminal.out("issued \(directory.certificates.certificate(Certificates.name(of: id)))")
             guard isChange || endDefault else { return }
         }
         changed.limit = limit ?? changed.limit
@@ -192,7 +192,7 @@ struct ParticipantsSet: ParsableCommand {
             (isChange ? [.participant(changed)] : []) + (endDefault ? [.defaulted(id, false)] : [])
         try Launcher.local(directory).apply(changes)
         if changed.isInDefault, !endDefault {
-            Console.note("participant \(id) stays in default until \(id.release(in: directory))")
+            Terminal.note("participant \(id) stays in default until \(id.release(in: directory))")
         }
     }
 }

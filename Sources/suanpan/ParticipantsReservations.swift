@@ -41,10 +41,10 @@ struct ParticipantsReservations: ParsableCommand {
         // A yes may have come first.
         show(ended, as: "cancelled") { $0 == .voided }
         if records.count < open.count {
-            Console.note("\((open.count - records.count).counted("question")) to participant \(participant) left open")
+            Terminal.note("\((open.count - records.count).counted("question")) to participant \(participant) left open")
         }
         guard ended.count == records.count else {
-            Console.note("no outcome of \((records.count - ended.count).counted("payment")): type the command again")
+            Terminal.note("no outcome of \((records.count - ended.count).counted("payment")): type the command again")
             throw ExitCode(ExitStatus.unknown)
         }
     }
@@ -77,8 +77,8 @@ struct ParticipantsReservations: ParsableCommand {
                 text.appendText(line.payment, line.decision)
             }
         }
-        if !lines.isEmpty { Console.out(String(decoding: text.bytes.dropLast(), as: UTF8.self)) }
+        if !lines.isEmpty { Terminal.out(String(decoding: text.bytes.dropLast(), as: UTF8.self)) }
         let amounts = lines.filter { counts($0.decision.outcome) }.map(\.payment.amount)
-        Console.note("\(amounts.count.counted("payment")) \(word), \(amounts.reduce(0, +)) in all")
+        Terminal.note("\(amounts.count.counted("payment")) \(word), \(amounts.reduce(0, +)) in all")
     }
 }

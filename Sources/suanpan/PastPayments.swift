@@ -98,7 +98,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
                 try reader.catchUp(until: isComplete)
                 return reader.take()
             } catch ClientError.refused(let why) where why.code == .tooManySubscriptions && !patience.hasPassed {
-                Console.note("too many commands read payments now: this one waits")
+                Terminal.note("too many commands read payments now: this one waits")
                 Deadline.pause(milliseconds: 1_000)
             }
         }
@@ -125,7 +125,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
                 try requireLeaders()
                 nextReport = Deadline(seconds: 3)
                 let percent = state.withLock { $0.percent(of: shards) }
-                Console.note("reading the payments that the cluster keeps: \(percent)%")
+                Terminal.note("reading the payments that the cluster keeps: \(percent)%")
             }
             Deadline.pause(milliseconds: 5)
         }

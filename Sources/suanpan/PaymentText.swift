@@ -154,7 +154,7 @@ enum PaymentText {
     static func tell(
         _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, json: Bool, in directory: Workspace
     ) throws {
-        Console.out(
+        Terminal.out(
             json
                 ? object(id, result, isRepeated: isRepeated, in: directory).json
                 : text(id, result, isRepeated: isRepeated, in: directory))

@@ -34,7 +34,7 @@ struct PositionCommand: ParsableCommand {
                 "prefunded": reply.prefunded, "settled": reply.settled, "reserved": reply.reserved,
                 "available": reply.available, "withdrawable": reply.withdrawable, "windows": windows,
             ]
-            Console.out(fields.json)
+            Terminal.out(fields.json)
             return
         }
         var rows = [
@@ -44,9 +44,9 @@ struct PositionCommand: ParsableCommand {
             ["settled", "\(reply.settled)"], ["reserved", "\(reply.reserved)"], ["available", "\(reply.available)"],
         ]
         if let withdrawable = reply.withdrawable { rows.append(["withdrawable", "\(withdrawable)"]) }
-        Console.out(Table(rows: rows, right: [1]).text)
+        Terminal.out(Table(rows: rows, right: [1]).text)
         guard !reply.rows.isEmpty else { return }
         let windows = reply.rows.map { ["\($0.window)", "\($0.postedDebits)", "\($0.postedCredits)"] }
-        Console.out("\n" + Table(["window", "debits", "credits"], rows: windows).text)
+        Terminal.out("\n" + Table(["window", "debits", "credits"], rows: windows).text)
     }
 }

@@ -48,10 +48,10 @@ enum Program {
             // Only help, the version, and errors of the argument parser are left here.
             code = Suanpan.exitCode(for: error).rawValue
             let message = Suanpan.fullMessage(for: error)
-            if code == 0 { Console.out(message) } else { Console.note(message) }
+            if code == 0 { Terminal.out(message) } else { Terminal.note(message) }
             return code
         }
-        Console.note("suanpan: \(error)")
+        Terminal.note("suanpan: \(error)")
         return code
     }
 }

@@ -26,9 +26,9 @@ struct ReportCommand: ParsableCommand {
         guard runs.count <= 2 else { throw FlagError("\(runs.count) runs: name one, or two to compare them") }
         if output != "-" { try LoadSetup.requireWritable(output, flag: "output") }
         let page = try page()
-        if output == "-" { return Console.out(page) }
+        if output == "-" { return Terminal.out(page) }
         try LoadSetup.write(page, to: output)
-        Console.note("written: \(output)")
+        Terminal.note("written: \(output)")
     }
 
     private func page() throws -> String {

@@ -33,11 +33,11 @@ struct RunCluster {
         banksAuthorise: Bool = false, cpus: Double? = nil
     ) throws {
         self.directory = directory
-        var launcher = Launcher(directory: directory, format: DataFormat.write) { Console.note("    \($0)") }
+        var launcher = Launcher(directory: directory, format: DataFormat.write) { Terminal.note("    \($0)") }
         launcher.shouldStop = { Interrupts.count > 1 }
         self.launcher = launcher
         if let shape {
-            Console.note("making a cluster of \(shape.nodes) nodes in \(directory.root)")
+            Terminal.note("making a cluster of \(shape.nodes) nodes in \(directory.root)")
             let plan = try TopologyPlan(
                 nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
             let new = try ScratchCluster(directory, maker: maker, plan, banksAuthorise: banksAuthorise)
@@ -69,7 +69,7 @@ struct RunCluster {
             topology = try directory.topology()
             watchdog = try Watchdog(launcher, purges: false)
             do {
-                for fault in try launcher.heal() { Console.note("ended, because it was left behind: \(fault.text)") }
+                for fault in try launcher.heal() { Terminal.note("ended, because it was left behind: \(fault.text)") }
                 try awaitHealth()
             } catch {
                 endWatch()
@@ -109,7 +109,7 @@ struct RunCluster {
         guard isOwn else { return }
         // The directory belongs to the run, whoever has started its nodes.
         let killed = try launcher.drain(onlyOwn: false) { Interrupts.count > 1 }
-        if !killed.isEmpty, Interrupts.count < 2 { Console.note("killed, because they did not stop: \(killed.named)") }
+        if !killed.isEmpty, Interrupts.count < 2 { Terminal.note("killed, because they did not stop: \(killed.named)") }
     }
 
     /// Removes the stopped cluster if it belongs to the run.

@@ -78,7 +78,7 @@ struct SubmitCommand: ParsableCommand {
         payment.flags = question.flags
         payment.timeoutOrReason = question.time
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
-        if given == nil { Console.note("\(id)  wants to pay \(amount) to participant \(creditor)") }
+        if given == nil { Terminal.note("\(id)  wants to pay \(amount) to participant \(creditor)") }
         let result = try client.pay(payment, patience: patience)
         try PaymentText.tell(id, result, isRepeated: given != nil, json: json, in: directory)
     }
@@ -202,7 +202,7 @@ extension SuanpanClient {
         guard case .decided(let decision) = result, decision.outcome == .reserved, let asked = payment.authoriser else {
             return result
         }
-        Console.note("\(payment.id)  waits for the answer of participant \(asked)" + (patience > 0 ? "; \(hint)" : ""))
+        Terminal.note("\(payment.id)  waits for the answer of participant \(asked)" + (patience > 0 ? "; \(hint)" : ""))
         return outcome(of: payment.id, within: patience).map { RecordResult.decided($0) } ?? result
     }
 
@@ -243,13 +243,13 @@ func payOnce(
     conflict: String = "the first payment with this id was different", _ send: () throws -> RecordResult
 ) throws -> RecordResult {
     // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
-    Console.note("\(id)  \(plan); if no answer comes, type the command again with this --id")
+    Terminal.note("\(id)  \(plan); if no answer comes, type the command again with this --id")
     let result = try send()
     switch result {
     case .conflict:
         throw LaunchError.failed("\(conflict): 'suanpan transaction \(id)\(directory.flag)' says what became of it")
     case .unknown:
-        Console.note("no answer in time: type the command again with --id \(id), and nobody is paid twice")
+        Terminal.note("no answer in time: type the command again with --id \(id), and nobody is paid twice")
     default: break
     }
     return result
@@ -283,14 +283,14 @@ struct TransactionCommand: ParsableCommand {
             let other = try? client.payment(insteadOf: id, in: directory)
         {
             let fields = PaymentText.object(id, result, isRepeated: true, in: directory) + ["paidBy": "\(other)"]
-            Console.out(json ? fields.json : "\(id)  \(PaymentText.describe(decision))\nPaid by \(other)")
+            Terminal.out(json ? fields.json : "\(id)  \(PaymentText.describe(decision))\nPaid by \(other)")
             throw ExitCode(ExitStatus.failed)
         }
         try PaymentText.tell(id, result, isRepeated: true, json: json, in: directory)
         // The outcome is known. So no error may follow it.
         guard !json, case .decided(let decision) = result, let windows = try? client.windows().windows else { return }
         // Not every payment has money: a signing may only make an agreement. So this is about the window.
-        Console.out(
+        Terminal.out(
             "The money of window \(decision.window) "
                 + (windows.settled >= decision.window ? "has moved" : "moves when the window is settled"))
     }

@@ -45,11 +45,11 @@ struct SubscribeCommand: ParsableCommand {
         client.subscribe(to: listener, filter: questions ? .all : .results, from: page.cursor) { page.hear($0) }
         while Interrupts.count == 0 {
             if let refusal = page.refusal { throw ClientError.refused(refusal) }
-            if Console.isReaderGone { return }
+            if Terminal.isReaderGone { return }
             Deadline.pause(milliseconds: 50)
         }
         let options = (questions ? " --questions" : "") + directory.flag
-        Console.note("To continue: suanpan subscribe \(participant) --from \(page.end())\(options)")
+        Terminal.note("To continue: suanpan subscribe \(participant) --from \(page.end())\(options)")
         // A reader such as `less` may not take the last lines. The second Ctrl-C does not wait for it.
         while page.isWriting {
             if Interrupts.count > 1 { _exit(ExitStatus.interrupted) }
@@ -122,7 +122,7 @@ private final class FeedPage: Sendable {
         case .told(let part):
             guard state.withLock({ !$0.isOver }) else { return }
             if part.isExpired, state.withLock({ $0.incomplete.insert(part.shard).inserted }) {
-                Console.note("shard \(part.shard): old payments may be missing, because their day is no longer kept")
+                Terminal.note("shard \(part.shard): old payments may be missing, because their day is no longer kept")
             }
             if !part.lines.isEmpty { show(part) }
             state.withLock { $0.cursor.pass(part) }
@@ -138,7 +138,7 @@ private final class FeedPage: Sendable {
             } else {
                 for line in part.lines { lines.appendText(line.payment, line.decision) }
             }
-            Console.out(lines: lines.bytes)
+            Terminal.out(lines: lines.bytes)
         }
     }
 

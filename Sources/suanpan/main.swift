@@ -3,4 +3,4 @@ import CommandSupport
 import Glibc
 
 Limits.check()
-exit(Console.exitCode(Program.run()))
+exit(Terminal.exitCode(Program.run()))

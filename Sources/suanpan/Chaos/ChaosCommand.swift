@@ -72,7 +72,7 @@ struct ChaosPlan: ParsableCommand {
             """)
     @OptionGroup var draw: DrawOptions
 
-    func run() throws { Console.out(try draw.scenario(seed: draw.firstSeed).yaml) }
+    func run() throws { Terminal.out(try draw.scenario(seed: draw.firstSeed).yaml) }
 }
 
 struct ChaosCheck: ParsableCommand {

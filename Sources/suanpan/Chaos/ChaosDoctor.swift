@@ -25,15 +25,15 @@ struct ChaosDoctor: ParsableCommand {
             let objects = rows.map { row -> JSONObject in
                 ["fault": row.kind.rawValue, "way": row.kind.way, "missing": row.blocker]
             }
-            return Console.out(objects.json)
+            return Terminal.out(objects.json)
         }
         let cells = rows.map { [$0.kind.rawValue, $0.kind.way, $0.blocker.map { "no: \($0)" } ?? "yes"] }
         let place = directory.hasCluster ? "This is about the cluster in" : "There is no cluster in"
-        Console.out(Table(["fault", "way", "possible"], rows: cells).text)
-        Console.out("\(place) \(directory.root)")
-        Console.out("A scenario with 'cluster:' makes its own, in which all faults are possible.")
+        Terminal.out(Table(["fault", "way", "possible"], rows: cells).text)
+        Terminal.out("\(place) \(directory.root)")
+        Terminal.out("A scenario with 'cluster:' makes its own, in which all faults are possible.")
         if rows.contains(where: { $0.blocker == Self.noGates }) {
-            Console.out("To change this cluster: suanpan cluster restart all --allow-faults\(directory.flag)")
+            Terminal.out("To change this cluster: suanpan cluster restart all --allow-faults\(directory.flag)")
         }
     }
 

@@ -54,7 +54,7 @@ extension ChaosRun {
             let problem = "the faults could not be ended: \(error)"
             standstill = problem
             // A cluster of the run's own stops now. Another one goes on.
-            if !cluster.isOwn { Console.note("\(problem)\nto end them: suanpan cluster heal\(cluster.directory.flag)") }
+            if !cluster.isOwn { Terminal.note("\(problem)\nto end them: suanpan cluster heal\(cluster.directory.flag)") }
         }
     }
 

@@ -44,7 +44,7 @@ struct ChaosRunCommand: ParsableCommand {
         let scenario = try scenario(seed: seed)
         Interrupts.install()
         if let count { return try runSeries(of: count, from: seed) }
-        let end = try run(scenario, seed: seed) { Console.note($0) }
+        let end = try run(scenario, seed: seed) { Terminal.note($0) }
         let flag = scenario.cluster == nil ? location.directory.flag : ""
         try output.write(end.record, end.evaluation, end.folder, flag: flag)
         if end.record.interrupted { throw ExitCode(ExitStatus.interrupted) }
@@ -62,13 +62,13 @@ struct ChaosRunCommand: ParsableCommand {
                 if end.record.interrupted { break }
                 summary.add(end.evaluation, in: end.folder.path)
                 let longest = end.evaluation.rows.flatMap(\.outages).max().map { ", longest outage \(Int($0)) ms" }
-                Console.note("\(name): \(summary.runs.last?.verdict.rawValue ?? "")\(longest ?? "")")
+                Terminal.note("\(name): \(summary.runs.last?.verdict.rawValue ?? "")\(longest ?? "")")
             } catch LaunchError.interrupted {
                 break
             } catch {
                 // The other runs can still show something.
                 hasErrors = true
-                Console.note("\(name): \(error)")
+                Terminal.note("\(name): \(error)")
             }
         }
         let objects = summary.runs.map { run -> JSONObject in
@@ -76,7 +76,7 @@ struct ChaosRunCommand: ParsableCommand {
                 "seed": run.seed, "verdict": run.verdict.rawValue, "reasons": run.reasons, "directory": run.directory,
             ]
         }
-        Console.out(output.json ? objects.json : summary.text)
+        Terminal.out(output.json ? objects.json : summary.text)
         if Interrupts.count > 0 { throw ExitCode(ExitStatus.interrupted) }
         let code = hasErrors ? ExitStatus.failed : summary.verdict.exitCode
         if code != ExitStatus.ok { throw ExitCode(code) }
@@ -110,7 +110,7 @@ struct ChaosRunCommand: ParsableCommand {
                 let isFailure = evaluation.verdict == .failed
                 let isWrong = count != nil || record.interrupted ? isFailure : evaluation.verdict != .valid
                 if keep || isWrong {
-                    Console.note("kept: journal and cluster of this run in \(folder.path)")
+                    Terminal.note("kept: journal and cluster of this run in \(folder.path)")
                 } else {
                     try cluster.remove()
                     folder.removeTraces()

@@ -28,7 +28,7 @@ struct EvaluationOutput: ParsableArguments {
         if let report { try LoadSetup.write(ReportPage.html(run, evaluation), to: report) }
         if let junit { try LoadSetup.write(evaluation.junit, to: junit) }
         if let markdown { try LoadSetup.write(evaluation.markdown, to: markdown) }
-        Console.out(json ? Self.object(run, evaluation, folder).json : evaluation.text(in: folder.path, flag: flag))
+        Terminal.out(json ? Self.object(run, evaluation, folder).json : evaluation.text(in: folder.path, flag: flag))
     }
 
     private static func object(_ run: RunRecord, _ evaluation: Evaluation, _ folder: RunFolder) -> JSONObject {

@@ -31,14 +31,14 @@ struct ConsoleCommand: ParsableCommand {
         signal(SIGPIPE, SIG_IGN)
         let server = ConsoleServer(source: ClusterSource(directory), port: port, isReadOnly: readOnly)
         try server.start()
-        Console.out(server.address)
-        Console.note("the console of the cluster in \(directory.root). Ctrl-C ends it, and the cluster goes on")
+        Terminal.out(server.address)
+        Terminal.note("the console of the cluster in \(directory.root). Ctrl-C ends it, and the cluster goes on")
         while Interrupts.count == 0 { Deadline.pause(milliseconds: 50) }
         server.stop()
         let faults = (try? directory.activeFaults()) ?? []
         if !faults.isEmpty {
             let texts = faults.map(\.text).joined(separator: "; ")
-            Console.note("still broken on purpose: \(texts). 'suanpan cluster heal\(directory.flag)' ends this")
+            Terminal.note("still broken on purpose: \(texts). 'suanpan cluster heal\(directory.flag)' ends this")
         }
         throw ExitCode(ExitStatus.interrupted)
     }

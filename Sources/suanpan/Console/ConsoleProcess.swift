@@ -23,9 +23,9 @@ struct ConsoleOptions: ParsableArguments {
         guard console else { return }
         do throws(LaunchError) {
             let address = try address(beside: launcher)
-            Console.out("console: \(address)")
+            Terminal.out("console: \(address)")
         } catch {
-            Console.note("the console was not started: \(error)")
+            Terminal.note("the console was not started: \(error)")
         }
     }
 

@@ -13,9 +13,9 @@ struct ClusterFaults: ParsableCommand {
 
     func run() throws {
         let faults = try location.directory.activeFaults()
-        if json { return Console.out(faults.map(Self.object).json) }
-        guard !faults.isEmpty else { return Console.out("nothing is broken on purpose") }
-        Console.out(Table(["number", "since (UTC)", "ended by", "fault"], rows: faults.map(Self.row)).text)
+        if json { return Terminal.out(faults.map(Self.object).json) }
+        guard !faults.isEmpty else { return Terminal.out("nothing is broken on purpose") }
+        Terminal.out(Table(["number", "since (UTC)", "ended by", "fault"], rows: faults.map(Self.row)).text)
     }
 
     private static func object(_ fault: ActiveFault) -> JSONObject {
@@ -54,8 +54,8 @@ struct ClusterHeal: ParsableCommand {
         let launcher = Launcher.local(location.directory)
         if afterParent { return try healAfterParent(launcher) }
         let ended = try launcher.heal(numbers)
-        if ended.isEmpty { Console.out("nothing is broken on purpose") }
-        for fault in ended { Console.out("ended: \(fault.text)") }
+        if ended.isEmpty { Terminal.out("nothing is broken on purpose") }
+        for fault in ended { Terminal.out("ended: \(fault.text)") }
     }
 
     private func healAfterParent(_ launcher: Launcher) throws {

@@ -17,18 +17,18 @@ struct FaultOptions: ParsableArguments {
         let launcher = Launcher.interruptible(directory)
         let topology = try directory.topology()
         let planned = try ActiveFault(fault, state: try directory.state(), topology: topology)
-        if let warning = try directory.status(topology).warning(of: planned) { Console.note(warning) }
+        if let warning = try directory.status(topology).warning(of: planned) { Terminal.note(warning) }
         let begun = try launcher.begin(fault)
         guard let time, let patience = seconds else {
-            return Console.out(
+            return Terminal.out(
                 "fault \(begun.number) lasts: \(begun.text). 'suanpan cluster heal \(begun.number)\(directory.flag)' "
                     + "ends it")
         }
-        Console.note("fault \(begun.number) lasts \(time), or until Ctrl-C: \(begun.text)")
+        Terminal.note("fault \(begun.number) lasts \(time), or until Ctrl-C: \(begun.text)")
         let end = Deadline.now() + UInt64(patience * 1e9)
         while Interrupts.count == 0, Deadline.now() < end { Deadline.pause(milliseconds: 20) }
         try launcher.end(begun)
-        Console.out("ended: \(begun.text)")
+        Terminal.out("ended: \(begun.text)")
         if Interrupts.count > 0 { throw ExitCode(ExitStatus.interrupted) }
     }
 }

@@ -53,7 +53,7 @@ struct GenerateOptions: ParsableArguments {
             let path = "\(folder)/\(file.name)"
             try FileStore.makeDirectory(String(path[..<path.lastIndex(of: "/")!]))
             try LoadSetup.write(file.text, to: path)
-            Console.note("written: \(path)")
+            Terminal.note("written: \(path)")
         }
     }
 }

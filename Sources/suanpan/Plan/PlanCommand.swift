@@ -68,14 +68,14 @@ struct PlanCommand: ParsableCommand {
         }
         let runs = try compare.map { try PlanFile(path: $0).read() }
         if let report { try LoadSetup.write(PlanPage.html(old: runs[0], new: runs[1]), to: report) }
-        Console.out(PlanComparison(old: runs[0], new: runs[1]).text)
+        Terminal.out(PlanComparison(old: runs[0], new: runs[1]).text)
     }
 
     /// Returns the exit code.
     private func answer(_ run: PlanRecord, _ question: PlanQuestion) throws -> Int32 {
         let forecast = Forecast(run, question)
         if let report { try LoadSetup.write(PlanPage.html(run, question), to: report) }
-        Console.out(try json ? ResultFile.json(run) : forecast.text)
+        Terminal.out(try json ? ResultFile.json(run) : forecast.text)
         return forecast.exitCode
     }
 
@@ -105,7 +105,7 @@ struct PlanCommand: ParsableCommand {
         if let failure, run.record.trials.isEmpty { throw failure }
         try file.write(run.record)
         let code = try answer(run.record, question)
-        Console.note("to ask again without measuring: suanpan plan --from \(file.path.shellWord)")
+        Terminal.note("to ask again without measuring: suanpan plan --from \(file.path.shellWord)")
         if Interrupts.count > 0 { return ExitStatus.interrupted }
         if let failure { throw failure }
         return code

@@ -58,9 +58,9 @@ final class PlanRun {
         // Later loads are uneven on purpose.
         record.imbalance = stage.footprint.imbalance
         if !isShort, let rate = record.searches.first?.found.rate, rate > 0 {
-            Console.note("overload: \(Readable.whole(1.3 * rate)) payments a second for 10 s, then fewer")
+            Terminal.note("overload: \(Readable.whole(1.3 * rate)) payments a second for 10 s, then fewer")
             record.overload = try stage.overload(rate, limit)
-            if record.overload == nil { Console.note("    void: the load generator was the limit; \(timeLeft)") }
+            if record.overload == nil { Terminal.note("    void: the load generator was the limit; \(timeLeft)") }
             try measureDebtor(rate)
             if let emptyStart { try measureRestart(emptyStart) }
             for loss in [Trial.Loss.node, .city] {
@@ -79,14 +79,14 @@ final class PlanRun {
     // MARK: - Parts
 
     private func reference() throws -> Double {
-        Console.note("as many payments as the cluster takes")
+        Terminal.note("as many payments as the cluster takes")
         let rate = try stage.fastest(seconds: seconds)
         guard rate > 0 else {
             throw LaunchError.failed(
                 "the cluster accepts no payments: 'suanpan cluster status\(stage.directory.flag)' shows why")
         }
         record.references.append(rate)
-        Console.note("    \(Readable.whole(rate)) a second; \(timeLeft)")
+        Terminal.note("    \(Readable.whole(rate)) a second; \(timeLeft)")
         return rate
     }
 
@@ -110,13 +110,13 @@ final class PlanRun {
         _ search: inout RateSearch, _ name: String, _ population: Population? = nil, keep: (Trial) -> Void
     ) throws {
         while case .trial(let rate, let seconds) = search.next() {
-            guard left >= seconds else { return Console.note("\(name): no time is left for another trial") }
-            Console.note("\(name): \(Readable.whole(rate)) payments a second for \(Readable.seconds(seconds))")
+            guard left >= seconds else { return Terminal.note("\(name): no time is left for another trial") }
+            Terminal.note("\(name): \(Readable.whole(rate)) payments a second for \(Readable.seconds(seconds))")
             let trial = try stage.trial(at: rate, seconds: seconds, limit, population)
             keep(trial)
             search.observe(trial)
             let latency = Readable.milliseconds(trial.latencyMs)
-            Console.note("    latency \(latency), \(trial.passes(limit).text); \(timeLeft)")
+            Terminal.note("    latency \(latency), \(trial.passes(limit).text); \(timeLeft)")
         }
     }
 
@@ -139,14 +139,14 @@ final class PlanRun {
         let payments = stage.footprint.fullest
         // With fewer, the difference may be chance.
         guard payments > 5e6, let start = try stage.restart() else { return }
-        Console.note("    \(Readable.seconds(start)) with \(Readable.whole(payments)) payments on a node; \(timeLeft)")
+        Terminal.note("    \(Readable.seconds(start)) with \(Readable.whole(payments)) payments on a node; \(timeLeft)")
         record.restartMicrosPerPayment = max(0, start - emptyStart) * 1e6 / payments
     }
 
     /// Returns whether the cluster has lost something.
     private func lose(_ loss: Trial.Loss, at rate: Double) throws -> Bool {
         guard let nodes = try stage.nodes(of: loss) else {
-            Console.note("one \(loss.rawValue) silent: shards would stop, so there is nothing to measure")
+            Terminal.note("one \(loss.rawValue) silent: shards would stop, so there is nothing to measure")
             return false
         }
         // If the node has the city for itself, both losses are the same.
@@ -159,14 +159,14 @@ final class PlanRun {
             return false
         }
         guard left > Self.fewestTrials * seconds else {
-            Console.note("one \(loss.rawValue) silent: no time is left for it")
+            Terminal.note("one \(loss.rawValue) silent: no time is left for it")
             return false
         }
-        Console.note("one \(loss.rawValue) falls silent, at \(Readable.whole(rate)) payments a second")
+        Terminal.note("one \(loss.rawValue) falls silent, at \(Readable.whole(rate)) payments a second")
         let outage = try stage.outage(loss, at: rate, limit)
         record.outages.append(outage)
         let time = outage.seconds.map { "for \(Readable.milliseconds($0 * 1_000))" } ?? "until the end"
-        Console.note("    some shard accepted nothing \(time); \(timeLeft)")
+        Terminal.note("    some shard accepted nothing \(time); \(timeLeft)")
         try search(loss, from: rate)
         return true
     }

@@ -63,7 +63,7 @@ final class PlanStage {
             }
         } catch {
             // The watchdog does it as soon as this command has ended.
-            Console.note("not everything is cleared away yet: \(error)")
+            Terminal.note("not everything is cleared away yet: \(error)")
         }
     }
 
@@ -117,7 +117,7 @@ final class PlanStage {
     func makeRoom(for payments: Double) throws {
         guard let shortage = self.shortage(payments) else { return }
         guard isOwn, isUsed else { throw shortage }
-        Console.note("    the earlier payments take too much room: the next trial gets a new cluster")
+        Terminal.note("    the earlier payments take too much room: the next trial gets a new cluster")
         try renew()
         if let shortage = self.shortage(payments) { throw shortage }
     }
@@ -176,7 +176,7 @@ final class PlanStage {
         if isOwn {
             try renew()
         } else {
-            Console.note("    waiting until the lost nodes have caught up")
+            Terminal.note("    waiting until the lost nodes have caught up")
             try cluster.launcher.end(fault)
             try cluster.awaitHealth(seconds: cluster.launcher.catchUpSeconds)
             footprint.nodesStart()
@@ -188,7 +188,7 @@ final class PlanStage {
     /// `nil` = the cluster does not belong to the plan.
     func restart() throws -> Double? {
         guard isOwn else { return nil }
-        Console.note("restarting all nodes, to see how long it takes")
+        Terminal.note("restarting all nodes, to see how long it takes")
         let cpus = shares?.cpus
         var launcher = cluster.launcher
         launcher.startSeconds = 600

@@ -47,16 +47,16 @@ struct AgreementShow: ParsableCommand {
     func run() throws {
         let book = try AgreementBook(in: location.directory)
         let agreements = try number.map { [try book.get($0, in: location.directory)] } ?? book.all()
-        if json { return Console.out("[" + agreements.map(Self.object).map(\.json).joined(separator: ",\n ") + "]") }
+        if json { return Terminal.out("[" + agreements.map(Self.object).map(\.json).joined(separator: ",\n ") + "]") }
         let rows = agreements.prefix(Self.shown).map { one in
             [
                 "\(one.number)", "\(one.signing.debtor)", "\(one.signing.instructing)",
                 one.maximumAmount == 0 ? "-" : "\(one.maximumAmount)", Self.end(one) ?? "-", one.status.rawValue,
             ]
         }
-        Console.out(Table(["number", "bank", "institution", "largest amount", "until", "status"], rows: rows).text)
+        Terminal.out(Table(["number", "bank", "institution", "largest amount", "until", "status"], rows: rows).text)
         let rest = agreements.count - rows.count
-        if rest > 0 { Console.out("… and \(rest) more; --json shows all") }
+        if rest > 0 { Terminal.out("… and \(rest) more; --json shows all") }
     }
 
     private static func object(_ one: Agreement) -> JSONObject {
@@ -89,7 +89,7 @@ struct AgreementChoice: ParsableArguments {
                     + "cluster once a second: then type the command again")
         }
         try book.change(agreement, to: status)
-        Console.out("agreement \(number) is \(status.rawValue)")
+        Terminal.out("agreement \(number) is \(status.rawValue)")
     }
 }
 

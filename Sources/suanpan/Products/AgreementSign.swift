@@ -73,7 +73,7 @@ struct AgreementSign: ParsableCommand {
             decision.outcome == .reserved || decision.outcome == .accepted
         {
             // The reply may be `accepted` if the client had to send the signing twice. But no reply has the number.
-            Console.note("\(id)  waits for the answer of participant \(debtor); Ctrl-C ends the wait, not the signing")
+            Terminal.note("\(id)  waits for the answer of participant \(debtor); Ctrl-C ends the wait, not the signing")
             if let end = listener.end(within: patience) {
                 result = .decided(end.decision)
                 if end.decision.outcome == .accepted { agreement = end.payment.agreement }
@@ -96,10 +96,10 @@ struct AgreementSign: ParsableCommand {
         let isRepeated = self.id != nil
         if json {
             let fields = PaymentText.object(id, result, isRepeated: isRepeated, in: location.directory)
-            return Console.out((fields + ["agreement": agreement]).json)
+            return Terminal.out((fields + ["agreement": agreement]).json)
         }
-        Console.out(PaymentText.text(id, result, isRepeated: isRepeated, in: location.directory))
-        if let agreement { Console.out("The agreement has the number \(agreement)") }
+        Terminal.out(PaymentText.text(id, result, isRepeated: isRepeated, in: location.directory))
+        if let agreement { Terminal.out("The agreement has the number \(agreement)") }
     }
 }
 

@@ -30,8 +30,8 @@ struct CodeRead: ParsableCommand {
             // Only the wallet knows whose code it is.
             case .payer(let code): [("wallet", code.wallet.institution.rawValue)]
             }
-        Console.out(json ? JSONObject(fields).json : Table(rows: fields.map { [$0, Self.text($1)] }).text)
-        if case .foreign = code { Console.note("\(CodeError.otherWallets)") }
+        Terminal.out(json ? JSONObject(fields).json : Table(rows: fields.map { [$0, Self.text($1)] }).text)
+        if case .foreign = code { Terminal.note("\(CodeError.otherWallets)") }
     }
 
     private func describe(_ code: MerchantCode) throws -> [(String, any JSONValue)] {

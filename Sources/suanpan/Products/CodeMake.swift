@@ -75,9 +75,9 @@ struct CodeMake: ParsableCommand {
             throw LaunchError.failed("the code has \(text.utf8.count) bytes, too many for a picture")
         }
         if let svg { try LoadSetup.write(picture.svg, to: svg) }
-        if json { return Console.out((["code": text] as JSONObject).json) }
-        Console.out(picture.picture(hasColours: Console.hasColours))
-        Console.out("The code of \(owner). To pay with it, for example:")
-        Console.out("  suanpan code pay \(text.shellWord) \(options)\(location.directory.flag)")
+        if json { return Terminal.out((["code": text] as JSONObject).json) }
+        Terminal.out(picture.picture(hasColours: Terminal.hasColours))
+        Terminal.out("The code of \(owner). To pay with it, for example:")
+        Terminal.out("  suanpan code pay \(text.shellWord) \(options)\(location.directory.flag)")
     }
 }

@@ -127,7 +127,7 @@ struct CodePay: ParsableCommand {
             default: false
             }
         if isTooLate, payment.acceptBy != 0 {
-            Console.note("this code is too old: the payer's wallet must make a new one")
+            Terminal.note("this code is too old: the payer's wallet must make a new one")
         }
         try PaymentText.tell(
             payment.id, result, isRepeated: isForOnePurchase || given != nil, json: json, in: location.directory)

@@ -43,7 +43,7 @@ struct ExchangeList: ParsableCommand {
         _ = Deadline(seconds: 2).await { () -> Bool? in watch.exchanges.contains(where: \.isWrong) ? nil : true }
         let exchanges = watch.exchanges
         if json {
-            for exchange in exchanges { Console.out(Self.object(exchange).json) }
+            for exchange in exchanges { Terminal.out(Self.object(exchange).json) }
         } else {
             show(exchanges)
         }
@@ -56,12 +56,12 @@ struct ExchangeList: ParsableCommand {
         let shown = sorted.joined().prefix(Self.shown)
         let header = ["state", "payment", "id", "amount", "refunded"]
         let rows = shown.flatMap(Self.rows)
-        if !rows.isEmpty { Console.out(Table(header, rows: rows, right: [3]).text) }
-        for debt in shown.compactMap(\.debt) { Console.out("\(debt)") }
-        if exchanges.count > Self.shown { Console.out("… and \(exchanges.count - Self.shown) more; --json shows all") }
+        if !rows.isEmpty { Terminal.out(Table(header, rows: rows, right: [3]).text) }
+        for debt in shown.compactMap(\.debt) { Terminal.out("\(debt)") }
+        if exchanges.count > Self.shown { Terminal.out("… and \(exchanges.count - Self.shown) more; --json shows all") }
         let counts = sorted.compactMap { group in group.first.map { "\(group.count) \($0.state)" } }
         let sum = exchanges.count.counted("exchange")
-        Console.out(counts.isEmpty ? sum : "\(sum): \(counts.joined(separator: ", "))")
+        Terminal.out(counts.isEmpty ? sum : "\(sum): \(counts.joined(separator: ", "))")
     }
 
     /// A row for each payment, so that a terminal with 80 columns has room for them. The first row has the state.

@@ -61,20 +61,20 @@ struct ExchangePay: ParsableCommand {
         }
         if case .decided(let decision) = result, decision.outcome == .confirmationRequired {
             // The usual advice is to confirm the payment. But it asks the provider, so it cannot ask the bank too.
-            Console.note(
+            Terminal.note(
                 "nothing was paid: participant \(debtor) must send the payment itself, with --instructing \(debtor)")
             return try tell(payment.id, result)
         }
         let isRepeated = given != nil
         if PaymentText.exitStatus(result, isRepeated: isRepeated) == ExitStatus.failed {
-            Console.note("nothing was paid")
+            Terminal.note("nothing was paid")
         }
         try PaymentText.tell(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
 
         let delivery = payment.id.delivery(by: order.provider)
         let end = reader.outcome(of: delivery, within: patience)
         if end?.outcome != .accepted {
-            Console.note(
+            Terminal.note(
                 "participant \(creditor) is not paid yet. 'suanpan exchange list\(directory.flag)' says who owes money "
                     + "now. If participant \(receiver.id) does, 'suanpan exchange-provider\(directory.flag)' pays "
                     + "participant \(creditor), or gives the price back")
@@ -110,7 +110,7 @@ struct ExchangePay: ParsableCommand {
     private func tell(_ id: TransactionID, _ result: RecordResult) throws {
         let directory = location.directory
         if json { return try PaymentText.tell(id, result, isRepeated: true, json: true, in: directory) }
-        Console.out("\(id)  \(PaymentText.describe(id, result, isRepeated: true, in: directory))")
+        Terminal.out("\(id)  \(PaymentText.describe(id, result, isRepeated: true, in: directory))")
         let status = PaymentText.exitStatus(result, isRepeated: true)
         if status != ExitStatus.ok { throw ExitCode(status) }
     }

@@ -30,7 +30,7 @@ struct ExchangeProviderCommand: ParsableCommand {
         let watch = try ExchangeWatch(location.directory)
         defer { watch.close() }
         try watch.catchUp()
-        Console.note("the FX providers exchange money now")
+        Terminal.note("the FX providers exchange money now")
         while Interrupts.count == 0 {
             try watch.requireSubscription()
             let records = watch.takeSteps().compactMap { record(of: $0, watch) }
@@ -62,6 +62,6 @@ struct ExchangeProviderCommand: ParsableCommand {
             default: record.kind == .refund ? "refund" : "delivery"
             }
         let outcome = PaymentText.describe(record.id, result, isRepeated: true, in: location.directory)
-        Console.out("\(deed) \(record.id), \(record.amount) to \(record.creditor): \(outcome)")
+        Terminal.out("\(deed) \(record.id), \(record.amount) to \(record.creditor): \(outcome)")
     }
 }

@@ -38,7 +38,7 @@ struct RefundCommand: ParsableCommand {
         } catch {
             // If the outcome is unknown, money may have moved. An earlier try with the same --id may have moved it too.
             if given == nil, (error as? ExitCode)?.rawValue != ExitStatus.unknown {
-                Console.note("nothing was given back")
+                Terminal.note("nothing was given back")
             }
             throw error
         }
@@ -66,10 +66,10 @@ struct RefundCommand: ParsableCommand {
             // The ledger looks at the payee's money first, and then at the earlier refunds. So the usual advice, to try
             // again later, may be wrong.
             if decision.outcome == .insufficientFunds, !json {
-                Console.out("\(refund.id)  \(PaymentText.describe(decision))")
+                Terminal.out("\(refund.id)  \(PaymentText.describe(decision))")
                 if !isTooMuch {
                     let deposit = "suanpan participants fund \(refund.id.debtor) \(refund.amount)\(directory.flag)"
-                    Console.out("Deposit money: '\(deposit)'. Then refund again" + (id == nil ? "" : ", without --id"))
+                    Terminal.out("Deposit money: '\(deposit)'. Then refund again" + (id == nil ? "" : ", without --id"))
                 }
                 throw ExitCode(ExitStatus.failed)
             }
@@ -119,7 +119,7 @@ struct RefundCommand: ParsableCommand {
             throw LaunchError.failed(
                 "\(doubt). If your own books have it, say with --payee and --paid who was paid, and how much")
         }
-        Console.note("\(doubt). So it believes that participant \(payee) was paid \(paid)")
+        Terminal.note("\(doubt). So it believes that participant \(payee) was paid \(paid)")
         let position = try client.position(of: ParticipantID(payee))
         guard position.status != nil else {
             throw LaunchError.failed(
@@ -142,13 +142,13 @@ struct RefundCommand: ParsableCommand {
             }
         }
         if let other = past.collected.first(where: { $0.originalAmount != paid }) {
-            Console.note("an earlier refund says that \(other.originalAmount) were paid, and this one says \(paid)")
+            Terminal.note("an earlier refund says that \(other.originalAmount) were paid, and this one says \(paid)")
             return true
         }
         let sum = past.collected.reduce(0) { $0 + $1.amount }
         guard sum <= paid, refund.amount > paid - sum else { return false }
         let rest = past.isExpired ? "at most \(paid - sum)" : "\(paid - sum)"
-        Console.note("\(sum) of \(paid) were given back before, so \(rest) are left")
+        Terminal.note("\(sum) of \(paid) were given back before, so \(rest) are left")
         return true
     }
 }

@@ -62,14 +62,14 @@ struct ResumeCommand: ParsableCommand {
         let result = try client.pay(payment, patience: patience)
         try PaymentText.tell(next, result, isRepeated: false, json: json, in: directory)
         if payment.kind == .sign {
-            Console.note("'suanpan agreement show\(directory.flag)' has the number of the agreement")
+            Terminal.note("'suanpan agreement show\(directory.flag)' has the number of the agreement")
         }
     }
 
     /// Tells of a payment that this command has not sent.
     private func tell(_ id: TransactionID, earlier result: RecordResult) throws {
         if case .decided(let decision) = result, decision.outcome == .accepted {
-            Console.note("This was paid before. Nothing was paid now.")
+            Terminal.note("This was paid before. Nothing was paid now.")
         }
         try PaymentText.tell(id, result, isRepeated: true, json: json, in: location.directory)
     }

@@ -30,7 +30,7 @@ struct Purchase {
             case .decided(let decision) where decision.outcome == .noted: return nil
             case .conflict:
                 let other = try findRecord(of: last.note, in: directory).payment.relatedID
-                Console.note("\(last) was resumed before: \(other) has taken its place")
+                Terminal.note("\(last) was resumed before: \(other) has taken its place")
                 guard passed.insert(other).inserted else {
                     throw LaunchError.failed(
                         "\(first) cannot be resumed, because its payments take each other's place in a circle. All of "

@@ -33,7 +33,7 @@ struct StatisticsGuidance: ParsableCommand {
         let past = try PastPayments.read(
             of: .none, .instructed, from: client.clearingShards, in: directory, into: Recoveries()
         ) { recoveries, lines in recoveries.hear(lines) }
-        if past.isExpired { Console.note("only the business days count that the cluster still keeps") }
+        if past.isExpired { Terminal.note("only the business days count that the cluster still keeps") }
         let last = past.collected.lastPayments
         let accepted = zip(last, try client.query(last)).filter { $1.answer == .decided && $1.outcome == .accepted }
         let rows = past.collected.rows(accepted: Set(accepted.map { $0.0 }))
@@ -46,15 +46,15 @@ struct StatisticsGuidance: ParsableCommand {
             let fields: JSONObject = [
                 "failed": sums.failed, "resumed": sums.resumed, "recovered": sums.recovered, "rows": objects,
             ]
-            return Console.out(fields.json)
+            return Terminal.out(fields.json)
         }
-        Console.out(
+        Terminal.out(
             "\(sums.failed.counted("purchase")) failed: \(sums.resumed.grouped) resumed, "
                 + "\(sums.recovered.grouped) paid after all")
         guard !rows.isEmpty else { return }
         let header = ["bank", "reason", "guidance", "failed", "resumed", "paid"]
-        Console.out("\n" + Table(header, rows: rows.prefix(Self.shown).map(Self.cells), left: [0]).text)
-        if rows.count > Self.shown { Console.out("… and \(rows.count - Self.shown) more rows; --json shows all") }
+        Terminal.out("\n" + Table(header, rows: rows.prefix(Self.shown).map(Self.cells), left: [0]).text)
+        if rows.count > Self.shown { Terminal.out("… and \(rows.count - Self.shown) more rows; --json shows all") }
     }
 
     private static func object(_ row: Recoveries.Row) -> JSONObject {

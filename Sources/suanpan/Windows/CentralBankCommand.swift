@@ -36,7 +36,7 @@ struct CentralBankCommand: ParsableCommand {
         } else {
             bank = try location.directory.centralBank()
         }
-        Console.out(json ? Self.object(bank).json : text(bank))
+        Terminal.out(json ? Self.object(bank).json : text(bank))
     }
 
     /// What the flags change.

@@ -129,14 +129,14 @@ struct CashOptions: ParsableArguments {
     /// Tells the central bank and the user what the ledger has decided.
     private func end(_ transfer: CentralBank.Transfer, _ result: RecordResult, _ reader: SuanpanClient) throws {
         guard case .decided(let decision) = result, let outcome = decision.outcome, outcome.isKept else {
-            Console.note("transfer \(transfer.number): \(reason(transfer, result))")
+            Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
             throw ExitCode(ExitStatus.unknown)
         }
         try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
             try bank.end(transfer.number, isAccepted: outcome.isAccepted)
         }
         guard outcome.isAccepted else { throw LaunchError.failed(refusal(outcome, reader)) }
-        Console.out(
+        Terminal.out(
             transfer.isWithdrawal
                 ? "\(amount) were paid back to participant \(participant) (transfer \(transfer.number))"
                 : "participant \(participant) has \(amount) more at the settlement agent (transfer \(transfer.number))")

@@ -40,7 +40,7 @@ struct SettleCommand: ParsableCommand {
         let settler = try Settler(location.directory, file: file)
         defer { settler.close() }
         Interrupts.install()
-        if follow { Console.note("settling each window as soon as it is closed, until Ctrl-C") }
+        if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
         var patience = Deadline(seconds: timeout)
         var hasSettled = false
         // The window for which the central bank has not answered, as last reported.
@@ -51,7 +51,7 @@ struct SettleCommand: ParsableCommand {
                 case .nothingToDo(let open):
                     guard follow else {
                         if !hasSettled {
-                            Console.note("nothing to settle: window \(open) is open, and no other one waits")
+                            Terminal.note("nothing to settle: window \(open) is open, and no other one waits")
                         }
                         return
                     }
@@ -60,7 +60,7 @@ struct SettleCommand: ParsableCommand {
                 case .waiting(let error):
                     if patience.hasPassed {
                         guard follow else { throw error }
-                        Console.note("\(error)")
+                        Terminal.note("\(error)")
                         patience = Deadline(seconds: max(timeout, 1))
                     }
                     Deadline.pause(milliseconds: 50)
@@ -73,7 +73,7 @@ struct SettleCommand: ParsableCommand {
                                 + "'suanpan settle\(location.directory.flag)' asks again, and nothing is booked twice")
                     }
                     if unanswered != window {
-                        Console.note("window \(window): the central bank has not answered; asking until it does")
+                        Terminal.note("window \(window): the central bank has not answered; asking until it does")
                         unanswered = window
                     }
                     Deadline.pause(milliseconds: 200)
@@ -83,11 +83,11 @@ struct SettleCommand: ParsableCommand {
                     patience = Deadline(seconds: timeout)
                 }
             } catch let error where follow && Self.mayPass(error) {
-                Console.note("\(error); trying again")
+                Terminal.note("\(error); trying again")
                 Deadline.pause(milliseconds: 1_000)
             }
         }
-        Console.note("interrupted: 'suanpan settle\(location.directory.flag)' goes on where this one has stopped")
+        Terminal.note("interrupted: 'suanpan settle\(location.directory.flag)' goes on where this one has stopped")
         throw ExitCode(ExitStatus.interrupted)
     }
 
@@ -109,10 +109,10 @@ struct SettleCommand: ParsableCommand {
                 "window": settlement.window.rawValue, "digest": settlement.digestText, "payments": payments,
                 "participants": settlement.rows.count, "collected": due, "inDefault": booking.inDefault,
             ]
-            Console.out(fields.json)
+            Terminal.out(fields.json)
         } else {
             let due = sums.filter { $0.due > 0 }.map { "\($0.due) in currency \($0.currency)" }
-            Console.out(
+            Terminal.out(
                 "window \(settlement.window) is settled: \(payments.counted("payment")) of "
                     + "\(settlement.rows.count.counted("participant")); "
                     + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: ", "))"))

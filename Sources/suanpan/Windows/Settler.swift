@@ -110,7 +110,7 @@ struct Settler {
                 Deadline.pause(milliseconds: 10)
             }
             let due = settlement.positions.first { $0.participant == participant }?.due ?? 0
-            Console.note(
+            Terminal.note(
                 "participant \(participant) is in default: it could not pay the \(due) that were due, and its "
                     + "collateral has paid them. It can neither send payments nor withdraw money until "
                     + participant.release(in: directory))
@@ -126,11 +126,11 @@ struct Settler {
         let message = SettlementMessage(settlement, agent: agent, time: time, client.topology.calendar)
         // ISO 20022 has no message without transfers.
         guard !isMessage || !message.positions.isEmpty else {
-            return Console.note("window \(settlement.window): no money moves, so there is no file")
+            return Terminal.note("window \(settlement.window): no money moves, so there is no file")
         }
         // `settlement.csv` becomes `settlement-7.csv`.
         let path = "\(file.dropLast(4))-\(settlement.window)\(ending)"
         try LoadSetup.write(isMessage ? message.xml() : settlement.csv, to: path)
-        Console.note("written: \(path)")
+        Terminal.note("written: \(path)")
     }
 }

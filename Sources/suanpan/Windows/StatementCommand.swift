@@ -18,7 +18,7 @@ struct StatementOptions: ParsableArguments {
         guard window > 0 else { throw FlagError("--window 0: windows are numbered from 1") }
         let (statement, sums) = try StatementReader.read(
             ParticipantID(participant), WindowID(window), in: location.directory)
-        Console.note(
+        Terminal.note(
             "window \(window), participant \(participant): debits \(sums.debits) in "
                 + "\(sums.debitCount.counted("payment")), credits \(sums.credits) in "
                 + "\(sums.creditCount.counted("payment")). The window is settled with these sums")
@@ -35,7 +35,7 @@ struct StatementCommand: ParsableCommand {
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
     func run() throws {
-        try options.statement(of: participant).write(asJSON: json) { Console.out(lines: $0) }
+        try options.statement(of: participant).write(asJSON: json) { Terminal.out(lines: $0) }
     }
 }
 
@@ -72,35 +72,35 @@ struct ReconcileCommand: ParsableCommand {
             let payments: JSONObject = ["payments": own.payments.count]
             Self.write(result, after: payments + JSONObject(counts.map { ($0.kind, $0.count) }))
         } else if differences == 0 {
-            Console.out("no difference: \(own.payments.count.counted("payment"))")
+            Terminal.out("no difference: \(own.payments.count.counted("payment"))")
         } else {
             let header = ["difference", "payment", "line", "in the file", "booked"]
-            Console.out(Table(header, rows: result.prefix(Self.shown).map(Self.row)).text)
-            if differences > Self.shown { Console.out("… and \(differences - Self.shown) more; --json shows all\n") }
+            Terminal.out(Table(header, rows: result.prefix(Self.shown).map(Self.row)).text)
+            if differences > Self.shown { Terminal.out("… and \(differences - Self.shown) more; --json shows all\n") }
             let texts = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.kind)" }
-            Console.out("\(texts.joined(separator: ", ")); 'suanpan transaction ID' says what became of a payment")
+            Terminal.out("\(texts.joined(separator: ", ")); 'suanpan transaction ID' says what became of a payment")
         }
         if differences > 0 { throw ExitCode(ExitStatus.failed) }
     }
 
     /// Writes one JSON object, with a line for each finding. The lines are not collected: there may be millions.
     private static func write(_ result: Reconciliation, after sums: JSONObject) {
-        Console.out("\(sums.json.dropLast()), \"findings\": [")
+        Terminal.out("\(sums.json.dropLast()), \"findings\": [")
         // A terminal shows a line as it is only if the line begins with a bracket. So the commas are at the ends.
         var last: String?
         for finding in result {
-            if let last { Console.out("\(last),") }
+            if let last { Terminal.out("\(last),") }
             last = object(finding).json
         }
-        if let last { Console.out(last) }
-        Console.out("]}")
+        if let last { Terminal.out(last) }
+        Terminal.out("]}")
     }
 
     private func statement() throws -> Statement {
         do {
             return try options.statement(of: participant)
         } catch let error where Self.isFailure(error) {
-            Console.note("suanpan: \(error)")
+            Terminal.note("suanpan: \(error)")
             throw ExitCode(ExitStatus.unknown)
         }
     }

@@ -42,15 +42,15 @@ struct WindowList: ParsableCommand {
                 "open": reply.windows.open.rawValue, "settled": reply.windows.settled.rawValue,
                 "scheduleSeconds": reply.scheduleSeconds, "lastCutOff": reply.cutOffAt.rawValue, "windows": states,
             ]
-            return Console.out(fields.json)
+            return Terminal.out(fields.json)
         }
-        Console.out(Table(["window", "state"], rows: windows.map { ["\($0)", survey.text(of: $0)] }).text)
+        Terminal.out(Table(["window", "state"], rows: windows.map { ["\($0)", survey.text(of: $0)] }).text)
         let calendar = client.topology.calendar
-        Console.out(WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.directory))
-        if reply.cutOffAt > .zero { Console.out("last cut-off: \(Self.text(reply.cutOffAt))") }
+        Terminal.out(WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.directory))
+        if reply.cutOffAt > .zero { Terminal.out("last cut-off: \(Self.text(reply.cutOffAt))") }
         guard reply.scheduleSeconds > 0 else { return }
         let next = calendar.nextCutOff(after: Clocks.wall(), every: reply.scheduleSeconds)
-        Console.out("next cut-off: \(Self.text(next))")
+        Terminal.out("next cut-off: \(Self.text(next))")
     }
 
     private static func text(_ time: WallTime) -> String { "\(time.date) \(time.timeOfDay) UTC" }
@@ -96,17 +96,17 @@ struct WindowShow: ParsableCommand {
                 "window": id.rawValue, "state": state.rawValue, "digest": settlement?.digestText,
                 "waits": reasons, "currencies": currencies,
             ]
-            return Console.out(fields.json)
+            return Terminal.out(fields.json)
         }
-        Console.out("window \(id) is \(state.rawValue)" + (settlement.map { ", digest \($0.digestText)" } ?? ""))
-        if state == .closing { for wait in waits { Console.out("  \(wait)") } }
+        Terminal.out("window \(id) is \(state.rawValue)" + (settlement.map { ", digest \($0.digestText)" } ?? ""))
+        if state == .closing { for wait in waits { Terminal.out("  \(wait)") } }
         guard !sums.isEmpty else { return }
         let rows = sums.map { sum in
             [
                 "\(sum.currency)", "\(participants(sum.currency))", "\(sum.debitCount)", "\(sum.debits)", "\(sum.due)",
             ]
         }
-        Console.out("\n" + Table(["currency", "participants", "payments", "amount", "due"], rows: rows).text)
+        Terminal.out("\n" + Table(["currency", "participants", "payments", "amount", "due"], rows: rows).text)
     }
 }
 
@@ -130,8 +130,8 @@ struct WindowPositions: ParsableCommand {
         defer { client.close() }
         try client.requireCutOff(id, in: directory)
         let settlement = try client.settlement(of: id)
-        if csv { return Console.out(settlement.csv) }
-        if xml { return Console.out(try message(settlement, client).xml()) }
+        if csv { return Terminal.out(settlement.csv) }
+        if xml { return Terminal.out(try message(settlement, client).xml()) }
         if json {
             let rows = settlement.rows.map { row -> JSONObject in
                 [
@@ -139,14 +139,14 @@ struct WindowPositions: ParsableCommand {
                     "credits": row.credits, "net": row.net, "due": row.due,
                 ]
             }
-            return Console.out(rows.json)
+            return Terminal.out(rows.json)
         }
         func cells(_ name: String, _ row: SettlementRow) -> [String] {
             [name, "\(row.currency)", "\(row.debits)", "\(row.credits)", "\(row.net)", "\(row.due)"]
         }
         let header = ["participant", "currency", "debits", "credits", "net", "due"]
         let rows = settlement.rows.map { cells("\($0.participant)", $0) } + settlement.sums.map { cells("sum", $0) }
-        Console.out(Table(header, rows: rows, right: [0, 4]).text)
+        Terminal.out(Table(header, rows: rows, right: [0, 4]).text)
     }
 
     /// The message that 'suanpan settle --file' writes. It has the time when the central bank has booked the window.
@@ -187,7 +187,7 @@ struct WindowCutOff: ParsableCommand {
                     + "'suanpan settle\(directory.flag)' settles them")
         }
         // Somebody else may have cut off this window in the same moment.
-        Console.out("window \(window) is cut off, and window \(reply.windows.open) is open")
+        Terminal.out("window \(window) is cut off, and window \(reply.windows.open) is open")
     }
 }
 
@@ -205,7 +205,7 @@ struct WindowSchedule: ParsableCommand {
         let client = try Access.asOperator(location.directory)
         defer { client.close() }
         let reply = try client.windows(.schedule(seconds: UInt32(seconds)))
-        Console.out(Self.text(reply.scheduleSeconds, client.topology.calendar, in: location.directory))
+        Terminal.out(Self.text(reply.scheduleSeconds, client.topology.calendar, in: location.directory))
     }
 
     /// - Parameter seconds: 0 = there is no schedule.

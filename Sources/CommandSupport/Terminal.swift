@@ -4,7 +4,7 @@ import Text
 
 /// Writes results to standard output, and all other messages to standard error. On a terminal, no word is torn at the
 /// end of a line.
-public enum Console {
+public enum Terminal {
     public static func out(_ text: String) { write(fitted(text, to: STDOUT_FILENO), to: STDOUT_FILENO) }
     public static func note(_ text: String) { write(fitted(text, to: STDERR_FILENO), to: STDERR_FILENO) }
 
