@@ -103,11 +103,11 @@ public struct ClearingCalendar: Hashable, Sendable {
     public var nextDayOpens: UInt16
     public var previousDayCloses: UInt16
     /// Orders of operators that change the usual hours.
-    public var orders: CalendarOrders
+    public var orders: CalendarOverrides
 
     public init(
         zoneOffsetMinutes: Int32 = 480, nextDayOpens: UInt16 = 23 * 60, previousDayCloses: UInt16 = 2 * 60,
-        orders: CalendarOrders = CalendarOrders()
+        orders: CalendarOverrides = CalendarOverrides()
     ) {
         self.zoneOffsetMinutes = zoneOffsetMinutes
         self.nextDayOpens = nextDayOpens
@@ -143,7 +143,7 @@ public struct ClearingCalendar: Hashable, Sendable {
 }
 
 /// Orders that operators gave about business days, for times when clocks or banks have problems.
-public struct CalendarOrders: Hashable, Sendable {
+public struct CalendarOverrides: Hashable, Sendable {
     /// This day and later days stay open after their closing time; `.none` = no day is kept open.
     public var heldFrom: BusinessDay
     /// Days up to this one are open already; `.none` = no day was opened early.

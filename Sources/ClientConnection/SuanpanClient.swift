@@ -120,7 +120,7 @@ public final class SuanpanClient: Sendable {
 
     /// Gives an order about the settlement windows. Without an order, only asks how they stand. An order may be
     /// repeated: the answer is `done` again.
-    public func windows(_ order: WindowOrder? = nil) throws -> WindowReply {
+    public func windows(_ order: WindowOperation? = nil) throws -> WindowReply {
         try call(WindowRequest(order), to: .leader(.directory))
     }
 

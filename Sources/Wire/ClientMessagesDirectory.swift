@@ -8,7 +8,7 @@ public enum DirectoryChange: Hashable, Sendable {
     /// Adds the permission, or replaces the permission with the same instructing participant and the same debtors.
     case permission(Permission)
     /// Replaces the earlier orders.
-    case calendar(CalendarOrders)
+    case calendar(CalendarOverrides)
     /// Adds the merchant, or replaces the merchant with the same id. The shards do not hear of it.
     case merchant(Merchant)
     /// Declares the default of a participant (`true`), or ends it.

@@ -3,7 +3,7 @@ import ClearingModel
 /// What changes the settlement windows. The directory logs it, and only then it counts.
 ///
 /// 16 bytes: a tag (32), a window (32), and the digest or the seconds (64).
-public enum WindowOrder: Hashable, Sendable {
+public enum WindowOperation: Hashable, Sendable {
     /// Opens this window. It must be the one after the open window.
     case cutOff(WindowID)
     /// The central bank has booked this window. It must be the one after the last settled window, and not open.
@@ -15,7 +15,7 @@ public enum WindowOrder: Hashable, Sendable {
     case schedule(seconds: UInt32)
 }
 
-extension WindowOrder: WireValue {
+extension WindowOperation: WireValue {
     public func encode(into writer: inout WireWriter) {
         let (tag, window, value): (UInt32, WindowID, UInt64) =
             switch self {
@@ -47,8 +47,8 @@ extension WindowOrder: WireValue {
 public struct WindowRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.window
 
-    public var order: WindowOrder?
-    public init(_ order: WindowOrder? = nil) { self.order = order }
+    public var order: WindowOperation?
+    public init(_ order: WindowOperation? = nil) { self.order = order }
 
     public static let blank = WindowRequest()
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {

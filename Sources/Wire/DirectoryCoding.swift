@@ -85,8 +85,8 @@ extension ClearingCalendar: WireStruct {
     }
 }
 
-extension CalendarOrders: WireStruct {
-    public static let blank = CalendarOrders()
+extension CalendarOverrides: WireStruct {
+    public static let blank = CalendarOverrides()
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&heldFrom)
@@ -132,7 +132,7 @@ extension DirectoryChange: WireValue {
         switch tag {
         case 1: self = .participant(try Participant(decoding: &reader))
         case 2: self = .permission(try Permission(decoding: &reader))
-        case 3: self = .calendar(try CalendarOrders(decoding: &reader))
+        case 3: self = .calendar(try CalendarOverrides(decoding: &reader))
         case 4: self = .merchant(try Merchant(decoding: &reader))
         case 5:
             let (participant, flag): (ParticipantID, UInt8) = (try reader.id(), try reader.u8())

@@ -17,7 +17,7 @@ struct CalendarCommand: ParsableCommand {
     /// Changes the operator's orders for business days.
     static func order(
         in directory: Workspace, mayClose: Bool = false,
-        _ change: (inout CalendarOrders, _ usual: ClosedRange<BusinessDay>) -> Void
+        _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
     ) throws {
         let client = try Access.asOperator(directory)
         let calendar = try client.cluster().topology.calendar

@@ -8,7 +8,7 @@ import Wire
 
 // Windows, and money at the central bank.
 extension AuditedCluster {
-    func order(_ order: WindowOrder) { commitDirectory { $0.add(order) } }
+    func order(_ order: WindowOperation) { commitDirectory { $0.add(order) } }
     func cutOff() { order(.cutOff(directoryLedger.windows.open.next)) }
 
     func isClosed(_ window: WindowID) -> Bool { ledgers.allSatisfy { $0.closedThrough >= window } }

@@ -30,7 +30,7 @@ struct GoldenBytesTests {
         let permission = Permission(
             instructing: ParticipantID(1), debtors: .one(ParticipantID(2)), kinds: .plain, maximumAmount: 5,
             dailyCap: 6)
-        let orders = CalendarOrders(openedThrough: BusinessDay(1))
+        let orders = CalendarOverrides(openedThrough: BusinessDay(1))
         let replies = driver.apply([
             [.participant(bank(1)), .participant(bank(2))], [.permission(permission), .calendar(orders)],
         ])

@@ -150,7 +150,7 @@ public final class Scenario {
     // MARK: - Windows
 
     /// Gives an order about settlement windows, and repeats it until there is a reply.
-    public func order(_ order: WindowOrder) -> WindowReply? { reply(to: WindowRequest(order), from: .directory) }
+    public func order(_ order: WindowOperation) -> WindowReply? { reply(to: WindowRequest(order), from: .directory) }
 
     /// Cuts off the first window and settles it. The days of its payments may be forgotten then.
     public func settleFirstWindow() throws {

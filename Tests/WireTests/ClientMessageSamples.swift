@@ -58,7 +58,7 @@ enum Samples {
     static let subscribe = Subscribe(
         shard: ShardID(3), filter: [.debits, .instructed], participant: ParticipantID(104), cluster: topology.cluster,
         next: Ordinal(1_000_000))
-    static let windowOrders: [WindowOrder] = [
+    static let windowOperations: [WindowOperation] = [
         .cutOff(WindowID(3)), .settled(WindowID(2), digest: 0x0123_4567_89AB_CDEF), .schedule(seconds: 7_200),
     ]
     static let windowReply = WindowReply(
@@ -101,7 +101,7 @@ enum Samples {
     }
 
     static var all: [any ClientMessage] {
-        let orders = CalendarOrders(heldFrom: BusinessDay(20_000), openedThrough: BusinessDay(20_002))
+        let orders = CalendarOverrides(heldFrom: BusinessDay(20_000), openedThrough: BusinessDay(20_002))
         let changes = [DirectoryChange.participant(bank)] + permissions.map { .permission($0) } + [.calendar(orders)]
         return [
             hello, Hello(cluster: topology.cluster, side: .client, name: ""), refusal, Refusal(.overloaded),
@@ -114,8 +114,8 @@ enum Samples {
             DirectoryListRequest(.permissions, cursor: 77, maximumItems: 100),
             DirectoryListReply(version: DirectoryVersion(4), next: 78, items: changes),
             OperateReply(.notNow, message: "not before the own term has committed"), subscribe,
-            WindowRequest(), WindowRequest(windowOrders[0]), WindowRequest(windowOrders[1]),
-            WindowRequest(windowOrders[2]), windowReply, reportRequest, reportReply,
+            WindowRequest(), WindowRequest(windowOperations[0]), WindowRequest(windowOperations[1]),
+            WindowRequest(windowOperations[2]), windowReply, reportRequest, reportReply,
         ] + operations.map { OperateRequest($0) }
     }
 }

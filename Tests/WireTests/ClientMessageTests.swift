@@ -31,7 +31,7 @@ struct ClientMessageTests {
         #expect(try Self.decode(WindowReply.self, Self.body(Samples.windowReply)) == Samples.windowReply)
         #expect(try Self.decode(ReportRequest.self, Self.body(Samples.reportRequest)) == Samples.reportRequest)
         #expect(try Self.decode(ReportReply.self, Self.body(Samples.reportReply)) == Samples.reportReply)
-        for order in Samples.windowOrders {
+        for order in Samples.windowOperations {
             #expect(try Self.decode(WindowRequest.self, Self.body(WindowRequest(order))).order == order)
         }
         for operation in Samples.operations {
@@ -95,7 +95,7 @@ struct ClientMessageTests {
                 == .invalid(field: "subscription cursor", value: 1 << 56 | 1_000_000))
         #expect(error(Samples.position) { $0[6] = 99 } == .invalid(field: "participant status", value: 99))
         #expect(error(OperateRequest(Samples.operations[0])) { $0[0] = 50 } == .invalid(field: "operation", value: 50))
-        let cutOff = WindowRequest(Samples.windowOrders[0])
+        let cutOff = WindowRequest(Samples.windowOperations[0])
         #expect(error(cutOff) { $0[0] = 2 } == .invalid(field: "window order", value: 2))
         #expect(error(cutOff) { $0[1] = 4 } == .invalid(field: "window order", value: 4))
         #expect(error(cutOff) { $0[5] = 0 } == .invalid(field: "window order", value: 1))

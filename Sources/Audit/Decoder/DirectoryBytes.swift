@@ -5,7 +5,7 @@ import ClearingModel
 enum DirectoryItem: Hashable {
     case participant(Participant)
     case permission(Permission)
-    case calendar(CalendarOrders)
+    case calendar(CalendarOverrides)
     case merchant(Merchant)
     case defaulted(ParticipantID, Bool)
 
@@ -111,7 +111,7 @@ extension ByteReader {
             throw DecodeError("a calendar out of bounds")
         }
         return ClearingCalendar(
-            zoneOffsetMinutes: zone, nextDayOpens: opens, previousDayCloses: closes, orders: try calendarOrders())
+            zoneOffsetMinutes: zone, nextDayOpens: opens, previousDayCloses: closes, orders: try calendarOverrides())
     }
 
     /// Reads 16 bytes.
@@ -119,8 +119,8 @@ extension ByteReader {
         ClusterSecret(high: try take("a secret"), low: try take("a secret"))
     }
 
-    mutating func calendarOrders() throws(DecodeError) -> CalendarOrders {
-        CalendarOrders(
+    mutating func calendarOverrides() throws(DecodeError) -> CalendarOverrides {
+        CalendarOverrides(
             heldFrom: BusinessDay(try take("a day that is held")),
             openedThrough: BusinessDay(try take("a day that was opened early")))
     }
@@ -131,7 +131,7 @@ extension ByteReader {
         switch tag {
         case 1: return .participant(try participant())
         case 2: return .permission(try permission())
-        case 3: return .calendar(try calendarOrders())
+        case 3: return .calendar(try calendarOverrides())
         case 4: return .merchant(try merchant())
         case 5: return .defaulted(ParticipantID(try take("a default")), try flag("a default"))
         default: throw DecodeError("a directory change with tag \(tag)")

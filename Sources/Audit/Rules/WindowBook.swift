@@ -45,7 +45,7 @@ final class WindowBook {
 
     // MARK: - The directory
 
-    /// Applies the body of a `windowOrder` section.
+    /// Applies the body of a `windowOperation` section.
     func apply(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
         let tag: UInt32 = try reader.take("a window order")

@@ -57,7 +57,7 @@ final class DirectoryShard {
     }
 
     /// If the clock has gone back behind the last cut-off, it cannot say when the next one is due. Elapsed time can.
-    private func dueCutOff(in engine: Engine) -> WindowOrder? {
+    private func dueCutOff(in engine: Engine) -> WindowOperation? {
         guard engine.wall < ledger.cutOffAt, let cutOffAppliedAt else {
             return ledger.dueCutOff(at: engine.wall)
         }

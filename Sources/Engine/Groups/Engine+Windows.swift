@@ -130,7 +130,7 @@ extension ClearingShard {
 
 extension Authority {
     /// Operators may order everything. A settlement agent may say what is settled.
-    fileprivate func mayOrder(_ order: WindowOrder, in directory: DirectoryLedger) -> Bool {
+    fileprivate func mayOrder(_ order: WindowOperation, in directory: DirectoryLedger) -> Bool {
         if operatorName != nil { return true }
         guard case .settled = order else { return false }
         return isSettlementAgent { directory.participant($0)?.record }

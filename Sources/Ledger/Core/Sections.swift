@@ -14,7 +14,7 @@ public enum SectionType: UInt16, Sendable, CaseIterable {
     case directoryChange = 16
     /// The cluster's secret.
     case secret = 17
-    case windowOrder = 18
+    case windowOperation = 18
 
     public func belongs(to group: EntryGroup) -> Bool { (rawValue >= 16) == (group == .directory) }
 }
@@ -39,7 +39,7 @@ public enum EntrySection: Hashable, Sendable {
     case creditRestart(CreditRestart)
     case directoryChange([DirectoryChange])
     case secret(ClusterSecret)
-    case windowOrder(WindowOrder)
+    case windowOperation(WindowOperation)
 
     /// Reads the body of a section. `key` is the key for the hashes of credit batches.
     public init(type: SectionType, body: UnsafeRawBufferPointer, key: SipHash) throws(WireError) {
@@ -54,7 +54,7 @@ public enum EntrySection: Hashable, Sendable {
             let secret = try ClusterSecret.decode(body)
             guard secret != .none else { throw .invalid(field: "secret", value: 0) }
             self = .secret(secret)
-        case .windowOrder: self = .windowOrder(try WindowOrder.decode(body))
+        case .windowOperation: self = .windowOperation(try WindowOperation.decode(body))
         }
     }
 

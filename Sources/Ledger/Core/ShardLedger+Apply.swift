@@ -51,7 +51,7 @@ extension ShardLedger {
         case .creditRestart(let restart): apply(restart)
         case .directoryUpdate(let update): apply(update)
         case .marker(let marker): apply(marker)
-        case .directoryChange, .secret, .windowOrder:
+        case .directoryChange, .secret, .windowOperation:
             preconditionFailure("a section of the directory in a clearing shard's log")
         }
     }

@@ -5,14 +5,14 @@ import Wire
 public enum DirectoryReply: Hashable, Sendable {
     /// To a `directoryChange`. If it has failures, the command changed nothing.
     case change(DirectoryChangeReply)
-    /// To a `windowOrder`.
+    /// To a `windowOperation`.
     case window(WindowReply)
 }
 
 extension DirectoryLedger {
     /// Applies one committed data entry.
     ///
-    /// - Parameter replies: is replaced by one reply for each `directoryChange` and `windowOrder`, in their order.
+    /// - Parameter replies: is replaced by one reply for each `directoryChange` and `windowOperation`, in their order.
     /// - Precondition: the same as for `ShardLedger.apply`.
     public func apply(
         _ payload: UnsafeRawBufferPointer, index: LogIndex, term: Term, replies: inout [DirectoryReply]
@@ -31,7 +31,7 @@ extension DirectoryLedger {
         for section in view.sections(key: hashKey) {
             switch section {
             case .directoryChange(let changes): replies.append(.change(apply(changes)))
-            case .windowOrder(let order):
+            case .windowOperation(let order):
                 let result = book.apply(order, at: lastLedgerTime)
                 replies.append(.window(book.reply(result)))
             case .secret(let secret): apply(secret)

@@ -25,7 +25,7 @@ struct WindowBook: WireStruct {
     }
 
     /// What an order would bring now.
-    func result(of order: WindowOrder) -> WindowReply.Result {
+    func result(of order: WindowOperation) -> WindowReply.Result {
         switch order {
         case .cutOff(let window):
             if window <= windows.open { return .done }
@@ -40,7 +40,7 @@ struct WindowBook: WireStruct {
     }
 
     /// Carries out an order, if it is the next step.
-    mutating func apply(_ order: WindowOrder, at time: WallTime) -> WindowReply.Result {
+    mutating func apply(_ order: WindowOperation, at time: WallTime) -> WindowReply.Result {
         let result = result(of: order)
         guard result == .done else { return result }
         switch order {
@@ -57,11 +57,11 @@ struct WindowBook: WireStruct {
     }
 
     /// The cut-off that the schedule wants: a multiple of its seconds since midnight has passed since the last one.
-    func dueCutOff(at wall: WallTime, _ calendar: ClearingCalendar) -> WindowOrder? {
+    func dueCutOff(at wall: WallTime, _ calendar: ClearingCalendar) -> WindowOperation? {
         guard scheduleSeconds > 0 else { return nil }
         let sinceMidnight = wall.rawValue - calendar.start(of: calendar.day(at: wall)).rawValue
         let sinceDue = sinceMidnight % (UInt64(scheduleSeconds) * 1_000_000)
-        let order = WindowOrder.cutOff(windows.open.next)
+        let order = WindowOperation.cutOff(windows.open.next)
         return cutOffAt.rawValue < wall.rawValue - sinceDue && result(of: order) == .done ? order : nil
     }
 }
@@ -76,8 +76,8 @@ extension DirectoryLedger {
     public var cutOffAt: WallTime { book.cutOffAt }
 
     /// What an order would bring now. Changes nothing.
-    public func reply(to order: WindowOrder?) -> WindowReply.Result { order.map { book.result(of: $0) } ?? .done }
+    public func reply(to order: WindowOperation?) -> WindowReply.Result { order.map { book.result(of: $0) } ?? .done }
 
     /// The cut-off that the schedule wants at this time; `nil` = none is due, or the backlog is full.
-    public func dueCutOff(at wall: WallTime) -> WindowOrder? { book.dueCutOff(at: wall, calendar) }
+    public func dueCutOff(at wall: WallTime) -> WindowOperation? { book.dueCutOff(at: wall, calendar) }
 }

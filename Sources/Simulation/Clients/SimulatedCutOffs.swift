@@ -10,7 +10,7 @@ struct SimulatedCutOffs {
     private var known: WindowReply?
     /// The token of the request that waits for its reply.
     private(set) var token: UInt64?
-    private var last: WindowOrder?
+    private var last: WindowOperation?
     /// False while windows go on as usual.
     private var isEnding = false
     /// After the last payments, everything up to this window has to be settled.
@@ -49,7 +49,7 @@ struct SimulatedCutOffs {
         return WindowRequest(order)
     }
 
-    private mutating func nextOrder(_ known: WindowReply) -> WindowOrder? {
+    private mutating func nextOrder(_ known: WindowReply) -> WindowOperation? {
         let schedule = isEnding ? 0 : parameters.schedule
         if known.scheduleSeconds != schedule { return .schedule(seconds: schedule) }
         if isEnding {

@@ -43,7 +43,7 @@ struct SimulatedWorkload {
             case submit(Instruction)
             case query(TransactionID)
             case position(ParticipantID)
-            case windows(WindowOrder?)
+            case windows(WindowOperation?)
             case report(ReportRequest)
         }
         var token: UInt64

@@ -86,7 +86,7 @@ struct WindowTests {
     }
 
     /// Sends an order, and kills the leader of a group some time later. The order is then repeated.
-    private func order(_ order: WindowOrder, _ scenario: Scenario, killing shard: ShardID, at step: Int) throws {
+    private func order(_ order: WindowOperation, _ scenario: Scenario, killing shard: ShardID, at step: Int) throws {
         let cluster = scenario.cluster
         // In step 0, the order is on its way to the disks when the leader dies.
         for machine in cluster.machines { machine.holdsDisk = step == 0 }
@@ -176,7 +176,7 @@ struct WindowTests {
         let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, limit: 0)
         scenario.change([.participant(agent)])
         try cluster.require(cluster.directoryReached(UInt64(scenario.participants.count) + 1))
-        func result(_ order: WindowOrder?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
+        func result(_ order: WindowOperation?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
             let client = try answer(cluster, .directory, to: holder) {
                 WindowRequest(order).encode(request: 5, into: &$0)
             }
@@ -185,7 +185,7 @@ struct WindowTests {
             return reply?.result
         }
         let (bank, central) = (CertificateHolder.participant(ParticipantID(1)), CertificateHolder.participant(agent.id))
-        let settled = WindowOrder.settled(WindowID(1), digest: 7)
+        let settled = WindowOperation.settled(WindowID(1), digest: 7)
         #expect(try result(nil, bank) == .done)
         for holder in [bank, central, .regulator("test")] {
             #expect(try result(.cutOff(WindowID(2)), holder) == nil)

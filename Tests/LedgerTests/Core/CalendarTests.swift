@@ -54,7 +54,7 @@ struct CalendarTests {
         #expect(calendar.openDays(at: at(d0, hours: 12)) == d0...d1)
         // An order of the past changes nothing any more.
         #expect(calendar.openDays(at: at(d2, hours: 12)) == d2...d2)
-        calendar.orders = CalendarOrders(heldFrom: d0)
+        calendar.orders = CalendarOverrides(heldFrom: d0)
         #expect(calendar.openDays(at: at(d0, hours: 12)) == d0...d0)
         #expect(calendar.openDays(at: at(d1, hours: 12)) == d0...d1)
         #expect(calendar.openDays(at: at(d2, hours: 12)) == d0...d2)

@@ -150,7 +150,7 @@ struct EntryFormatTests {
         var builder = EntryBuilder()
         var added = builder.add(command)
         added = builder.add(testSecret) && added
-        added = builder.add(WindowOrder.settled(WindowID(3), digest: 4)) && added
+        added = builder.add(WindowOperation.settled(WindowID(3), digest: 4)) && added
         #expect(added)
         let slab = builder.seal(
             ledgerTime: WallTime(1), firstOrdinal: .zero, windows: .first, flush: false)

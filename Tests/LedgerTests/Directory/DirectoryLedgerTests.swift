@@ -27,7 +27,7 @@ final class DirectoryDriver {
         }
     }
 
-    func apply(_ order: WindowOrder, at wall: WallTime = .zero) -> WindowReply? {
+    func apply(_ order: WindowOperation, at wall: WallTime = .zero) -> WindowReply? {
         var builder = EntryBuilder()
         let added = builder.add(order)
         precondition(added)
@@ -94,8 +94,8 @@ struct DirectoryLedgerTests {
             (permission(1, .every(.bank), amount: Limits.maximumAmount + 1), .amountTooLarge),
             (permission(1, .every(.bank), unasked: Limits.maximumAmount + 1), .amountTooLarge),
             (permission(1, .every(.bank), cap: Limits.maximumParticipantLimit + 1), .amountTooLarge),
-            (.calendar(CalendarOrders(openedThrough: BusinessDay(60_000))), .dayOutOfReach),
-            (.calendar(CalendarOrders(heldFrom: BusinessDay(60_000))), .dayOutOfReach),
+            (.calendar(CalendarOverrides(openedThrough: BusinessDay(60_000))), .dayOutOfReach),
+            (.calendar(CalendarOverrides(heldFrom: BusinessDay(60_000))), .dayOutOfReach),
             (.merchant(merchant(0)), .invalidMerchant), (.merchant(merchant(5, name: "")), .invalidMerchant),
             (.merchant(merchant(5, name: "\u{1b}[2J")), .invalidMerchant),
             (.merchant(merchant(5, name: String(repeating: "算", count: 21))), .invalidMerchant),
@@ -243,8 +243,8 @@ struct DirectoryLedgerTests {
                 if random.chance(30) {
                     command.append(permission(UInt32(1 + random.below(200)), .every(random.pick([.bank, .acquirer]))))
                 }
-                if random.chance(10) { command.append(.calendar(CalendarOrders(openedThrough: BusinessDay(1)))) }
-                if random.chance(10) { command.append(.calendar(CalendarOrders())) }
+                if random.chance(10) { command.append(.calendar(CalendarOverrides(openedThrough: BusinessDay(1)))) }
+                if random.chance(10) { command.append(.calendar(CalendarOverrides())) }
                 driver.apply([command])
                 commands.append(command)
             }
@@ -283,7 +283,7 @@ struct DirectoryLedgerTests {
         for directory in [driver, late] { directory.apply([(1...60).map { .participant(bank($0)) }]) }
         let shard = ShardDriver()
         // Participant 50 has changed since. So the page that passes its old place does not have it.
-        driver.apply([[.participant(bank(50, limit: 7)), .calendar(CalendarOrders(openedThrough: BusinessDay(1)))]])
+        driver.apply([[.participant(bank(50, limit: 7)), .calendar(CalendarOverrides(openedThrough: BusinessDay(1)))]])
         let first = try #require(driver.ledger.update(after: .zero, maxBytes: 1_450))
         #expect(first.through == DirectoryVersion(52))
         shard.entry { _ = $0.add(first) }

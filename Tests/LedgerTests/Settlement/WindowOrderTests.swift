@@ -14,7 +14,7 @@ struct WindowOrderTests {
     }
 
     /// What an order brings is known before.
-    private func order(_ order: WindowOrder, at wall: WallTime = .zero) -> WindowReply.Result? {
+    private func order(_ order: WindowOperation, at wall: WallTime = .zero) -> WindowReply.Result? {
         let expected = driver.ledger.reply(to: order)
         let reply = driver.apply(order, at: wall)
         #expect(reply?.result == expected && reply?.windows == driver.ledger.windows)
@@ -73,7 +73,7 @@ struct WindowOrderTests {
     @Test("are kept in a checkpoint")
     func checkpoint() throws {
         for sent in [
-            WindowOrder.schedule(seconds: 60), .cutOff(WindowID(2)), .cutOff(WindowID(3)),
+            WindowOperation.schedule(seconds: 60), .cutOff(WindowID(2)), .cutOff(WindowID(3)),
             .settled(WindowID(1), digest: 9),
         ] { #expect(order(sent, at: noon) == .done) }
         let restored = try DirectoryLedger(
