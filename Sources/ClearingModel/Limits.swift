@@ -109,7 +109,7 @@ public enum Limits {
     public static let electionTimeoutMaximum = MonotonicTime.Span.milliseconds(600)
     /// If a leader's node is silent for this long, its followers suspect it. They wait longer for a node that was often
     /// silent lately (see `PeerSilence`).
-    public static let shortestPatience = MonotonicTime.Span.milliseconds(150)
+    public static let minimumTimeout = MonotonicTime.Span.milliseconds(150)
     /// When the connection to a leader breaks, the next voter asks for pre-votes at once. Each of the others waits for
     /// this time, and then for a random time up to this.
     public static let disconnectElectionDelayMaximum = MonotonicTime.Span.milliseconds(15)
@@ -194,7 +194,7 @@ public enum Limits {
         precondition(confirmationInterval * 2 <= creditResendInterval)
         precondition(heartbeatInterval * 4 <= electionTimeoutMinimum)
         precondition(electionTimeoutMinimum < electionTimeoutMaximum)
-        precondition(heartbeatInterval * 2 < shortestPatience && shortestPatience < electionTimeoutMinimum)
+        precondition(heartbeatInterval * 2 < minimumTimeout && minimumTimeout < electionTimeoutMinimum)
         // A slow node must lose an election before its connections are closed.
         precondition(linkSilence > electionTimeoutMaximum)
         precondition(leaderSyncWarning < leaderSyncFailure)

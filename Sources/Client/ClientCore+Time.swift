@@ -58,10 +58,10 @@ extension ClientCore {
             case .ready, .draining:
                 guard connections[index].inflight > 0 || connections[index].isSuspect else { continue }
                 let silent = now - connections[index].lastProgress
-                let patience = configuration.silence + nodes[connections[index].node].distance
+                let timeout = configuration.silence + nodes[connections[index].node].distance
                 if silent > configuration.giveUpSilent {
                     drop(index, now, &out)
-                } else if silent > patience, !connections[index].isSuspect {
+                } else if silent > timeout, !connections[index].isSuspect {
                     suspect(index, now, &out)
                 }
             }
@@ -73,8 +73,8 @@ extension ClientCore {
         connections[index].isSuspect = true
         let node = connections[index].node
         // If the node answers on another connection, only this connection is stuck. It is closed if it stays silent.
-        let patience = configuration.silence + nodes[node].distance
-        guard now - nodes[node].lastHeard > patience, !nodes[node].isSuspect else { return }
+        let timeout = configuration.silence + nodes[node].distance
+        guard now - nodes[node].lastHeard > timeout, !nodes[node].isSuspect else { return }
         nodes[node].isSuspect = true
         for other in connections.indices where connections[other].node == node && !connections[other].isSuspect {
             connections[other].isSuspect = true

@@ -60,9 +60,9 @@ extension Engine {
 
     /// Whether a payment is long overdue, although this leader has had the time to end it.
     private func hasStoppedTimeouts(_ shard: ClearingShard) -> Bool {
-        guard now - (shard.group.leaderSince ?? now) >= WindowWatch.patience else { return false }
-        let (time, patience) = (shard.timeOfDeadlines(in: self).rawValue, WindowWatch.patience.nanoseconds / 1_000)
-        return time > patience && !shard.ledger.overdue(at: WallTime(time - patience), atMost: 1).isEmpty
+        guard now - (shard.group.leaderSince ?? now) >= WindowWatch.timeout else { return false }
+        let (time, timeout) = (shard.timeOfDeadlines(in: self).rawValue, WindowWatch.timeout.nanoseconds / 1_000)
+        return time > timeout && !shard.ledger.overdue(at: WallTime(time - timeout), atMost: 1).isEmpty
     }
 }
 

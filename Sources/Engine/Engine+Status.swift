@@ -4,7 +4,7 @@ import Wire
 /// Reports the state of this node and of every group.
 extension Engine {
     /// How long a replica may hear no leader before it counts as cut off. An election takes a second or two.
-    private static let electionPatience = MonotonicTime.Span.seconds(4)
+    private static let electionWait = MonotonicTime.Span.seconds(4)
 
     /// The commands for a node whose data is of no use to its shards any more.
     static func newDisk(for node: NodeID) -> String {
@@ -55,7 +55,7 @@ extension Engine {
             return NodeStatus.Out("it cannot read its log back", do: "check the disk of node \(me.node)", stores: true)
         }
         // `leaderlessSince` is up to a second old: the shard may have a leader since then.
-        if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionPatience {
+        if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionWait {
             return NodeStatus.Out("it hears no leader", do: "start the other nodes, or mend the network")
         }
         if fence.contains(.noVote) {

@@ -7,7 +7,7 @@ import Wire
 /// so do credits that have stopped between two shards. If nobody settles the windows, the cut-offs end. Payments go on.
 final class WindowWatch {
     /// How long credits may be missing before this node reports them. A shard finds a new leader sooner.
-    static let patience = MonotonicTime.Span.seconds(5)
+    static let timeout = MonotonicTime.Span.seconds(5)
 
     /// The credits that have stopped, as last reported.
     private var stopped: [NodeStatus.StoppedCredits] = []
@@ -34,13 +34,13 @@ final class WindowWatch {
     /// Whether a shard's next window has waited too long for credits.
     func isLate(_ shard: ClearingShard, now: MonotonicTime) -> Bool {
         guard let (window, since) = waiting[shard.shard] else { return false }
-        return window == shard.ledger.closedThrough.next && now - since >= Self.patience
+        return window == shard.ledger.closedThrough.next && now - since >= Self.timeout
     }
 
     /// The shards that have confirmed none of a shard's credits for too long.
     func unconfirming(_ shard: ClearingShard, now: MonotonicTime) -> [ShardID] {
         unconfirmed[shard.shard, default: []].filter {
-            now - $0.since >= Self.patience && shard.ledger.confirmed(by: $0.destination).number == $0.after
+            now - $0.since >= Self.timeout && shard.ledger.confirmed(by: $0.destination).number == $0.after
         }.map(\.destination)
     }
 
@@ -105,7 +105,7 @@ final class WindowWatch {
             let since =
                 if let known = before[shard.shard], known.window == window { known.since } else { engine.now }
             waiting[shard.shard] = (window, since)
-            if engine.now - since >= Self.patience { late.append(shard) }
+            if engine.now - since >= Self.timeout { late.append(shard) }
         }
         let missing: [ShardID] = Set(late.flatMap(\.ledger.awaitedShards)).sorted()
         guard let window = late.map(\.ledger.closedThrough.next).min(), !missing.isEmpty else { return told = nil }

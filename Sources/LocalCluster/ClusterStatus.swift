@@ -98,7 +98,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     /// A new process may take this many seconds until it answers.
-    private static let patience: UInt64 = 10
+    private static let timeout: UInt64 = 10
 
     public var nodes: [Node]
     public var shards: [Group]
@@ -134,7 +134,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
                 } else if state.isRestarting(node) || report != nil {
                     .starting
                 } else if let process {
-                    process.age < patience ? .starting : .silent
+                    process.age < timeout ? .starting : .silent
                 } else {
                     .stopped
                 }

@@ -16,8 +16,8 @@ extension Launcher {
     /// A leader without a majority gives up within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
     /// has a majority, and the ended node is not part of it.
     public func awaitQuorum(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
-        let patience = Deadline(seconds: min(10, deadline.seconds))
-        progress("looking whether every shard decides without node \(node); this takes up to \(patience.seconds) s")
+        let timeout = Deadline(seconds: min(10, deadline.seconds))
+        progress("looking whether every shard decides without node \(node); this takes up to \(timeout.seconds) s")
         let topology = try directory.topology()
         var since: [ShardID: (term: UInt64, at: UInt64)] = [:]
         while true {
@@ -36,7 +36,7 @@ extension Launcher {
             }
             if waiting.isEmpty { return }
             if shouldStop() { throw .interrupted }
-            if patience.hasPassed {
+            if timeout.hasPassed {
                 let down = status.nodes.filter { $0.state != .running && $0.id != node.rawValue }
                     .map { "node \($0.id) is \($0.state.rawValue)" }
                 throw .failed(

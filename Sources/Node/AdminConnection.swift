@@ -43,10 +43,10 @@ final class AdminConnection: ChannelInboundHandler {
 
     // MARK: What the server calls
 
-    /// Reads once, now or when bytes arrive. Closes if the request has not arrived within `patience`.
-    func read(patience: TimeAmount) {
+    /// Reads once, now or when bytes arrive. Closes if the request has not arrived within `timeout`.
+    func read(timeout: TimeAmount) {
         guard case .receiving = state else { return }
-        if NIODeadline.now() - opened > patience { close() } else { context?.read() }
+        if NIODeadline.now() - opened > timeout { close() } else { context?.read() }
     }
 
     /// If a request waits, sends the response that `make` returns for it.

@@ -11,7 +11,7 @@ public final class AdminServer {
     private static let maximumConnections = 32
 
     private let pages: [String: () -> AdminPage]
-    private let patience: TimeAmount
+    private let timeout: TimeAmount
     private var listener: Listener?
     private var rounds: RepeatedTask?
     /// The oldest comes first.
@@ -23,25 +23,25 @@ public final class AdminServer {
     /// The part of the places for connections that is taken.
     var fill: Double { Double(connections.count) / Double(Self.maximumConnections) }
 
-    private init(_ pages: [String: () -> AdminPage], patience: TimeAmount) {
+    private init(_ pages: [String: () -> AdminPage], timeout: TimeAmount) {
         self.pages = pages
-        self.patience = patience
+        self.timeout = timeout
     }
 
     /// Call it on the event loop.
     ///
     /// - Parameters:
-    ///   - patience: the time that a whole request may take, and the time that a caller may leave its answer unread.
+    ///   - timeout: the time that a whole request may take, and the time that a caller may leave its answer unread.
     ///   - pages: has a function for each path, which makes the page.
     public static func bind(
-        on loop: any EventLoop, address: String, port: Int, patience: TimeAmount = .seconds(10),
+        on loop: any EventLoop, address: String, port: Int, timeout: TimeAmount = .seconds(10),
         pages: [String: () -> AdminPage], done: @escaping (Result<AdminServer, SocketError>) -> Void
     ) {
-        let server = AdminServer(pages, patience: patience)
+        let server = AdminServer(pages, timeout: timeout)
         Listener.bind(
             on: loop, address: address, port: port, backlog: 128, acceptedAtOnce: 16,
             prepare: { channel in
-                try channel.configure(patience: patience)
+                try channel.configure(timeout: timeout)
                 try channel.syncOptions?.setOption(.autoRead, value: false)
                 try channel.pipeline.syncOperations.addHandler(AdminConnection(server))
             },
@@ -70,7 +70,7 @@ public final class AdminServer {
     private func beginRound() {
         hasAnswered = false
         answer()
-        for connection in connections { connection.read(patience: patience) }
+        for connection in connections { connection.read(timeout: timeout) }
         listener?.accept()
     }
 

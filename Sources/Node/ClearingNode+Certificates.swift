@@ -13,7 +13,7 @@ import Wire
 extension ClearingNode {
     /// When the last connections end that are not trusted. Until then, other nodes have time to connect again, and the
     /// handshakes are over that had begun with the old files. A handshake takes up to 5 s.
-    private static let patience = TimeAmount.seconds(6)
+    private static let timeout = TimeAmount.seconds(6)
     /// How many connections end in one turn. Each takes up to 0.1 ms. Thousands at once would keep the node from its
     /// payments, and other nodes would take over its shards.
     private static let endsAtOnce = 64
@@ -34,7 +34,7 @@ extension ClearingNode {
             renewLinks(all: isRenewed)
             endDistrusted(links: false)
             let node = NIOLoopBound(self, eventLoop: loop)
-            loop.scheduleTask(in: Self.patience) { node.value.endDistrusted(links: true) }
+            loop.scheduleTask(in: Self.timeout) { node.value.endDistrusted(links: true) }
         } catch {
             certificateReloads.fault = "\(error)"
             log.write(.error, "certificates not reloaded; the old ones stay", ["error": "\(error)"])

@@ -97,7 +97,7 @@ public final class Connector {
         ClientBootstrap(group: loop)
             .connectTimeout(.seconds(1))
             .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try channel.configure(patience: socketPatience) }
+                channel.eventLoop.makeCompletedFuture { try channel.configure(timeout: socketTimeout) }
             }
             .connect(toHost: address, port: port, from: localAddress, names: names, on: loop) { [self] result in
                 attemptEnded(result)

@@ -12,7 +12,7 @@ final class Dial {
     /// The last reason that was reported as new. It is not new again before a connection has succeeded.
     private var told: String?
     /// Failures in a row before one is new. When a whole cluster starts, the first attempts always fail.
-    private static let patience = 6
+    private static let timeout = 6
 
     /// - Parameters:
     ///   - isConnected: whether there is a link to the peer, whoever has dialled.
@@ -38,7 +38,7 @@ final class Dial {
                 return made
             },
             failed: { [unowned self] error in
-                tell("\(error)", isLasting: connector.failures >= Self.patience)
+                tell("\(error)", isLasting: connector.failures >= Self.timeout)
             })
     }
 

@@ -6,15 +6,15 @@ import TLS
 /// The kernel ends a connection if the other side does not respond for this long. This covers two cases. A machine that
 /// lost its power cannot close its connections. And a client that never reads would keep its answers in memory for
 /// ever.
-public let socketPatience = TimeAmount.seconds(30)
+public let socketTimeout = TimeAmount.seconds(30)
 
 extension Channel {
     /// Sets the options of a new connection. Called on the event loop.
-    func configure(patience: TimeAmount) throws {
+    func configure(timeout: TimeAmount) throws {
         let options = try SecureConnection.setOptions(of: self)
         // How many milliseconds the other side may leave sent bytes unconfirmed, or refuse to receive more. The limit
         // also applies to keep-alive probes, where it replaces their maximum number (tcp(7)).
-        let milliseconds = Int(patience.nanoseconds / 1_000_000)
+        let milliseconds = Int(timeout.nanoseconds / 1_000_000)
         try options.setOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: milliseconds)
         // Seconds without traffic before the first probe, and between two probes.
         try options.setOption(.socketOption(.so_keepalive), value: 1)
@@ -43,14 +43,14 @@ public final class Listener {
 
     /// Listens for TLS connections. `accept` makes the handler for each new one, and receives the caller's address.
     public static func bind(
-        on loop: any EventLoop, address: String, port: Int, patience: TimeAmount = socketPatience,
+        on loop: any EventLoop, address: String, port: Int, timeout: TimeAmount = socketTimeout,
         accept: @escaping (_ address: SocketAddress?) throws -> SecureConnection,
         done: @escaping (Result<Listener, SocketError>) -> Void
     ) {
         bind(
             on: loop, address: address, port: port, backlog: 1_024,
             prepare: { channel in
-                try channel.configure(patience: patience)
+                try channel.configure(timeout: timeout)
                 try channel.pipeline.syncOperations.addHandler(try accept(channel.remoteAddress))
             }, done: done)
     }

@@ -31,8 +31,8 @@ public struct Exchange: Sendable {
         /// and be asked less often.
         func isUrgent(at time: WallTime) -> Bool {
             // Nine tenths of the time, in units of 100 ms. Nobody may give a participant less than its answer time.
-            let patience = UInt64(max(payment.timeoutOrReason, Participant.defaultResponseTimeout)) * 90_000
-            return outcome == .reserved && time.rawValue >= decidedAt.rawValue + patience
+            let timeout = UInt64(max(payment.timeoutOrReason, Participant.defaultResponseTimeout)) * 90_000
+            return outcome == .reserved && time.rawValue >= decidedAt.rawValue + timeout
         }
     }
 

@@ -51,7 +51,7 @@ public final class HostNames: Sendable {
         var answer: Answer? {
             let own = end.withLock { $0?.answer }
             if case .success = own { return own }
-            guard let earlier, own != nil || NIODeadline.now() - began >= HostNames.shortPatience else { return own }
+            guard let earlier, own != nil || NIODeadline.now() - began >= HostNames.shortTimeout else { return own }
             return .success(earlier)
         }
 
@@ -60,15 +60,15 @@ public final class HostNames: Sendable {
 
         func ended(_ answer: Answer) {
             let now = NIODeadline.now()
-            let isLate = now - began >= HostNames.patience
-            end.withLock { $0 = (answer: answer, staysUntil: isLate ? now + HostNames.patience : now) }
+            let isLate = now - began >= HostNames.timeout
+            end.withLock { $0 = (answer: answer, staysUntil: isLate ? now + HostNames.timeout : now) }
         }
     }
 
-    private static let patience = TimeAmount.seconds(1)
-    private static let shortPatience = TimeAmount.milliseconds(100)
+    private static let timeout = TimeAmount.seconds(1)
+    private static let shortTimeout = TimeAmount.milliseconds(100)
     private static let firstPause = TimeAmount.milliseconds(1)
-    /// After this pause, `patience` is over.
+    /// After this pause, `timeout` is over.
     private static let lastPause = TimeAmount.milliseconds(512)
 
     private let resolve: @Sendable (String) -> Answer

@@ -30,7 +30,7 @@ final class BankEngine: ClientDriverOwner {
     /// How often somebody had stopped the banks when they began to drain.
     private var stops = 0
     /// How long an answer waits for its result. After that it is sent again.
-    private static let patience = MonotonicTime.Span.seconds(10)
+    private static let timeout = MonotonicTime.Span.seconds(10)
 
     init(_ configuration: BankConfiguration, loop: any EventLoop, finished: EventLoopPromise<BankResult>) throws {
         self.configuration = configuration
@@ -97,7 +97,7 @@ final class BankEngine: ClientDriverOwner {
         desk.release(at: milliseconds(now))
         while let batch = desk.nextBatch() {
             let taken = driver.submit(
-                desk.answers(of: batch), identity: desk.identity(of: batch), deadline: now + Self.patience,
+                desk.answers(of: batch), identity: desk.identity(of: batch), deadline: now + Self.timeout,
                 token: UInt64(batch), now: now)
             desk.sent(batch, taken: taken)
         }

@@ -91,8 +91,8 @@ extension LoadEngine {
     func endOverdue(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
         // The client ends requests without a reply by itself, up to some milliseconds after the time-out.
-        let patience = (timeout + .milliseconds(100)).nanoseconds
-        while let (id, intended) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, patience)) {
+        let timeout = (timeout + .milliseconds(100)).nanoseconds
+        while let (id, intended) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, timeout)) {
             ended(id, .unknown, configuration.topology.slots.route(id), intended: intended, elapsed)
         }
     }

@@ -115,7 +115,7 @@ final class LoadEngine: ClientDriverOwner {
 
     /// How long a load waits for its first connection. A crowded node needs 5 s to close the connections that never say
     /// who they are.
-    private static let patience = MonotonicTime.Span.seconds(10)
+    private static let timeout = MonotonicTime.Span.seconds(10)
 
     // MARK: - Turns
 
@@ -130,7 +130,7 @@ final class LoadEngine: ClientDriverOwner {
             if stopIfTold(now) || isReady {
                 isWaitTold = false
                 run(from: now)
-            } else if now - since > Self.patience {
+            } else if now - since > Self.timeout {
                 end(.failure(LoadError.notConnected(driver.troubles)))
             } else {
                 tell("connecting: after 3 s, the load begins without nodes that do not answer", ifLonger: since, now)

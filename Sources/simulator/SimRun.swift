@@ -47,7 +47,7 @@ struct SimRun {
 
     /// A world hangs if it needs more than this many seconds of CPU time. A paused process or a busy machine uses no
     /// CPU time for the world, so neither is mistaken for a hanging world.
-    private static let patience: UInt32 = 300
+    private static let timeout: UInt32 = 300
     private static let mark = "\u{1}"
     /// A world keeps the same number of events.
     private static let lastEvents = 50
@@ -58,10 +58,10 @@ struct SimRun {
     static func start(
         _ worlds: [WorldParameters], omitting omitted: [Int] = [], verbose: Bool = false, follow: Bool = false
     ) -> SimRun? {
-        let forked = ForkedRun(limit: patience) {
+        let forked = ForkedRun(limit: timeout) {
             suanpan_keep_large_allocations()
             for parameters in worlds {
-                suanpan_limit_processor_time(patience)
+                suanpan_limit_processor_time(timeout)
                 Terminal.out("\(mark)seed \(parameters.seed)")
                 let begun = suanpan_process_cpu_nanoseconds()
                 let world = World(parameters: parameters, omitting: omitted)
@@ -172,7 +172,7 @@ struct SimRun {
         case .exited(0) where outcome.hash != nil: break
         case .signalled(SIGPROF):
             outcome.violation = .init(
-                invariant: "Progress", details: "still running after \(Self.patience) s of processor time")
+                invariant: "Progress", details: "still running after \(Self.timeout) s of processor time")
         case .exited(let code):
             outcome.violation = .init(
                 invariant: "NoTrap", details: "the process ended with \(code)", trap: other.suffix(Self.lastEvents))

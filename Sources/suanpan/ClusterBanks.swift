@@ -38,10 +38,10 @@ struct ClusterBanks {
         var version: DirectoryVersion?
         var shift: BankShift?
         var answering: Int?
-        var patience = Deadline(seconds: Self.secondsWithoutNodes)
+        var timeout = Deadline(seconds: Self.secondsWithoutNodes)
         // If the cluster was removed, the directory may already have another one.
-        while !patience.hasPassed, let state = try? directory.state(), state.cluster == cluster {
-            if !state.running.isEmpty { patience = Deadline(seconds: Self.secondsWithoutNodes) }
+        while !timeout.hasPassed, let state = try? directory.state(), state.cluster == cluster {
+            if !state.running.isEmpty { timeout = Deadline(seconds: Self.secondsWithoutNodes) }
             if let participants = participants(client, changedSince: &version) {
                 // No participant is ever removed.
                 if participants.count > answering ?? 0 {

@@ -161,7 +161,7 @@ struct ClusterRecover: ParsableCommand {
     /// Watches the cluster until every group has a leader, or the time is over. Then `leaderless` contains only the
     /// groups that had no leader during the whole time.
     private func standstill(_ client: SuanpanClient) throws -> StatusPoll {
-        let patience = Deadline(seconds: Self.standstillSeconds)
+        let timeout = Deadline(seconds: Self.standstillSeconds)
         // A node that has just lost the others still leads for a moment. Such a leader must not count.
         Deadline.pause(milliseconds: Int((Limits.electionTimeoutMaximum * 2).milliseconds))
         var waiting = Set(client.topology.placements.map(\.shard))
@@ -169,7 +169,7 @@ struct ClusterRecover: ParsableCommand {
             var survey = StatusPoll(client, try nodes(of: client.topology))
             waiting.formIntersection(survey.leaderless)
             survey.leaderless = waiting.sorted()
-            if waiting.isEmpty || patience.hasPassed { return survey }
+            if waiting.isEmpty || timeout.hasPassed { return survey }
             if Interrupts.count > 0 { throw LaunchError.interrupted }
             Deadline.pause(milliseconds: 200)
         }

@@ -29,7 +29,7 @@ struct ClusterStatusCommand: ParsableCommand {
     ]
 
     func run() throws {
-        guard let patience = wait.map(LoadPlan.seconds) ?? 0 else {
+        guard let timeout = wait.map(LoadPlan.seconds) ?? 0 else {
             throw FlagError("--wait '\(wait ?? "")': give a time, as in 500ms, 30s, 5m or 1h")
         }
         if watch, wait != nil { throw FlagError("give --watch or --wait, not both") }
@@ -37,7 +37,7 @@ struct ClusterStatusCommand: ParsableCommand {
         let topology = try directory.topology()
         try directory.requireNodesHere()
         if watch { try showUntilInterrupted(topology) }
-        let deadline = Deadline(seconds: Int(patience.rounded(.up)))
+        let deadline = Deadline(seconds: Int(timeout.rounded(.up)))
         var status = try directory.status(topology)
         var told = ""
         while status.health.level != .healthy, !deadline.hasPassed {

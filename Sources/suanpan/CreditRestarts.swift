@@ -49,8 +49,8 @@ struct CreditRestarts {
             }
             if left.isEmpty {
                 // A source may have lost an earlier restart, and learns of it only now. Then it needs another order.
-                let patience = Deadline(seconds: 3)
-                left = try patience.await { () -> [Stream]? in try stopped().isEmpty ? [] : nil } ?? stopped()
+                let timeout = Deadline(seconds: 3)
+                left = try timeout.await { () -> [Stream]? in try stopped().isEmpty ? [] : nil } ?? stopped()
                 ticket &+= 1
             }
             if left.isEmpty { return }

@@ -87,7 +87,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
         into start: Collected, until isComplete: (@Sendable (Collected) -> Bool)? = nil,
         _ collect: @escaping @Sendable (inout Collected, [FeedLine]) -> Void
     ) throws -> (collected: Collected, isExpired: Bool) {
-        let patience = Deadline(seconds: 30)
+        let timeout = Deadline(seconds: 30)
         while true {
             do {
                 // Its subscriptions end only when the client is closed.
@@ -97,7 +97,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
                     of: participant, filter, from: shards, in: directory, client, into: start, collect)
                 try reader.catchUp(until: isComplete)
                 return reader.take()
-            } catch ClientError.refused(let why) where why.code == .tooManySubscriptions && !patience.hasPassed {
+            } catch ClientError.refused(let why) where why.code == .tooManySubscriptions && !timeout.hasPassed {
                 Terminal.note("too many commands read payments now: this one waits")
                 Deadline.pause(milliseconds: 1_000)
             }
@@ -110,7 +110,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
     /// - Parameter isComplete: whether nothing more is wanted; `nil` = everything is wanted.
     func catchUp(until isComplete: (@Sendable (Collected) -> Bool)? = nil) throws {
         // A replica may lag a little behind the one that has told where its log ends.
-        var patience: Deadline?
+        var timeout: Deadline?
         var nextReport = Deadline(seconds: 3)
         while true {
             if let isComplete, state.withLock({ $0.collected.map(isComplete) ?? true }) { return }
@@ -118,8 +118,8 @@ final class PastPayments<Collected: Sendable>: Sendable {
             if Interrupts.count > 0 { throw LaunchError.interrupted }
             if state.withLock({ $0.isAtEnd(of: shards) }) {
                 guard isComplete != nil else { return }
-                let last = patience ?? Deadline(seconds: 3)
-                patience = last
+                let last = timeout ?? Deadline(seconds: 3)
+                timeout = last
                 if last.hasPassed { return }
             } else if nextReport.hasPassed {
                 try requireLeaders()

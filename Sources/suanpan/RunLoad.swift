@@ -87,10 +87,10 @@ final class RunLoad {
     func finish() throws -> LoadResult {
         shared.stops.store(Interrupts.count > 0 ? 2 : 1, ordering: .relaxed)
         // A payment without an answer ends after ten seconds.
-        let patience = Deadline(seconds: 20)
+        let timeout = Deadline(seconds: 20)
         while true {
             if let outcome = thread.outcome { return try outcome.get() }
-            if patience.hasPassed || Interrupts.count > 0 { shared.stops.store(2, ordering: .relaxed) }
+            if timeout.hasPassed || Interrupts.count > 0 { shared.stops.store(2, ordering: .relaxed) }
             Deadline.pause(milliseconds: 5)
         }
     }

@@ -64,7 +64,7 @@ struct SubmitCommand: ParsableCommand {
         let kind = try checkedKind()
         try checkNumbers()
         let question = try question()
-        let patience = try wait.map { try parseWait($0) } ?? 0
+        let timeout = try wait.map { try parseWait($0) } ?? 0
         guard let debtor = given?.debtor ?? self.debtor.map({ ParticipantID($0) }),
             let instructing = given?.instructing ?? self.instructing.map({ ParticipantID($0) }),
             let creditor = self.creditor, let amount = self.amount
@@ -79,7 +79,7 @@ struct SubmitCommand: ParsableCommand {
         payment.timeoutOrReason = question.time
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
         if given == nil { Terminal.note("\(id)  wants to pay \(amount) to participant \(creditor)") }
-        let result = try client.pay(payment, patience: patience)
+        let result = try client.pay(payment, timeout: timeout)
         try PaymentText.tell(id, result, isRepeated: given != nil, json: json, in: directory)
     }
 
@@ -193,17 +193,17 @@ extension SuanpanClient {
     /// Submits a payment. If it asks somebody, waits for the answer.
     ///
     /// - Parameters:
-    ///   - patience: how many seconds to wait. After that the payment is still `reserved`.
+    ///   - timeout: how many seconds to wait. After that the payment is still `reserved`.
     ///   - hint: what Ctrl-C does meanwhile.
     func pay(
-        _ payment: Instruction, patience: Double = 0, hint: String = "Ctrl-C ends the wait, not the payment"
+        _ payment: Instruction, timeout: Double = 0, hint: String = "Ctrl-C ends the wait, not the payment"
     ) throws -> RecordResult {
         let result = try submit([payment])[0].result
         guard case .decided(let decision) = result, decision.outcome == .reserved, let asked = payment.authoriser else {
             return result
         }
-        Terminal.note("\(payment.id)  waits for the answer of participant \(asked)" + (patience > 0 ? "; \(hint)" : ""))
-        return outcome(of: payment.id, within: patience).map { RecordResult.decided($0) } ?? result
+        Terminal.note("\(payment.id)  waits for the answer of participant \(asked)" + (timeout > 0 ? "; \(hint)" : ""))
+        return outcome(of: payment.id, within: timeout).map { RecordResult.decided($0) } ?? result
     }
 
     /// Asks again and again, until the payment has a final outcome. `nil` = it still had none when the time was over.

@@ -63,8 +63,8 @@ extension RealProcesses {
         try eventually("certificates reloaded") { node.error.contains("certificates reloaded") }
         #expect(unit["KillSignal"] == "SIGTERM")
         node.signal(SIGTERM)
-        let patience = try #require(unit["TimeoutStopSec"].flatMap { Double($0) })
-        #expect(try node.wait(seconds: patience).code == 0)
+        let timeout = try #require(unit["TimeoutStopSec"].flatMap { Double($0) })
+        #expect(try node.wait(seconds: timeout).code == 0)
 
         // A disk that was lost ends with a code after which systemd does not start it again and again.
         try FileManager.default.removeItem(atPath: machine.moved("/var/lib/suanpan/node-1/identity"))

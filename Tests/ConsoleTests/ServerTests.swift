@@ -174,7 +174,7 @@ struct ServerTests {
     }
 
     @Test func aRequestMustArriveInTime() throws {
-        let console = try OpenConsole { $0.patience = .milliseconds(100) }
+        let console = try OpenConsole { $0.timeout = .milliseconds(100) }
         let caller = Caller(console.port)
         caller.send("GET / HTTP/1.1\r\nHost:")
         #expect(caller.receive().isEmpty)

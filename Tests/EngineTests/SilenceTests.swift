@@ -44,7 +44,7 @@ struct SilenceTests {
     }
 
     @Test("gets more time if it was often silent for a moment, until that is long ago")
-    func patience() {
+    func timeout() {
         let watcher = Watcher()
         #expect(!watcher.hears(every: 140, seconds: 5))
         #expect(watcher.hearsNothing(for: 300) == 210)

@@ -12,7 +12,7 @@ private final class Server: Sendable {
     let made = Collector<String>()
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
-    init(patience: TimeAmount = .seconds(10), pages: [String: @Sendable () -> AdminPage]) throws {
+    init(timeout: TimeAmount = .seconds(10), pages: [String: @Sendable () -> AdminPage]) throws {
         let loop = group.next()
         let (made, ports) = (made, Collector<Int>())
         try loop.submit {
@@ -23,7 +23,7 @@ private final class Server: Sendable {
                     return page()
                 }
             }
-            AdminServer.bind(on: loop, address: "127.0.0.1", port: 0, patience: patience, pages: counted) {
+            AdminServer.bind(on: loop, address: "127.0.0.1", port: 0, timeout: timeout, pages: counted) {
                 if case .success(let server) = $0 { ports.add(server.port) }
             }
         }.wait()
@@ -130,7 +130,7 @@ struct AdminServerTests {
     }
 
     @Test func aRequestMustArriveInTime() throws {
-        let server = try Server(patience: .milliseconds(200), pages: Self.health)
+        let server = try Server(timeout: .milliseconds(200), pages: Self.health)
         let caller = Caller(server.port)
         caller.send("GET /healthz HTTP/1.1\r\nhost:")
         var buffer: [UInt8] = [0]
@@ -158,8 +158,8 @@ struct AdminServerTests {
     }
 
     @Test func aSlowReaderGetsItsWholeAnswer() throws {
-        let patience = TimeAmount.seconds(2)
-        let server = try Server(patience: patience, pages: Self.large)
+        let timeout = TimeAmount.seconds(2)
+        let server = try Server(timeout: timeout, pages: Self.large)
         let caller = Caller(server.port)
         caller.send(Self.request)
         let start = NIODeadline.now()
@@ -170,11 +170,11 @@ struct AdminServerTests {
             usleep(50_000)
         }
         #expect(received > 16 << 20)
-        #expect(NIODeadline.now() - start > patience)
+        #expect(NIODeadline.now() - start > timeout)
     }
 
     @Test func aCallerThatReadsNothingLosesItsConnection() throws {
-        let server = try Server(patience: .seconds(1), pages: Self.large)
+        let server = try Server(timeout: .seconds(1), pages: Self.large)
         let caller = Caller(server.port)
         var isOpen = caller.send(Self.request)
         for _ in 0..<10_000 where isOpen {

@@ -63,11 +63,11 @@ private final class World {
     }
 
     func listen(
-        _ address: String, _ port: Int, greeting: [UInt8] = [], patience: TimeAmount = socketPatience,
+        _ address: String, _ port: Int, greeting: [UInt8] = [], timeout: TimeAmount = socketTimeout,
         _ events: Collector<String>
     ) {
         Listener.bind(
-            on: loop, address: address, port: port, patience: patience,
+            on: loop, address: address, port: port, timeout: timeout,
             accept: { [self] _ in
                 let echo = Echo(events, echoes: true)
                 echo.greeting = greeting
@@ -193,7 +193,7 @@ struct SocketTests {
             let (atServer, atClient) = (Collector<String>(), Collector<String>())
             let greeting = [UInt8](repeating: 7, count: 64 << 20)
             try loop.submit {
-                world.value.listen("127.77.1.1", 0, greeting: greeting, patience: .seconds(1), atServer)
+                world.value.listen("127.77.1.1", 0, greeting: greeting, timeout: .seconds(1), atServer)
             }.wait()
             let port = try port(atServer)
             try loop.submit {

@@ -6,7 +6,7 @@ final class ConsoleConnection: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     private let service: ConsoleService
-    private let patience: TimeAmount
+    private let timeout: TimeAmount
     private var context: ChannelHandlerContext?
     /// Closes the connection if the browser takes too long.
     private var alarm: Scheduled<Void>?
@@ -15,9 +15,9 @@ final class ConsoleConnection: ChannelInboundHandler {
     /// Whether no whole request has arrived yet.
     private(set) var isSilent = true
 
-    init(_ service: ConsoleService, patience: TimeAmount) {
+    init(_ service: ConsoleService, timeout: TimeAmount) {
         self.service = service
-        self.patience = patience
+        self.timeout = timeout
     }
 
     // MARK: What the service calls
@@ -73,6 +73,6 @@ final class ConsoleConnection: ChannelInboundHandler {
 
     private func setAlarm() {
         alarm?.cancel()
-        alarm = context?.eventLoop.assumeIsolated().scheduleTask(in: patience) { [self] in close() }
+        alarm = context?.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in close() }
     }
 }

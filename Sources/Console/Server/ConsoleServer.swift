@@ -7,7 +7,7 @@ import Text
 /// How much the console's server takes, and how long it waits.
 public struct ConsoleLimits: Sendable {
     /// How long a whole request may take, and how long the browser may take to read its answer.
-    public var patience = TimeAmount.seconds(10)
+    public var timeout = TimeAmount.seconds(10)
     public var connections = 64
     /// How many bytes of events a browser may leave unread.
     public var unsentBytes = 4 << 20

@@ -57,7 +57,7 @@ final class ConsoleService {
         try channel.syncOptions?.setOption(.writeBufferWaterMark, value: .init(low: unsent, high: unsent))
         // Otherwise the system keeps megabytes more for a browser that does not read.
         try channel.syncOptions?.setOption(.socketOption(.so_sndbuf), value: unsent)
-        try channel.pipeline.syncOperations.addHandler(ConsoleConnection(self, patience: limits.patience))
+        try channel.pipeline.syncOperations.addHandler(ConsoleConnection(self, timeout: limits.timeout))
     }
 
     /// If there are too many connections, the oldest one without a request gives way. So silent callers cannot keep the

@@ -50,7 +50,7 @@ struct IncomingStream {
 
     /// The source sends every batch that is not confirmed at least each `Limits.creditResendInterval`. If the next one
     /// is not among them for this time, the source no longer has it.
-    private static let patience = MonotonicTime.Span.seconds(5)
+    private static let timeout = MonotonicTime.Span.seconds(5)
 
-    var hasLostBatches: Bool { gap.map { $0.heard - $0.since >= Self.patience } ?? false }
+    var hasLostBatches: Bool { gap.map { $0.heard - $0.since >= Self.timeout } ?? false }
 }

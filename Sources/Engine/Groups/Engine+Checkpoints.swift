@@ -95,7 +95,7 @@ extension Engine {
 
     /// How long the leader keeps log entries for a follower that is silent. After this time the follower may need a
     /// snapshot.
-    private static let followerPatience = MonotonicTime.Span.seconds(30)
+    private static let followerTimeout = MonotonicTime.Span.seconds(30)
     /// The bytes of checkpoint states that `checkpointLaggards` encodes in one call. They take about 40 ms.
     private static let encodedBytesAtOnce = 8 << 20
 
@@ -112,7 +112,7 @@ extension Engine {
         var from = group.neededFrom
         if let index = snapshotSender.index(of: group.shard) { from = min(from, index.next) }
         for follower in group.raft.followerStatus
-        where follower.state == .replicate && now - follower.lastHeard < Self.followerPatience {
+        where follower.state == .replicate && now - follower.lastHeard < Self.followerTimeout {
             from = min(from, follower.match.next)
         }
         return from

@@ -7,7 +7,7 @@ import ClearingModel
 /// voters has another hash, the replica stops. If a majority agrees with the replica, it continues and reports the peer
 /// that differs. If there is no majority yet, the replica waits for more hashes for a few seconds, and then stops.
 extension Engine {
-    private static let patience = MonotonicTime.Span.seconds(5)
+    private static let timeout = MonotonicTime.Span.seconds(5)
 
     /// Compares the known hashes for one index of a group. Called when this replica has a new hash, or a peer sends
     /// one.
@@ -43,7 +43,7 @@ extension Engine {
     /// Stops the node if a dispute has lasted too long without a majority. This replica may be the wrong one.
     func watchDisputes() {
         for group in groups.all {
-            guard let dispute = group.dispute, now - dispute.since >= Self.patience else { continue }
+            guard let dispute = group.dispute, now - dispute.since >= Self.timeout else { continue }
             stopForState(dispute.mine, dispute.other)
         }
     }

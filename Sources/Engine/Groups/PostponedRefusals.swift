@@ -9,7 +9,7 @@ import ClearingModel
 ///                               └── 50 ms are over ──▶ "ask another replica"
 /// ```
 struct PostponedRefusals {
-    private static let patience = MonotonicTime.Span.milliseconds(50)
+    private static let timeout = MonotonicTime.Span.milliseconds(50)
     /// Clients may send thousands of requests to a new leader. Those without room here are refused at once.
     private static let room = 64
 
@@ -26,7 +26,7 @@ struct PostponedRefusals {
         return true
     }
 
-    func isDue(_ now: MonotonicTime) -> Bool { !replies.isEmpty && now - since >= Self.patience }
+    func isDue(_ now: MonotonicTime) -> Bool { !replies.isEmpty && now - since >= Self.timeout }
 
     mutating func take() -> [ReplyAddress] {
         defer { replies.removeAll() }

@@ -73,8 +73,8 @@ extension Engine {
         for peer in peers where peer.fallsSilent(now: now) {
             let led = groups.all.filter { $0.raft.leader?.node == peer.node }
             guard !led.isEmpty else { continue }
-            let patience = Int(peer.silence.patience.milliseconds)
-            tell(.peerSilent, ["peer": "\(peer.node)", "milliseconds": "\(patience)", "shards": "\(led.count)"])
+            let timeout = Int(peer.silence.timeout.milliseconds)
+            tell(.peerSilent, ["peer": "\(peer.node)", "milliseconds": "\(timeout)", "shards": "\(led.count)"])
             for group in led { raft(of: group) { $0.peerLost(peer.node, now: now, &$1) } }
         }
     }
@@ -83,7 +83,7 @@ extension Engine {
     /// network fails for 14 seconds, TCP may wait another 14 seconds before it sends the next packet.
     func endSilentLinks() {
         let pause = linkWatch.noteStall(now)
-        if pause >= Limits.shortestPatience { tell(.heldUp, ["milliseconds": "\(Int(pause.milliseconds))"]) }
+        if pause >= Limits.minimumTimeout { tell(.heldUp, ["milliseconds": "\(Int(pause.milliseconds))"]) }
         for link in peers.compactMap(\.connection) { endIfSilent(link) }
     }
 

@@ -4,7 +4,7 @@ import ClearingModel
 ///
 /// A process that works, or that waits for a processor, is silent for a moment too. So the patience with a node depends
 /// on what was usual in the last 5 to 10 seconds: it is half as long again as the longest silence, and never less than
-/// `Limits.shortestPatience`.
+/// `Limits.minimumTimeout`.
 ///
 ///     bytes arrive   │ ││  │ │││ │                 │ ││ │  │
 ///     silence                     ◀─── 140 ms ───▶           210 ms: suspicious
@@ -24,9 +24,9 @@ public struct PeerSilence: Sendable {
     public init() {}
 
     /// How long the node may be silent.
-    public var patience: MonotonicTime.Span {
+    public var timeout: MonotonicTime.Span {
         let usual = max(longest, longestBefore)
-        return max(Limits.shortestPatience, MonotonicTime.Span(nanoseconds: usual.nanoseconds * 3 / 2))
+        return max(Limits.minimumTimeout, MonotonicTime.Span(nanoseconds: usual.nanoseconds * 3 / 2))
     }
 
     /// Whether the silence has just become longer than the patience. Call it at every tick, after reading the sockets.
@@ -38,9 +38,9 @@ public struct PeerSilence: Sendable {
             remember(now)
             return false
         }
-        let wasPatient = silence < patience
+        let wasPatient = silence < timeout
         silence = silence + min(now - lookedAt, Self.longestStep)
-        return wasPatient && silence >= patience
+        return wasPatient && silence >= timeout
     }
 
     /// The silence is over.

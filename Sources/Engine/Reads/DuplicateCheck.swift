@@ -14,7 +14,7 @@ import Wire
 /// This replica's log may lack the record, because a snapshot contains the results but not the records. The record may
 /// also be damaged. Then another replica reads the record from its log, and compares the checksum of the entry.
 final class DuplicateCheck {
-    private static let patience = MonotonicTime.Span.seconds(1)
+    private static let timeout = MonotonicTime.Span.seconds(1)
     /// A peer is asked for at most this many records at a time. So its reply does not hold up other messages.
     private static let askedRecords = 512
 
@@ -163,7 +163,7 @@ final class DuplicateCheck {
     /// Asks the next replica if a replica does not answer in time.
     func watch(in engine: Engine) {
         for token in reads.keys.sorted() {
-            guard let asked = reads[token]?.asked, engine.now - asked.at >= Self.patience else { continue }
+            guard let asked = reads[token]?.asked, engine.now - asked.at >= Self.timeout else { continue }
             notFound(token, "node \(asked.node) does not answer", in: engine)
         }
     }

@@ -13,7 +13,7 @@ import LogStore
 /// ```
 /// Raft does not learn about these entries. A checkpoint already includes them, and they acknowledge nothing.
 final class Backfill {
-    private static let patience = MonotonicTime.Span.seconds(2)
+    private static let timeout = MonotonicTime.Span.seconds(2)
     /// How long a shard waits after a round before the next round starts.
     private static let retry = MonotonicTime.Span.seconds(30)
 
@@ -77,7 +77,7 @@ final class Backfill {
     func goOn(in engine: Engine) {
         guard let round, engine.now >= due else { return }
         if let asked = round.asked {
-            guard engine.now - asked.at >= Self.patience || !engine.isConnected(to: asked.node) else { return }
+            guard engine.now - asked.at >= Self.timeout || !engine.isConnected(to: asked.node) else { return }
             self.round!.hasNothing(asked.node, next: nil)
         }
         ask(in: engine)
@@ -97,7 +97,7 @@ final class Backfill {
         let reachable = engine.reachableMembers(of: group).filter { !tried.contains($0) }
         guard let node = reachable.first(where: { $0 != leader }) ?? reachable.first else {
             // If no peer could be asked, some peer may still have the entries. Then the round waits and skips nothing.
-            due = engine.now + (tried.isEmpty ? Self.patience : Limits.backfillInterval)
+            due = engine.now + (tried.isEmpty ? Self.timeout : Limits.backfillInterval)
             return tried.isEmpty ? () : skip(in: engine)
         }
         let range = IndexRange(from: from, through: gap.through)

@@ -15,7 +15,7 @@ import Wire
 /// starts from it, even if the old log contradicts it. The work is divided among the chunks, so that no turn of the
 /// event loop takes long.
 final class SnapshotReceiver {
-    private static let patience = MonotonicTime.Span.seconds(30)
+    private static let timeout = MonotonicTime.Span.seconds(30)
 
     private struct Transfer {
         let from: ReplicaID
@@ -151,7 +151,7 @@ final class SnapshotReceiver {
 
     /// Ends a transfer if its sender is silent for too long.
     func watch(in engine: Engine) {
-        guard let transfer, !transfer.isReceived, engine.now - transfer.heardAt >= Self.patience else { return }
+        guard let transfer, !transfer.isReceived, engine.now - transfer.heardAt >= Self.timeout else { return }
         drop("the sender fell silent", refuse: false, in: engine)
     }
 

@@ -16,7 +16,7 @@ import Wire
 final class SnapshotSender {
     /// Number of chunks that may be sent without an acknowledgement.
     private static let window: UInt64 = 4
-    private static let patience = MonotonicTime.Span.seconds(30)
+    private static let timeout = MonotonicTime.Span.seconds(30)
 
     private struct Transfer {
         let shard: ShardID
@@ -158,7 +158,7 @@ final class SnapshotSender {
     /// Ends a transfer if the follower is silent for too long, or if this node no longer leads the group.
     func watch(in engine: Engine) {
         guard let transfer else { return }
-        if engine.now - transfer.heardAt >= Self.patience { return drop("no answer", in: engine) }
+        if engine.now - transfer.heardAt >= Self.timeout { return drop("no answer", in: engine) }
         if engine.groups[transfer.shard]?.isLeader != true { drop("leadership lost", in: engine) }
     }
 

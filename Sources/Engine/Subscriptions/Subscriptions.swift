@@ -21,7 +21,7 @@ final class Subscriptions {
     private static let beat = MonotonicTime.Span.seconds(1)
     /// A replica that has heard no leader or no quorum for this long leaves its subscribers to others. It is longer
     /// than an ordinary election, and leaves a bank half of its second to answer through another replica.
-    private static let patience = MonotonicTime.Span.milliseconds(400)
+    private static let timeout = MonotonicTime.Span.milliseconds(400)
 
     private(set) var audiences: Audiences
     /// The live feeds that have lines for the next frame.
@@ -108,7 +108,7 @@ final class Subscriptions {
     private func hearsAll(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
-        func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.patience } ?? false }
+        func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.timeout } ?? false }
         // A leader that is cut off goes on for a while, and so do the followers on its side. The links tell sooner.
         let quorum = Quorum.outcome(of: group.raft.membership) {
             $0.node == engine.me.node || isRecent(engine.peer($0.node)?.heardAt)

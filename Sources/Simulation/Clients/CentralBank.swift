@@ -32,7 +32,7 @@ struct CentralBank {
     private var digests: [UInt64] = []
     /// In a world with fingerprints of 12 bits, a day may have no free id left. After so many attempts, the central
     /// bank gives the order up.
-    private static let patience = 1_000
+    private static let timeout = 1_000
     /// The number of ids that orders have had.
     private var ids: UInt64 = 0
     /// What participants bring as soon as they can.
@@ -97,7 +97,7 @@ struct CentralBank {
         let owner = order.id.debtor
         guard self[owner].order == order else { return }
         accounts[place(of: owner)].attempts += 1
-        let isHopeless = self[owner].attempts == Self.patience
+        let isHopeless = self[owner].attempts == Self.timeout
         accounts[place(of: owner)].order = isHopeless ? nil : renamed(order, owner, day)
     }
 

@@ -110,7 +110,7 @@ struct SimulatedAgent {
     }
 
     private mutating func wish(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
-        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, patience: 1_000_000 + random.below(4_000_000))
+        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, timeout: 1_000_000 + random.below(4_000_000))
         nextToken += 1
         memory.pending[wish.token] = wish
         return wish

@@ -112,7 +112,7 @@ struct SimulatedBank {
             let place = planned.firstIndex(where: { isPrompt || $0.at <= now })
         else { return nil }
         let answer = planned.remove(at: place).answer
-        let wish = SimulatedWorkload.PaymentRequest(token: nextToken, kind: .submit(answer), at: now, patience: 5_000_000)
+        let wish = SimulatedWorkload.PaymentRequest(token: nextToken, kind: .submit(answer), at: now, timeout: 5_000_000)
         nextToken += 1
         pending[wish.token] = wish
         return wish

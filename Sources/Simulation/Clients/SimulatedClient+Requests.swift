@@ -14,7 +14,7 @@ extension SimulatedClient {
             world.trace.add(.submitted, at: world.now, node: number, wish.token)
             switch wish.kind {
             case .submit(let instruction):
-                let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: wish.patience * 1_000)
+                let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: wish.timeout * 1_000)
                 world.checker.sent(instruction)
                 // A payment that asks a bank may end without anybody's fault.
                 if world.isHealing, role == .payer, instruction.flags == 0,
@@ -29,16 +29,16 @@ extension SimulatedClient {
                 let shard = world.topology.slots.route(id)
                 Query.encode(request: 0, shard: shard, [id], into: &writer)
                 let body = Array(writer.bytes.dropFirst(FrameHeader.size))
-                call(.query, body, shard, token: wish.token, patience: wish.patience, in: world)
+                call(.query, body, shard, token: wish.token, timeout: wish.timeout, in: world)
             case .position(let participant):
                 let shard = world.topology.slots.home(of: participant)
                 readsAfter[wish.token] = world.checker.told(of: shard)
                 let request = PositionRequest(participant: participant)
-                call(request, shard, token: wish.token, patience: wish.patience, in: world)
+                call(request, shard, token: wish.token, timeout: wish.timeout, in: world)
             case .windows(let order):
-                call(WindowRequest(order), .directory, token: wish.token, patience: wish.patience, in: world)
+                call(WindowRequest(order), .directory, token: wish.token, timeout: wish.timeout, in: world)
             case .report(let request):
-                call(request, request.shard, token: wish.token, patience: wish.patience, in: world)
+                call(request, request.shard, token: wish.token, timeout: wish.timeout, in: world)
             }
         }
     }
@@ -62,17 +62,17 @@ extension SimulatedClient {
         return workload.ended(token)
     }
 
-    /// Sends a request to the leader of a shard, and waits at most `patience` microseconds for the answer.
-    func call<M: ClientMessage>(_ message: M, _ shard: ShardID, token: UInt64, patience: UInt64, in world: World) {
+    /// Sends a request to the leader of a shard, and waits at most `timeout` microseconds for the answer.
+    func call<M: ClientMessage>(_ message: M, _ shard: ShardID, token: UInt64, timeout: UInt64, in world: World) {
         var writer = WireWriter()
         message.encode(into: &writer)
-        call(M.frameType, writer.bytes, shard, token: token, patience: patience, in: world)
+        call(M.frameType, writer.bytes, shard, token: token, timeout: timeout, in: world)
     }
 
     private func call(
-        _ type: FrameType, _ body: [UInt8], _ shard: ShardID, token: UInt64, patience: UInt64, in world: World
+        _ type: FrameType, _ body: [UInt8], _ shard: ShardID, token: UInt64, timeout: UInt64, in world: World
     ) {
-        let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: patience * 1_000)
+        let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: timeout * 1_000)
         let taken = core.call(
             type, body: body, to: .leader(shard), deadline: deadline, token: token, now: monotonic(world), &out)
         precondition(taken, "the core said it has room")
@@ -83,10 +83,10 @@ extension SimulatedClient {
         guard let wish = ended(completion.token), case .submit(let instruction) = wish.kind else { return }
         world.heard?(Heard(answer: .submit(instruction, completion.result), sentAt: wish.at, at: world.now))
         // Every instruction must end with an answer, or with "unknown" at its deadline.
-        if world.now > wish.at + wish.patience + Self.grace {
+        if world.now > wish.at + wish.timeout + Self.grace {
             world.fail(
                 "DeadlineKept", "every instruction ends at the latest at its deadline",
-                "\(instruction.id) ended \(world.now - wish.at) µs after it was sent; the caller waits \(wish.patience)"
+                "\(instruction.id) ended \(world.now - wish.at) µs after it was sent; the caller waits \(wish.timeout)"
             )
         }
         switch completion.result {

@@ -145,7 +145,7 @@ extension World {
     func order(_ message: some ClientMessage, to shard: ShardID) -> UInt64 {
         let token = simulatedOperator.nextToken
         simulatedOperator.nextToken += 1
-        clients[parameters.clients].call(message, shard, token: token, patience: 2_000_000, in: self)
+        clients[parameters.clients].call(message, shard, token: token, timeout: 2_000_000, in: self)
         return token
     }
 

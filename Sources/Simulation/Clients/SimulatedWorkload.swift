@@ -50,7 +50,7 @@ struct SimulatedWorkload {
         var kind: Kind
         /// When the client made the request, and how long it waits for the answer, in simulated microseconds.
         var at: UInt64
-        var patience: UInt64
+        var timeout: UInt64
     }
 
     let parameters: WorldParameters
@@ -233,12 +233,12 @@ struct SimulatedWorkload {
     private mutating func wish(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
         if case .submit(let instruction) = kind { recent.sent.add(instruction) }
         // Most clients wait long. Some give up early, and later want to know the outcome.
-        let patience = random.oneIn(10) ? 1_000 + random.below(300_000) : 5_000_000 + random.below(10_000_000)
-        return keep(kind, now, patience)
+        let timeout = random.oneIn(10) ? 1_000 + random.below(300_000) : 5_000_000 + random.below(10_000_000)
+        return keep(kind, now, timeout)
     }
 
-    mutating func keep(_ kind: PaymentRequest.Kind, _ now: UInt64, _ patience: UInt64) -> PaymentRequest {
-        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, patience: patience)
+    mutating func keep(_ kind: PaymentRequest.Kind, _ now: UInt64, _ timeout: UInt64) -> PaymentRequest {
+        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, timeout: timeout)
         nextToken += 1
         pending[wish.token] = wish
         return wish

@@ -63,7 +63,7 @@ extension ChaosRun {
     private func awaitPayments() throws {
         // A busy machine may never be calm again. But before a limit is missed, its time must have passed.
         let longestLimit = scenario.limits.values.compactMap(\.calm).max() ?? 0
-        let calmPatience = max(15, longestLimit + 2)
+        let steadyStateTimeout = max(15, longestLimit + 2)
         let (healed, begin, decided) = (clock.now, Clocks.monotonic(), Clocks.wall())
         let calm = load.heard()
         let calmEnd = moment(calmEnd)
@@ -83,8 +83,8 @@ extension ChaosRun {
             let isHealthy = sample.time > healed && sample.status.isOperational
             isWhole = isWhole || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
             if isWhole {
-                if seconds > calmPatience || load.isCalm(since: healed, limit: lateLimit ?? 20) { return }
-            } else if seconds > Self.patience {
+                if seconds > steadyStateTimeout || load.isCalm(since: healed, limit: lateLimit ?? 20) { return }
+            } else if seconds > Self.timeout {
                 return noteStandstill(silent)
             }
             Deadline.pause(milliseconds: 20)
@@ -94,9 +94,9 @@ extension ChaosRun {
     private func noteStandstill(_ silent: [ShardID]) {
         let stopped = sampler.last.status.nodes.filter { $0.state == .stopped }.map { NodeID($0.id) }
         var reasons: [String] = []
-        if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.patience)) s") }
+        if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.timeout)) s") }
         if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(cluster.directory.logFile(stopped[0]))") }
-        if reasons.isEmpty { reasons = ["some nodes did not catch up within \(Int(Self.patience)) s"] }
+        if reasons.isEmpty { reasons = ["some nodes did not catch up within \(Int(Self.timeout)) s"] }
         standstill = reasons.joined(separator: "; ")
     }
 

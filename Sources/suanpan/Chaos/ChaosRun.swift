@@ -13,7 +13,7 @@ import Workload
 /// ```
 final class ChaosRun {
     /// How many seconds nodes and shards may take after a fault.
-    static let patience = 60.0
+    static let timeout = 60.0
 
     let cluster: RunCluster
     let load: RunLoad
@@ -168,7 +168,7 @@ final class ChaosRun {
         load.tellSeconds()
         let sample = sampler.last
         guard sample.time > lastLook else {
-            if clock.now - lastLook > Self.patience { standstill = "\(cluster.directory.root) cannot be read any more" }
+            if clock.now - lastLook > Self.timeout { standstill = "\(cluster.directory.root) cannot be read any more" }
             return
         }
         lastLook = sample.time
@@ -186,7 +186,7 @@ final class ChaosRun {
             return noteEnd(of: place, at: Clocks.monotonic())
         }
         // A restart waits for each of its nodes.
-        let limit = Self.patience * (isRestart ? Double(fault.nodes.count) : 1)
+        let limit = Self.timeout * (isRestart ? Double(fault.nodes.count) : 1)
         guard let since = fault.end ?? (isRestart ? fault.begin : nil), sample.time > since else { return }
         if fault.end != nil, sample.status.areBack(fault.nodes) {
             faults[place].record.caughtUp = sample.time

@@ -19,13 +19,13 @@ struct FaultOptions: ParsableArguments {
         let planned = try ActiveFault(fault, state: try directory.state(), topology: topology)
         if let warning = try directory.status(topology).warning(of: planned) { Terminal.note(warning) }
         let begun = try launcher.begin(fault)
-        guard let time, let patience = seconds else {
+        guard let time, let timeout = seconds else {
             return Terminal.out(
                 "fault \(begun.number) lasts: \(begun.text). 'suanpan cluster heal \(begun.number)\(directory.flag)' "
                     + "ends it")
         }
         Terminal.note("fault \(begun.number) lasts \(time), or until Ctrl-C: \(begun.text)")
-        let end = Deadline.now() + UInt64(patience * 1e9)
+        let end = Deadline.now() + UInt64(timeout * 1e9)
         while Interrupts.count == 0, Deadline.now() < end { Deadline.pause(milliseconds: 20) }
         try launcher.end(begun)
         Terminal.out("ended: \(begun.text)")

@@ -17,14 +17,14 @@ extension PlanStage {
     ///
     /// - Parameter rate: X, the highest rate within the limit.
     func overload(_ rate: Double, _ limit: ServiceLimit) throws -> PlanRecord.Overload? {
-        let (calm, crowded, patience) = (3.0, 10.0, 5.0)
+        let (calm, crowded, timeout) = (3.0, 10.0, 5.0)
         let most = 1.3 * rate
         let rates = stride(from: 9, through: 1, by: -1).map { Double($0) / 10 * rate }
         var steps = [LoadPlan.Step(rate: rates[0], seconds: calm), LoadPlan.Step(rate: most, seconds: crowded)]
-        steps += rates.map { LoadPlan.Step(rate: $0, seconds: patience) }
+        steps += rates.map { LoadPlan.Step(rate: $0, seconds: timeout) }
         steps[steps.count - 1].seconds = RunLoad.longestSeconds
         let begin = calm + crowded
-        let end = begin + patience * Double(rates.count)
+        let end = begin + timeout * Double(rates.count)
         try makeRoom(for: steps.dropLast().reduce(0) { $0 + ($1.rate ?? 0) * $1.seconds })
 
         let late = 1 - limit.quantile
@@ -37,7 +37,7 @@ extension PlanStage {
             return second
         }
         // The second that ends together with a step belongs to this step.
-        let step = second.map { min(Int(($0.end - begin - 0.05) / patience), rates.count - 1) }
+        let step = second.map { min(Int(($0.end - begin - 0.05) / timeout), rates.count - 1) }
         if let second, step == 0 {
             return PlanRecord.Overload(rate: most, calmAfter: second.begin - begin, calmRate: rates[0])
         }
@@ -48,14 +48,14 @@ extension PlanStage {
 
     /// Switches off the busiest node, or all in its city, while all payments are still offered. They stay off.
     func outage(_ loss: Trial.Loss, at rate: Double, _ limit: ServiceLimit) throws -> PlanRecord.Outage {
-        let (calm, patience) = (5.0, 30.0)
-        try makeRoom(for: rate * (calm + patience))
+        let (calm, timeout) = (5.0, 30.0)
+        try makeRoom(for: rate * (calm + timeout))
         let late = 1 - limit.quantile
         return try run(.rate(rate, seconds: RunLoad.longestSeconds), limit) { load, clock -> PlanRecord.Outage in
             while clock.now < calm { try pause() }
             var caused = try lose(loss, clock)
             let begin = caused.record.begin
-            while clock.now < begin + patience {
+            while clock.now < begin + timeout {
                 try pause()
                 guard load.tenths.calmSecond(after: begin, late: late) != nil else { continue }
                 // A shard with few payments may still stand still.

@@ -43,7 +43,7 @@ struct AgreementSign: ParsableCommand {
         let directory = location.directory
         let given = try self.id.map { try parseID($0) }
         let validUntil = try validUntil()
-        let patience = try parseWait(wait)
+        let timeout = try parseWait(wait)
         let parties: [(flag: String, id: UInt32?)] = [
             ("debtor", debtor), ("instructing", instructing), ("creditor", creditor),
         ]
@@ -74,7 +74,7 @@ struct AgreementSign: ParsableCommand {
         {
             // The reply may be `accepted` if the client had to send the signing twice. But no reply has the number.
             Terminal.note("\(id)  waits for the answer of participant \(debtor); Ctrl-C ends the wait, not the signing")
-            if let end = listener.end(within: patience) {
+            if let end = listener.end(within: timeout) {
                 result = .decided(end.decision)
                 if end.decision.outcome == .accepted { agreement = end.payment.agreement }
             }

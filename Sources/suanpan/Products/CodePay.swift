@@ -110,7 +110,7 @@ struct CodePay: ParsableCommand {
         }
         var payment = payment
         if ask { payment.askBank() }
-        let patience = try parseWait(wait)
+        let timeout = try parseWait(wait)
         let plan = "wants to pay \(Price(units: payment.amount, currency: currency)) to \(shop.name), \(shop.city)"
         let maker = payment.kind == .qrMerchantPresented ? "the merchant" : "the payer's wallet"
         let conflict =
@@ -118,7 +118,7 @@ struct CodePay: ParsableCommand {
             ? "\(maker) must make a new code, because this one was used for another payment"
             : "the first payment with this id was different"
         let result = try payOnce(payment.id, plan, in: location.directory, conflict: conflict) {
-            try client.pay(payment, patience: patience)
+            try client.pay(payment, timeout: timeout)
         }
         let isTooLate =
             switch result {

@@ -52,11 +52,11 @@ struct ExchangePay: ParsableCommand {
             try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: price,
             currency: receiver.currency, to: receiver.id, for: order, timeout: time)
         // When the time is over, the shard may need a moment to end the payment.
-        let patience = Double(max(time, receiver.responseTimeout)) / 10 + 5
+        let timeout = Double(max(time, receiver.responseTimeout)) / 10 + 5
         let plan = "wants to pay \(price), so that participant \(creditor) gets \(amount)"
         let result = try payOnce(payment.id, plan, in: directory) {
             try client.pay(
-                payment, patience: patience,
+                payment, timeout: timeout,
                 hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(directory.flag)'")
         }
         if case .decided(let decision) = result, decision.outcome == .confirmationRequired {
@@ -72,7 +72,7 @@ struct ExchangePay: ParsableCommand {
         try PaymentText.tell(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
 
         let delivery = payment.id.delivery(by: order.provider)
-        let end = reader.outcome(of: delivery, within: patience)
+        let end = reader.outcome(of: delivery, within: timeout)
         if end?.outcome != .accepted {
             Terminal.note(
                 "participant \(creditor) is not paid yet. 'suanpan exchange list\(directory.flag)' says who owes money "

@@ -31,10 +31,10 @@ struct ResumeCommand: ParsableCommand {
         let directory = location.directory
         let first = try parseID(id)
         let account = try from.map { try CustomerAccount($0, flag: "from") }
-        let patience = try parseWait(wait)
+        let timeout = try parseWait(wait)
         let client = try Access.asParticipant(first.instructing, directory, timeoutSeconds: timeout)
         defer { client.close() }
-        let purchase = Purchase(first: first, client: client, directory: directory, patience: patience)
+        let purchase = Purchase(first: first, client: client, directory: directory, timeout: timeout)
         if let result = try purchase.hope(for: first) { return try tell(first, earlier: result) }
         let failed = try findRecord(of: first, in: directory)
         guard failed.payment.kind?.isPayment == true else {
@@ -59,7 +59,7 @@ struct ResumeCommand: ParsableCommand {
             payment.askBank()
         }
         if let (last, result) = try purchase.name(next) { return try tell(last, earlier: result) }
-        let result = try client.pay(payment, patience: patience)
+        let result = try client.pay(payment, timeout: timeout)
         try PaymentText.tell(next, result, isRepeated: false, json: json, in: directory)
         if payment.kind == .sign {
             Terminal.note("'suanpan agreement show\(directory.flag)' has the number of the agreement")

@@ -15,7 +15,7 @@ struct Purchase {
     let client: SuanpanClient
     let directory: Workspace
     /// How many seconds another program has to send a payment that it has named.
-    let patience: Double
+    let timeout: Double
 
     /// Lets `next` take the place of the last payment. `nil` = `next` may be sent now.
     ///
@@ -53,7 +53,7 @@ struct Purchase {
     /// The result of a payment that pays already, or may still pay. `nil` = it has failed for ever.
     func hope(for id: TransactionID) throws -> RecordResult? {
         // Another program may be sending this payment now, or its bank has not answered yet.
-        if id != first { _ = client.outcome(of: id, within: patience) }
+        if id != first { _ = client.outcome(of: id, within: timeout) }
         var result = try client.result(of: id)
         if id != first, case .decided(let decision) = result, decision.answer == .notFound {
             result = try client.submit([.queryOrVoid(id)])[0].result

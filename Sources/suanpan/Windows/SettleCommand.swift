@@ -41,7 +41,7 @@ struct SettleCommand: ParsableCommand {
         defer { settler.close() }
         Interrupts.install()
         if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
-        var patience = Deadline(seconds: timeout)
+        var timeout = Deadline(seconds: timeout)
         var hasSettled = false
         // The window for which the central bank has not answered, as last reported.
         var unanswered: WindowID?
@@ -55,19 +55,19 @@ struct SettleCommand: ParsableCommand {
                         }
                         return
                     }
-                    patience = Deadline(seconds: timeout)
+                    timeout = Deadline(seconds: timeout)
                     Deadline.pause(milliseconds: 100)
                 case .waiting(let error):
-                    if patience.hasPassed {
+                    if timeout.hasPassed {
                         guard follow else { throw error }
                         Terminal.note("\(error)")
-                        patience = Deadline(seconds: max(timeout, 1))
+                        timeout = Deadline(seconds: max(timeout, 1))
                     }
                     Deadline.pause(milliseconds: 50)
                 // Ctrl-C has ended the wait for the answer. Now it ends the loop.
                 case .noAnswer where Interrupts.count > 0: break
                 case .noAnswer(let window):
-                    guard follow || !patience.hasPassed else {
+                    guard follow || !timeout.hasPassed else {
                         throw LaunchError.failed(
                             "the central bank has not answered for window \(window). It may have booked it: "
                                 + "'suanpan settle\(location.directory.flag)' asks again, and nothing is booked twice")
@@ -80,7 +80,7 @@ struct SettleCommand: ParsableCommand {
                 case .settled(let settlement, let booking):
                     tell(settlement, booking)
                     hasSettled = true
-                    patience = Deadline(seconds: timeout)
+                    timeout = Deadline(seconds: timeout)
                 }
             } catch let error where follow && Self.mayPass(error) {
                 Terminal.note("\(error); trying again")
