@@ -1,10 +1,12 @@
 /// Amounts with a decimal point, as in `52.00`.
 public enum DecimalAmount {
-    /// - Parameter units: the amount in the smallest unit, for example in cents.
-    public static func text(_ units: UInt128, places: Int) -> String {
-        if places == 0 { return "\(units)" }
+    /// - Parameters:
+    ///   - units: the amount in minor units, for example in cents.
+    ///   - digits: writes the part before the decimal point.
+    public static func text(_ units: UInt128, places: Int, digits: (UInt128) -> String = { "\($0)" }) -> String {
+        if places == 0 { return digits(units) }
         let (whole, rest) = units.quotientAndRemainder(dividingBy: scale(places))
-        return "\(whole).\(rest.zeroPadded(places))"
+        return "\(digits(whole)).\(rest.zeroPadded(places))"
     }
 
     /// `nil` if the text is no such amount, or has more decimal places.

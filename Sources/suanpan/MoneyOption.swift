@@ -1,0 +1,43 @@
+import ArgumentParser
+import ClearingModel
+import LocalCluster
+import Text
+
+/// An amount on the command line, as in `52.00`. Its value depends on the currency, which may be known only later.
+struct MoneyOption: ExpressibleByArgument {
+    let text: String
+
+    init(argument: String) { text = argument }
+
+    var defaultValueDescription: String { text }
+
+    /// - Parameters:
+    ///   - currency: the ISO 4217 number.
+    ///   - flag: the option's name, for the error.
+    ///   - range: the default is what a payment can have.
+    func minorUnits(
+        in currency: UInt16, flag: String = "--amount", range: ClosedRange<UInt64> = 1...Limits.maximumAmount
+    ) throws(FlagError) -> UInt64 {
+        guard let code = CurrencyCode(number: currency) else {
+            throw FlagError("\(flag) \(text): ISO 4217 has no currency \(currency), so its decimals are unknown")
+        }
+        do {
+            return try Money.minorUnits(text, in: code, range: range)
+        } catch {
+            throw FlagError("\(flag) \(text): \(error)")
+        }
+    }
+}
+
+/// A currency on the command line: its three letters from ISO 4217, as in `CNY`.
+struct CurrencyOption: ExpressibleByArgument {
+    let code: CurrencyCode
+
+    init?(argument: String) {
+        guard let code = CurrencyCode(letters: argument.uppercased()) else { return nil }
+        self.code = code
+    }
+
+    var number: UInt16 { code.number }
+    var defaultValueDescription: String { code.letters }
+}
