@@ -250,7 +250,7 @@ extension Launcher {
                 "still running: \(running.map(\.nodeID).named). 'suanpan cluster down\(directory.flag)' stops them")
         }
         if let banks = state.banks?.process { _ = killBanks(banks) }
-        if state.cpus != nil { ProcessorGroups.ofThisMachine?.remove(state.cluster) }
+        if state.cpus != nil { CPUCgroups.ofThisMachine?.remove(state.cluster) }
         for node in state.nodes { try FileStore.removeAll(directory.nodeDirectory(node.nodeID)) }
         for path in [
             directory.certificates.directory, directory.topologyFile, directory.requestDirectory, directory.bankLog,

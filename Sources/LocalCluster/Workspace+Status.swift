@@ -18,7 +18,7 @@ extension Workspace {
         }
         let faults = try activeFaults().map(\.text)
         if !faults.isEmpty { status.faults = faults }
-        if let shares = ProcessorShares(known) {
+        if let shares = CPULimits(known) {
             status.processors = ClusterStatus.Processors(cpus: shares.cpus, throttledSeconds: shares.throttledSeconds)
         }
         return status

@@ -31,7 +31,7 @@ struct ClusterUp: ParsableCommand {
             throw FlagError(
                 "--console ends together with this command, so it goes without --detach: start 'suanpan console' later")
         }
-        if let cpus { try ProcessorShares.check(cpus: cpus) }
+        if let cpus { try CPULimits.check(cpus: cpus) }
         let directory = location.directory
         let launcher = Launcher.interruptible(directory)
         // Ctrl-C also ends the reader of 'cluster up | tee FILE'. The nodes must stop in order all the same.

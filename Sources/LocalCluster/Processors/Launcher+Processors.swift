@@ -9,8 +9,8 @@ extension Launcher {
     ///
     /// - Parameter onlyOwn: whether this process must be the cluster's owner.
     public func shareProcessors(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
-        let quota = try ProcessorQuota(cpus: cpus)
-        let machine = try ProcessorGroups.usable()
+        let quota = try CPUQuota(cpus: cpus)
+        let machine = try CPUCgroups.usable()
         try directory.update { state throws(LaunchError) in
             if onlyOwn { try requireOwnership(in: state) }
             state.cpus = cpus
@@ -25,9 +25,9 @@ extension Launcher {
             try? directory.endShares()
             throw error
         }
-        if quota.microseconds * state.nodes.count > ProcessorQuota.period * ProcessorQuota.processors {
+        if quota.microseconds * state.nodes.count > CPUQuota.period * CPUQuota.processors {
             progress(
-                "warning: this machine has fewer processors (\(ProcessorQuota.processors)) than \(state.nodes.count) "
+                "warning: this machine has fewer processors (\(CPUQuota.processors)) than \(state.nodes.count) "
                     + "nodes with \(cpus) each may use. So the others still profit when a node is dead")
         }
     }
@@ -41,7 +41,7 @@ extension Workspace {
 extension ClusterState {
     mutating func endShares() {
         guard cpus != nil else { return }
-        ProcessorGroups.ofThisMachine?.remove(cluster)
+        CPUCgroups.ofThisMachine?.remove(cluster)
         cpus = nil
     }
 }
@@ -51,6 +51,6 @@ extension ClusterProgram {
     /// group if it is missing, for example because the machine was restarted.
     func processorGroup(in state: ClusterState) throws(LaunchError) -> String? {
         guard case .node(let node) = self, let cpus = state.cpus else { return nil }
-        return try ProcessorGroups.usable().limit(node, of: state.cluster, to: ProcessorQuota(cpus: cpus))
+        return try CPUCgroups.usable().limit(node, of: state.cluster, to: CPUQuota(cpus: cpus))
     }
 }

@@ -41,12 +41,12 @@ final class PlanStage {
     }
 
     /// Each node's share of the processors. `nil` = all nodes use all processors.
-    var shares: ProcessorShares? { (try? directory.state()).flatMap { ProcessorShares($0) } }
+    var shares: CPULimits? { (try? directory.state()).flatMap { CPULimits($0) } }
 
     private static func open(_ directory: Workspace, isOwn: Bool) throws -> RunCluster {
         guard isOwn else { return try RunCluster(nil, in: directory, maker: .plan) }
         let cpus = (nodesPart * Double(Host.processors) / Double(shape.nodes)).rounded(places: 2)
-        let isPossible = (try? ProcessorShares.check(cpus: cpus)) != nil
+        let isPossible = (try? CPULimits.check(cpus: cpus)) != nil
         return try RunCluster(shape, in: directory, maker: .plan, cpus: isPossible ? cpus : nil)
     }
 

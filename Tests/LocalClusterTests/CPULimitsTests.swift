@@ -4,7 +4,7 @@ import LocalCluster
 import Testing
 
 /// Real control groups around a stand-in for the node. ClusterTests measures how much time a real node gets.
-struct ProcessorSharesTests {
+struct CPULimitsTests {
     private let temporary: TemporaryDirectory
     private let directory: Workspace
     private let one = NodeID(1)
@@ -47,11 +47,11 @@ struct ProcessorSharesTests {
         return try #require(FileStore.read("/proc/\(process.pid)/cgroup"))
     }
 
-    @Test(.enabled(if: (try? ProcessorShares.check(cpus: 0.5)) != nil, "only root can limit processors"))
+    @Test(.enabled(if: (try? CPULimits.check(cpus: 0.5)) != nil, "only root can limit processors"))
     func aNodeIsInItsGroupFromItsFirstMoment() throws {
         let launcher = try cluster()
         let id = try directory.state().cluster
-        let machine = try #require(ProcessorGroups.ofThisMachine)
+        let machine = try #require(CPUCgroups.ofThisMachine)
         let folder = "\(machine.top)/suanpan-\(id)"
         let group = "/suanpan-\(id)/node-1\n"
 

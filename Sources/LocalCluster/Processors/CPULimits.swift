@@ -1,5 +1,5 @@
 /// The fixed shares of the processors that the nodes of a cluster have.
-public struct ProcessorShares: Sendable {
+public struct CPULimits: Sendable {
     /// How many processors each node may use.
     public let cpus: Double
     /// The paths of the nodes' control groups.
@@ -7,15 +7,15 @@ public struct ProcessorShares: Sendable {
 
     /// `nil` if the nodes have no fixed shares.
     public init?(_ state: ClusterState) {
-        guard let cpus = state.cpus, let machine = ProcessorGroups.ofThisMachine else { return nil }
+        guard let cpus = state.cpus, let machine = CPUCgroups.ofThisMachine else { return nil }
         self.cpus = cpus
         groups = state.nodes.map { machine.group(of: $0.nodeID, in: state.cluster) }
     }
 
     /// Throws an error if nodes on this machine cannot have such a share. The error says why, and what to do.
     public static func check(cpus: Double) throws(LaunchError) {
-        _ = try ProcessorQuota(cpus: cpus)
-        _ = try ProcessorGroups.usable()
+        _ = try CPUQuota(cpus: cpus)
+        _ = try CPUCgroups.usable()
     }
 
     /// How long nodes had work and had used up their share: the sum of all nodes and processors since the shares began.

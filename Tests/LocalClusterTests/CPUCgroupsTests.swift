@@ -2,7 +2,7 @@ import LocalCluster
 import Testing
 
 /// Where the control groups are, and what is written to them. The files are those of real machines, shortened.
-struct ProcessorGroupsTests {
+struct CPUCgroupsTests {
     @Test func versionOne() throws {
         let memberships = """
             9:name=systemd:/
@@ -18,7 +18,7 @@ struct ProcessorGroupsTests {
             33 32 0:30 / /sys/fs/cgroup/cpu rw,relatime - cgroup cgroup rw,cpu
             42 32 0:39 / /sys/fs/cgroup/unified rw,relatime - cgroup2 cgroup2 rw
             """
-        let groups = try #require(ProcessorGroups(memberships: memberships, mounts: mounts))
+        let groups = try #require(CPUCgroups(memberships: memberships, mounts: mounts))
         #expect(groups.version == .one)
         #expect(groups.top == "/sys/fs/cgroup/cpu")
         #expect(groups.own == "/sys/fs/cgroup/cpu")
@@ -30,7 +30,7 @@ struct ProcessorGroupsTests {
             30 24 0:26 / /sys/fs/cgroup rw,nosuid,nodev,noexec,relatime shared:9 - cgroup2 cgroup2 rw,nsdelegate
             """
         let groups = try #require(
-            ProcessorGroups(memberships: "0::/user.slice/user-0.slice/session-1.scope\n", mounts: mounts))
+            CPUCgroups(memberships: "0::/user.slice/user-0.slice/session-1.scope\n", mounts: mounts))
         #expect(groups.version == .two)
         #expect(groups.top == "/sys/fs/cgroup")
         #expect(groups.own == "/sys/fs/cgroup/user.slice/user-0.slice/session-1.scope")
@@ -43,7 +43,7 @@ struct ProcessorGroupsTests {
             37 30 0:33 / /sys/fs/cgroup/cpu,cpuacct rw,nosuid shared:16 - cgroup cgroup rw,cpu,cpuacct
             """
         let memberships = "4:cpu,cpuacct:/user.slice\n1:name=systemd:/user.slice/a:b\n0::/user.slice/a:b\n"
-        let groups = try #require(ProcessorGroups(memberships: memberships, mounts: mounts))
+        let groups = try #require(CPUCgroups(memberships: memberships, mounts: mounts))
         #expect(groups.version == .one)
         #expect(groups.own == "/sys/fs/cgroup/cpu,cpuacct/user.slice")
     }
@@ -51,32 +51,32 @@ struct ProcessorGroupsTests {
     /// A container sees only its own group, but knows the whole path.
     @Test func aContainer() throws {
         let mounts = "690 689 0:30 /docker/12ab /sys/fs/cgroup/cpu ro master:16 - cgroup cgroup rw,cpu\n"
-        let groups = try #require(ProcessorGroups(memberships: "4:cpu:/docker/12ab/sub\n", mounts: mounts))
+        let groups = try #require(CPUCgroups(memberships: "4:cpu:/docker/12ab/sub\n", mounts: mounts))
         #expect(groups.top == "/sys/fs/cgroup/cpu")
         #expect(groups.own == "/sys/fs/cgroup/cpu/sub")
-        #expect(ProcessorGroups(memberships: "4:cpu:/docker/12abc\n", mounts: mounts) == nil)
+        #expect(CPUCgroups(memberships: "4:cpu:/docker/12abc\n", mounts: mounts) == nil)
     }
 
     @Test func noGroups() {
-        #expect(ProcessorGroups(memberships: "", mounts: "") == nil)
+        #expect(CPUCgroups(memberships: "", mounts: "") == nil)
         let mounts = "28 1 254:0 / / rw,relatime - ext4 /dev/vda rw,discard\n"
-        #expect(ProcessorGroups(memberships: "0::/\n", mounts: mounts) == nil)
+        #expect(CPUCgroups(memberships: "0::/\n", mounts: mounts) == nil)
     }
 
     @Test func theQuotaOfAPeriod() throws {
-        let quota = try ProcessorQuota(cpus: 0.4, processors: 2)
+        let quota = try CPUQuota(cpus: 0.4, processors: 2)
         func limits(_ membership: String, _ mount: String) -> [String]? {
-            ProcessorGroups(memberships: membership, mounts: "33 32 0:30 / /groups rw - \(mount)")?.limits(quota)
+            CPUCgroups(memberships: membership, mounts: "33 32 0:30 / /groups rw - \(mount)")?.limits(quota)
                 .map { "\($0.file) = \($0.text)" }
         }
         #expect(limits("1:cpu:/", "cgroup cgroup rw,cpu") == ["cpu.cfs_period_us = 5000", "cpu.cfs_quota_us = 2000"])
         #expect(limits("0::/", "cgroup2 cgroup2 rw") == ["cpu.max = 2000 5000"])
-        #expect(try ProcessorQuota(cpus: 2, processors: 2).microseconds == 10_000)
+        #expect(try CPUQuota(cpus: 2, processors: 2).microseconds == 10_000)
     }
 
     @Test func aShareThatCannotBe() {
         for cpus in [0, -0.5, 0.19, 2.01, Double.infinity, Double.nan] {
-            let error = #expect(throws: LaunchError.self) { try ProcessorQuota(cpus: cpus, processors: 2) }
+            let error = #expect(throws: LaunchError.self) { try CPUQuota(cpus: cpus, processors: 2) }
             #expect(error?.exitCode == 64 && error?.description.contains("--cpus \(cpus): give 0.2 to 2,") == true)
         }
     }
@@ -86,6 +86,6 @@ struct ProcessorGroupsTests {
         ("usage_usec 17\nnr_throttled 7\nthrottled_usec 2500000\nnr_bursts 0\n", 2.5), ("", 0.0),
     ])
     func theThrottledTime(stat: String, seconds: Double) {
-        #expect(ProcessorShares.throttledSeconds(stat: stat) == seconds)
+        #expect(CPULimits.throttledSeconds(stat: stat) == seconds)
     }
 }

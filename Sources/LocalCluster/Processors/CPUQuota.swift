@@ -1,7 +1,7 @@
 import Glibc
 
 /// How much processor time a node may use in each period.
-public struct ProcessorQuota: Hashable, Sendable {
+public struct CPUQuota: Hashable, Sendable {
     /// The length of a period in microseconds. It is short, so that a node that has used up its share waits only for a
     /// moment.
     public static let period = 5_000
@@ -15,7 +15,7 @@ public struct ProcessorQuota: Hashable, Sendable {
     public let microseconds: Int
 
     /// - Parameter cpus: the value of `--cpus`, in processors.
-    public init(cpus: Double, processors: Int = ProcessorQuota.processors) throws(LaunchError) {
+    public init(cpus: Double, processors: Int = CPUQuota.processors) throws(LaunchError) {
         let least = Double(Self.minimum) / Double(Self.period)
         guard cpus >= least, cpus <= Double(processors) else {
             throw .usage("--cpus \(cpus): give \(least) to \(processors), the number of processors of this machine")

@@ -8,7 +8,7 @@ import Glibc
 ///                     node-2
 /// ```
 /// A cluster has a group of its own, because systemd cannot switch off limits at the top while a group below has them.
-public struct ProcessorGroups: Hashable, Sendable {
+public struct CPUCgroups: Hashable, Sendable {
     public enum Version: Sendable {
         case one
         case two
@@ -70,24 +70,24 @@ public struct ProcessorGroups: Hashable, Sendable {
     }
 
     /// What the files of a group must say, in the order in which they are written.
-    public func limits(_ quota: ProcessorQuota) -> [(file: String, text: String)] {
+    public func limits(_ quota: CPUQuota) -> [(file: String, text: String)] {
         switch version {
         case .one:
-            [("cpu.cfs_period_us", "\(ProcessorQuota.period)"), ("cpu.cfs_quota_us", "\(quota.microseconds)")]
-        case .two: [("cpu.max", "\(quota.microseconds) \(ProcessorQuota.period)")]
+            [("cpu.cfs_period_us", "\(CPUQuota.period)"), ("cpu.cfs_quota_us", "\(quota.microseconds)")]
+        case .two: [("cpu.max", "\(quota.microseconds) \(CPUQuota.period)")]
         }
     }
 
     // MARK: - This machine
 
     /// `nil` if this machine has no such groups.
-    public static var ofThisMachine: ProcessorGroups? {
+    public static var ofThisMachine: CPUCgroups? {
         let read = { (name: String) in FileStore.read("/proc/self/\(name)") ?? "" }
-        return ProcessorGroups(memberships: read("cgroup"), mounts: read("mountinfo"))
+        return CPUCgroups(memberships: read("cgroup"), mounts: read("mountinfo"))
     }
 
     /// The groups of this machine, ready for limits. If this process cannot use them, the error says why.
-    static func usable() throws(LaunchError) -> ProcessorGroups {
+    static func usable() throws(LaunchError) -> CPUCgroups {
         guard geteuid() == 0 else {
             throw .usage("only root can limit the processors of a node: run the command as root, or leave --cpus out")
         }
@@ -115,7 +115,7 @@ public struct ProcessorGroups: Hashable, Sendable {
     func group(of node: NodeID, in cluster: String) -> String { "\(folder(of: cluster))/node-\(node)" }
 
     /// Makes the group of a node, or changes the limit of an existing one. Returns its path.
-    func limit(_ node: NodeID, of cluster: String, to quota: ProcessorQuota) throws(LaunchError) -> String {
+    func limit(_ node: NodeID, of cluster: String, to quota: CPUQuota) throws(LaunchError) -> String {
         let group = group(of: node, in: cluster)
         try FileStore.makeDirectory(folder(of: cluster))
         try allowLimits(below: folder(of: cluster))
