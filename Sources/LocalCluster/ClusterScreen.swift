@@ -7,7 +7,7 @@ public struct ClusterScreen {
     private static let rows = 23
     private static let nodeRows = 12
 
-    private var rates = AcceptanceRates()
+    private var rates = NodeThroughput()
 
     public init() {}
 

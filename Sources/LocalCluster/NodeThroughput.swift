@@ -1,5 +1,5 @@
 /// How many payments the nodes accept a second, from one look at the cluster to the next.
-public struct AcceptanceRates: Sendable {
+public struct NodeThroughput: Sendable {
     /// What each node had accepted at the last look.
     private var last: (time: UInt64, accepted: [UInt32: UInt64]) = (0, [:])
 
