@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the files that `suanpan generate` writes for Prometheus and Grafana. First promtool reads them, and tries every
+# Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and tries every
 # alarm with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alarm may call. Then
 # this cluster and two others break, and the alarms must notice it. All of it takes about 2 minutes on two cores.
 #
@@ -55,7 +55,7 @@ begin() {
     end_all
     rm -rf "$files" "$work/data"
     "$suanpan" cluster up "$@" --unasked --allow-faults --detach >/dev/null
-    for kind in prometheus alerts grafana; do "$suanpan" generate "$kind" --output "$files"; done
+    for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
     # Prometheus looks every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
     # This also checks alerts.yml, because prometheus.yml names it.
@@ -134,13 +134,13 @@ await_alarms NoLeader NodeSilent
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank answers.
 begin --nodes 2 --shards 2 --replicas 1
-"$suanpan" cluster cut 1 >/dev/null
+"$suanpan" cluster partition 1 >/dev/null
 "$suanpan" load --rate 100 --duration 1s >>"$work/load.log" 2>&1 || true
 "$suanpan" window cut-off >/dev/null
 await_alarms CreditsDelayed WindowNotClosing
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster clock all --ahead 5m >/dev/null
-"$suanpan" submit --debtor 17 --instructing 1 --creditor 2 --amount 1 --ask --answer-time 5s >/dev/null 2>&1 || true
+"$suanpan" pay --debtor 17 --instructing 1 --creditor 2 --amount 1 --ask --answer-time 5s >/dev/null 2>&1 || true
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster disk all --full >/dev/null
 await_alarms LedgerTimeAhead TimeoutsStopped

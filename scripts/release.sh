@@ -39,7 +39,7 @@ done
 # The unit file is the same for every cluster. This one does not belong in the list that `suanpan cluster list` shows.
 export XDG_STATE_HOME=$work/state
 "$suanpan" cluster create --nodes 1 --shards 1 --replicas 1 --participants 0 --dir "$work/cluster" >/dev/null
-"$suanpan" generate systemd --topology "$work/cluster/topology.yaml" --output "$work/systemd"
+"$suanpan" cluster generate systemd --topology "$work/cluster/topology.yaml" --output "$work/systemd"
 mv "$work/systemd/suanpan-node@.service" "$units"
 
 # The program contains the packages and Swift's own libraries.

@@ -92,7 +92,7 @@ extension ClusterStatus {
         }
         var reasons = certificateReasons
         reasons += line(("is stopped", "are stopped"), "restart") { isAway($0, .stopped) }
-        reasons += line(("is paused", "are paused"), "resume") { isAway($0, .paused) }
+        reasons += line(("is paused", "are paused"), "unpause") { isAway($0, .paused) }
         reasons += line(("does not answer", "do not answer"), "restart") { isAway($0, .silent) }
         reasons += line(("is starting", "are starting")) { isAway($0, .starting) }
         reasons += diskReasons

@@ -4,7 +4,7 @@ import Wire
 /// A program of a cluster. Each one runs in a process of its own.
 public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     case node(NodeID)
-    /// `suanpan bank`, which answers the questions to banks.
+    /// `suanpan simulate bank`, which answers the questions to banks.
     case banks
 
     public var description: String {
@@ -44,7 +44,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     private func arguments(in directory: Workspace) -> [String] {
         switch self {
         case .node(let node): ["node", "--config", directory.nodeFile(node)]
-        case .banks: ["bank", "--attached", "--dir", directory.root]
+        case .banks: ["simulate", "bank", "--attached", "--dir", directory.root]
         }
     }
 

@@ -46,7 +46,7 @@ extension Launcher {
     public func restartBanks() throws(LaunchError) {
         let state = try directory.state()
         guard let banks = state.banks, try !directory.isElsewhere() else {
-            throw .usage("this cluster has no banks of its own: 'suanpan bank\(directory.flag)' simulates some")
+            throw .usage("this cluster has no banks of its own: 'suanpan simulate bank\(directory.flag)' simulates some")
         }
         guard !state.running.isEmpty else { throw .notRunning(directory: directory.root) }
         try requireNoStop(in: state)

@@ -166,6 +166,6 @@ extension Alert {
             name: "OtherVersion", severity: .warning,
             condition: "group by (cluster, version) (suanpan_build_info{version!='\(version)'})", lasts: "10m",
             summary: "Some nodes run Suanpan {{ $labels.version }}. These alarms are for \(version).",
-            remedy: "Bring all nodes to one version, delete alerts.yml, and make it again: suanpan generate alerts")
+            remedy: "Bring all nodes to one version, delete alerts.yml, and make it again: suanpan cluster generate alerts")
     }
 }

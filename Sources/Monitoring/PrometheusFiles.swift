@@ -8,7 +8,7 @@ public enum PrometheusFiles {
     /// - Parameter targets: the nodes, in the form of `static_configs`.
     public static func configuration(targets: [JSONObject]) -> String {
         """
-        # Made by 'suanpan generate prometheus'. 'suanpan generate alerts' makes alerts.yml.
+        # Made by 'suanpan cluster generate prometheus'. 'suanpan cluster generate alerts' makes alerts.yml.
         global:
           scrape_interval: 5s
           evaluation_interval: 5s
@@ -44,7 +44,7 @@ public enum PrometheusFiles {
                 """
         }
         return """
-            # Made by 'suanpan generate alerts' for Suanpan \(version). The commands are for the cluster \(cluster).
+            # Made by 'suanpan cluster generate alerts' for Suanpan \(version). The commands are for the cluster \(cluster).
             groups:
               - name: suanpan
                 rules:

@@ -1,4 +1,4 @@
-/// The faults that one node causes in itself, on purpose, for tests. `suanpan cluster cut` and its like write them to
+/// The faults that one node causes in itself, on purpose, for tests. `suanpan cluster partition` and its like write them to
 /// `faults.json` beside the node's `node.yaml`, and then send SIGUSR1. The node reads the file at this signal and at
 /// every start, but only if its `node.yaml` says `allowFaults: true`. Without the file, the node has no faults.
 public struct NodeFaults: Codable, Hashable, Sendable {

@@ -40,7 +40,7 @@ final class BankEngine: ClientDriverOwner {
         signings = try OpenSignings(in: agreements, of: configuration.identities)
         unheard = Set(0..<configuration.identities.count * configuration.topology.shardCount)
         var client = ClientConfiguration()
-        client.name = "suanpan bank"
+        client.name = "suanpan simulate bank"
         driver = try ClientDriver(
             loop: loop, topology: configuration.topology, identities: configuration.identities, configuration: client,
             owner: self)

@@ -17,7 +17,7 @@ struct AuditCommand: ParsableCommand {
         help: "With --journal: a file for the ids of all decisions that are missing, one a line.", completion: .file())
     var lost: String?
     @Option(
-        help: "What 'suanpan subscribe all --from start --json' has printed: each payment must be there once.",
+        help: "What 'suanpan payment subscribe all --from start --json' has printed: each payment must be there once.",
         completion: .file())
     var heard: String?
     @Flag(help: "Print JSON.") var json = false

@@ -19,7 +19,7 @@ struct BankCommand: ParsableCommand {
             'suanpan agreement show' lists.
 
             These banks say yes to everything at once:
-              suanpan bank --latency 0 --reject 0
+              suanpan simulate bank --latency 0 --reject 0
 
             Exit codes: 0 the time of --for is over, 130 interrupted.
             """)

@@ -33,7 +33,7 @@ extension BenchRun {
 
     /// The command for banks that say yes at once.
     private func bank(_ options: String...) -> [String] {
-        ["bank", "--latency", "0", "--reject", "0", "--bookings"] + options
+        ["simulate", "bank", "--latency", "0", "--reject", "0", "--bookings"] + options
     }
 
     /// Call this when the load has ended, and before the cluster is stopped. Nothing happens if no helper runs.
@@ -43,7 +43,7 @@ extension BenchRun {
     }
 }
 
-/// A process beside the load, which this one has started: `suanpan bank`, or `suanpan settle`.
+/// A process beside the load, which this one has started: `suanpan simulate bank`, or `suanpan settle`.
 struct HelperProcess {
     /// The name in the results.
     let name: String

@@ -10,7 +10,7 @@ struct ClusterCommand: ParsableCommand {
         commandName: "cluster", abstract: "Start, watch, break and end a local cluster of real processes.",
         subcommands: [
             ClusterUp.self, ClusterCreate.self, ClusterList.self, ClusterStatusCommand.self, ClusterLogs.self,
-            ClusterRestart.self, ClusterRejoin.self, ClusterRecover.self, ClusterCertificates.self,
+            ClusterRestart.self, ClusterRejoin.self, ClusterRecover.self, ClusterCertificates.self, GenerateCommand.self,
             ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
@@ -118,7 +118,7 @@ struct ClusterPause: ParsableCommand {
 }
 
 struct ClusterResume: ParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "resume", abstract: "Wake paused nodes (SIGCONT).")
+    static let configuration = CommandConfiguration(commandName: "unpause", abstract: "Wake paused nodes (SIGCONT).")
     @OptionGroup var options: TargetOptions
 
     func run() throws { try options.signal("resumed") { try $0.resume($1) } }

@@ -47,7 +47,7 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "Where the ports begin: with 7400, node 3 has 7403 and 7413 (default: a free block).")
     var ports: UInt16?
     @Flag(help: "No simulated banks, and no payment has to ask a bank.") var unasked = false
-    @Flag(help: "The nodes take faults of links, disks and clocks (see 'cluster cut').") var allowFaults = false
+    @Flag(help: "The nodes take faults of links, disks and clocks (see 'cluster partition').") var allowFaults = false
     @Option(help: "trace, debug, info, notice, warning, error or critical.", completion: .list(NodeFile.logLevels))
     var logLevel: String?
 

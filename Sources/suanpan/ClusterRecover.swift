@@ -82,7 +82,7 @@ struct ClusterRecover: ParsableCommand {
         if !lossy.isEmpty {
             tell(
                 "subscribers must begin again with a cursor from before the loss: "
-                    + "'suanpan subscribe N --from start\(flag)'")
+                    + "'suanpan payment subscribe N --from start\(flag)'")
         }
         if !waiting.isEmpty { tell("voting again: \(waiting.map(\.replica.node).named)") }
     }
@@ -161,7 +161,7 @@ struct ClusterRecover: ParsableCommand {
     /// Watches the cluster until every group has a leader, or the time is over. Then `leaderless` contains only the
     /// groups that had no leader during the whole time.
     private func standstill(_ client: SuanpanClient) throws -> StatusPoll {
-        let timeout = Deadline(seconds: Self.standstillSeconds)
+        let maximumWait = Deadline(seconds: Self.standstillSeconds)
         // A node that has just lost the others still leads for a moment. Such a leader must not count.
         Deadline.pause(milliseconds: Int((Limits.electionTimeoutMaximum * 2).milliseconds))
         var waiting = Set(client.topology.placements.map(\.shard))
@@ -169,7 +169,7 @@ struct ClusterRecover: ParsableCommand {
             var survey = StatusPoll(client, try nodes(of: client.topology))
             waiting.formIntersection(survey.leaderless)
             survey.leaderless = waiting.sorted()
-            if waiting.isEmpty || timeout.hasPassed { return survey }
+            if waiting.isEmpty || maximumWait.hasPassed { return survey }
             if Interrupts.count > 0 { throw LaunchError.interrupted }
             Deadline.pause(milliseconds: 200)
         }
@@ -195,7 +195,7 @@ struct ClusterRecover: ParsableCommand {
         }
         if let silent = survey.silent.first {
             throw LaunchError.failed(
-                "node \(silent) runs and does not answer: 'suanpan cluster resume \(silent)\(flag)' wakes a paused "
+                "node \(silent) runs and does not answer: 'suanpan cluster unpause \(silent)\(flag)' wakes a paused "
                     + "node, 'suanpan cluster restart \(silent)\(flag)' starts it again. Nothing was changed")
         }
         let stopped = try stoppedWithData(launcher)

@@ -15,6 +15,8 @@ enum CommandNames {
             let commands = command.subcommands.map { $0.configuration }
             guard !commands.isEmpty, !word.hasPrefix("-") else { return }
             guard let next = commands.first(where: { $0.name == word }) else {
+                // An id is an argument of the default subcommand, as in 'suanpan payment 17-1-20261123-42'.
+                if command.defaultSubcommand != nil, word.first?.isNumber == true { return }
                 throw FlagError("unknown command '\(word)' of '\(path)'\(advice(word, commands))")
             }
             command = next

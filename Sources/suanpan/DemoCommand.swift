@@ -7,7 +7,7 @@ import LocalCluster
 /// `make demo`: starts a cluster in three cities, breaks it under load, and audits the result. Takes about a minute.
 struct DemoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "demo", abstract: "What `make demo` runs.", shouldDisplay: false)
+        commandName: "demo", abstract: "Start a cluster, load it, kill a node and audit the ledger.")
 
     @Option(help: "Where the cluster is made.", completion: .directory) var dir = ".build/demo"
     @Option(help: "Payments a second to offer.") var rate = 40_000
@@ -61,7 +61,7 @@ struct DemoCommand: ParsableCommand {
                   .build/release/suanpan cluster kill site:Beijing      # a whole city
                   .build/release/suanpan cluster status
                   .build/release/suanpan cluster restart all
-                  .build/release/suanpan position \(cluster.population.instructing[0].participant)
+                  .build/release/suanpan participants position \(cluster.population.instructing[0].participant)
                   .build/release/suanpan cluster down
                 """)
             if verdict != ExitStatus.ok { throw ExitCode(verdict) }

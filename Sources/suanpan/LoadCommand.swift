@@ -45,7 +45,7 @@ struct LoadCommand: ParsableCommand {
     @Option(
         help: """
             Which payments ask the debtor's bank: mix (those that --mix says), always or never. If the cluster has no \
-            simulated banks, first start 'suanpan bank'.
+            simulated banks, first start 'suanpan simulate bank'.
             """,
         completion: .list(LoadAuthorisations.allCases.map(\.rawValue)))
     var ask = "mix"
@@ -174,7 +174,7 @@ enum LoadSetup {
         Terminal.note("mix: clearing, because this cluster has simulated banks. They reject some payments")
         if !banks.isRunning {
             Terminal.note(
-                "these banks are stopped. Unless you run 'suanpan bank', start them: "
+                "these banks are stopped. Unless you run 'suanpan simulate bank', start them: "
                     + "suanpan cluster restart banks\(directory.flag)")
         }
         return .clearing

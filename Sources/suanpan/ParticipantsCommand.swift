@@ -12,7 +12,7 @@ struct ParticipantsCommand: ParsableCommand {
         commandName: "participants", abstract: "The directory of participants, permissions and merchants.",
         subcommands: [
             ParticipantsImport.self, ParticipantsList.self, ParticipantsSet.self, ParticipantsFund.self,
-            ParticipantsWithdraw.self, ParticipantsReservations.self,
+            ParticipantsWithdraw.self, ParticipantsReservations.self, PositionCommand.self,
         ])
 }
 

@@ -61,7 +61,7 @@ enum PaymentText {
     static func advice(
         _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
     ) -> [String] {
-        let command = "suanpan transaction \(id)"
+        let command = "suanpan payment \(id)"
         let lookUp = "look up the outcome with '\(command)\(directory.flag)'"
         let doNotPay = "\(lookUp), and do not pay in another way until there is an answer"
         switch result {
@@ -116,7 +116,7 @@ enum PaymentText {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
         let next = outcome.advice(
-            on: id, resuming: "suanpan resume \(id)\(agreement)\(directory.flag)",
+            on: id, resuming: "suanpan payment resume \(id)\(agreement)\(directory.flag)",
             until: resumable(id, outcome, in: directory))
         return [cause, next].compactMap { $0 }
     }

@@ -16,14 +16,24 @@ struct Suanpan: ParsableCommand {
             130 interrupted.
             """,
         version: "0.1.0",
-        subcommands: [
-            ClusterCommand.self, ConsoleCommand.self, NodeCommand.self, ParticipantsCommand.self, CalendarCommand.self,
-            LoadCommand.self, BankCommand.self, SubmitCommand.self, TransactionCommand.self, PositionCommand.self,
-            CodeCommand.self, SubscribeCommand.self, WindowCommand.self, SettleCommand.self, CentralBankCommand.self,
-            RefundCommand.self, ResumeCommand.self, StatisticsCommand.self, AgreementCommand.self,
-            ExchangeCommand.self, ExchangeProviderCommand.self,
-            StatementCommand.self, ReconcileCommand.self, AuditCommand.self, ChaosCommand.self, BenchCommand.self,
-            PlanCommand.self, ReportCommand.self, GenerateCommand.self, DemoCommand.self,
+        subcommands: [DemoCommand.self],
+        groupedSubcommands: [
+            CommandGroup(name: "Cluster", subcommands: [ClusterCommand.self, NodeCommand.self, ConsoleCommand.self]),
+            CommandGroup(
+                name: "Payment",
+                subcommands: [
+                    SubmitCommand.self, PaymentCommand.self, CodeCommand.self, AgreementCommand.self,
+                    ExchangeCommand.self, ParticipantsCommand.self,
+                ]),
+            CommandGroup(
+                name: "Settlement", subcommands: [WindowCommand.self, SettleCommand.self, CalendarCommand.self]),
+            CommandGroup(
+                name: "Testing",
+                subcommands: [
+                    LoadCommand.self, ChaosCommand.self, BenchCommand.self, PlanCommand.self, AuditCommand.self,
+                    ReportCommand.self,
+                ]),
+            CommandGroup(name: "Simulator", subcommands: [SimulateCommand.self]),
         ])
 }
 

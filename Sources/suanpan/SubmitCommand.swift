@@ -11,19 +11,19 @@ import Workload
 struct SubmitCommand: ParsableCommand {
     private static let example = """
         In a new cluster, this pays 52.00 from bank 17 to institution 2:
-          suanpan submit --debtor 17 --instructing 1 --creditor 2 --amount 5200
+          suanpan pay --debtor 17 --instructing 1 --creditor 2 --amount 5200
         """
     static let configuration = CommandConfiguration(
-        commandName: "submit", abstract: "Submit one payment, and show its outcome.",
+        commandName: "pay", abstract: "Submit one payment, and show its outcome.",
         usage: """
-            suanpan submit --debtor N --instructing N --creditor N --amount N
-            suanpan submit --id ID --creditor N --amount N
+            suanpan pay --debtor N --instructing N --creditor N --amount N
+            suanpan pay --id ID --creditor N --amount N
             """,
         discussion: """
             \(example)
 
             With --ask --wait 5s as well, the payment asks bank 17 first, and the command waits for the outcome. A \
-            simulated bank answers. If the cluster has none, 'suanpan bank' starts some.
+            simulated bank answers. If the cluster has none, 'suanpan simulate bank' starts some.
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown, or nobody has answered yet. The same --id again \
             gets the same answer. If the cluster cannot decide a payment with --id now, the exit code is 2, because \
@@ -64,7 +64,7 @@ struct SubmitCommand: ParsableCommand {
         let kind = try checkedKind()
         try checkNumbers()
         let question = try question()
-        let timeout = try wait.map { try parseWait($0) } ?? 0
+        let maximumWait = try wait.map { try parseWait($0) } ?? 0
         guard let debtor = given?.debtor ?? self.debtor.map({ ParticipantID($0) }),
             let instructing = given?.instructing ?? self.instructing.map({ ParticipantID($0) }),
             let creditor = self.creditor, let amount = self.amount
@@ -79,7 +79,7 @@ struct SubmitCommand: ParsableCommand {
         payment.timeoutOrReason = question.time
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
         if given == nil { Terminal.note("\(id)  wants to pay \(amount) to participant \(creditor)") }
-        let result = try client.pay(payment, timeout: timeout)
+        let result = try client.pay(payment, maximumWait: maximumWait)
         try PaymentText.tell(id, result, isRepeated: given != nil, json: json, in: directory)
     }
 
@@ -193,17 +193,17 @@ extension SuanpanClient {
     /// Submits a payment. If it asks somebody, waits for the answer.
     ///
     /// - Parameters:
-    ///   - timeout: how many seconds to wait. After that the payment is still `reserved`.
+    ///   - maximumWait: how many seconds to wait. After that the payment is still `reserved`.
     ///   - hint: what Ctrl-C does meanwhile.
     func pay(
-        _ payment: Instruction, timeout: Double = 0, hint: String = "Ctrl-C ends the wait, not the payment"
+        _ payment: Instruction, maximumWait: Double = 0, hint: String = "Ctrl-C ends the wait, not the payment"
     ) throws -> RecordResult {
         let result = try submit([payment])[0].result
         guard case .decided(let decision) = result, decision.outcome == .reserved, let asked = payment.authoriser else {
             return result
         }
-        Terminal.note("\(payment.id)  waits for the answer of participant \(asked)" + (timeout > 0 ? "; \(hint)" : ""))
-        return outcome(of: payment.id, within: timeout).map { RecordResult.decided($0) } ?? result
+        Terminal.note("\(payment.id)  waits for the answer of participant \(asked)" + (maximumWait > 0 ? "; \(hint)" : ""))
+        return outcome(of: payment.id, within: maximumWait).map { RecordResult.decided($0) } ?? result
     }
 
     /// Asks again and again, until the payment has a final outcome. `nil` = it still had none when the time was over.
@@ -247,7 +247,7 @@ func payOnce(
     let result = try send()
     switch result {
     case .conflict:
-        throw LaunchError.failed("\(conflict): 'suanpan transaction \(id)\(directory.flag)' says what became of it")
+        throw LaunchError.failed("\(conflict): 'suanpan payment \(id)\(directory.flag)' says what became of it")
     case .unknown:
         Terminal.note("no answer in time: type the command again with --id \(id), and nobody is paid twice")
     default: break
@@ -257,9 +257,9 @@ func payOnce(
 
 struct TransactionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "transaction", abstract: "What became of one id, and what the payer can do next.",
+        commandName: "show", abstract: "What became of one id, and what the payer can do next.",
         discussion: """
-            When the window is closed, 'suanpan statement' also has the amount and the creditor.
+            When the window is closed, 'suanpan window statement' also has the amount and the creditor.
 
             Exit codes: 0 accepted, 1 rejected, voided or not found, 2 unknown, or nobody has answered yet.
             """)

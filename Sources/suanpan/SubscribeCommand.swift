@@ -49,7 +49,7 @@ struct SubscribeCommand: ParsableCommand {
             Deadline.pause(milliseconds: 50)
         }
         let options = (questions ? " --questions" : "") + directory.flag
-        Terminal.note("To continue: suanpan subscribe \(participant) --from \(page.end())\(options)")
+        Terminal.note("To continue: suanpan payment subscribe \(participant) --from \(page.end())\(options)")
         // A reader such as `less` may not take the last lines. The second Ctrl-C does not wait for it.
         while page.isWriting {
             if Interrupts.count > 1 { _exit(ExitStatus.interrupted) }
@@ -70,12 +70,12 @@ struct SubscribeCommand: ParsableCommand {
         guard let from else { return FeedCursor(topology, from: Subscribe.now) }
         if from == "start" { return FeedCursor(topology, from: .zero) }
         guard let cursor = FeedCursor(from) else {
-            throw FlagError("--from '\(from)': give 'start', or the cursor that 'suanpan subscribe' has shown")
+            throw FlagError("--from '\(from)': give 'start', or the cursor that 'suanpan payment subscribe' has shown")
         }
         guard cursor.shardCount == topology.shardCount else {
             throw FlagError(
                 "--from '\(from)': a cursor of this cluster has a number for each shard (\(topology.shardCount)), and "
-                    + "this one has \(cursor.shardCount). Give the whole cursor that 'suanpan subscribe' has shown")
+                    + "this one has \(cursor.shardCount). Give the whole cursor that 'suanpan payment subscribe' has shown")
         }
         return cursor
     }

@@ -35,7 +35,7 @@ struct NotificationTests {
         #expect(report.told == UInt64(heard.count) && report.told > report.payments * 2 && report.untold == 0)
     }
 
-    /// `suanpan subscribe` prints more about each payment.
+    /// `suanpan payment subscribe` prints more about each payment.
     @Test func aRegulatorHearsForEverybody() {
         let more = ", \"isoReason\": null, \"kind\": \"payout\", \"amount\": 5}"
         let heard = decided.map { $0.replacing("}", with: more) }

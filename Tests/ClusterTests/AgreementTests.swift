@@ -24,7 +24,7 @@ extension RealProcesses {
 
         func submit(_ amount: Int, by number: Int) throws -> Outcome {
             try cluster.run(
-                "submit", "--debtor", "17", "--instructing", "1", "--creditor", "1", "--amount", "\(amount)",
+                "pay", "--debtor", "17", "--instructing", "1", "--creditor", "1", "--amount", "\(amount)",
                 "--agreement", "\(number)", "--ask", "--wait", "20s", "--json")
         }
         func debit(_ amount: Int, by number: Int) throws -> String? {
@@ -53,13 +53,13 @@ extension RealProcesses {
 
         // The payer signs again, with another account, and the purchase goes on.
         let failed = try #require(try submit(700, by: number).json["id"] as? String)
-        let advice = try cluster.run("transaction", failed).out
-        #expect(advice.contains("'suanpan resume \(failed) --agreement NUMBER"), "\(advice)")
+        let advice = try cluster.run("payment", failed).out
+        #expect(advice.contains("'suanpan payment resume \(failed) --agreement NUMBER"), "\(advice)")
         let sign = ["agreement", "sign", "--debtor", "17", "--instructing", "1", "--account", "42", "--json"]
         let late = try cluster.run(sign + ["--until", "20201231"])
         #expect(late.code == 64 && late.error.contains("--until 20201231: this day is over"), "\(late)")
         let second = try #require(try cluster.mustRun(sign).json["agreement"] as? Int)
-        let resume = ["resume", failed, "--wait", "20s", "--json", "--agreement", "\(second)"]
+        let resume = ["payment", "resume", failed, "--wait", "20s", "--json", "--agreement", "\(second)"]
         #expect(try cluster.run(resume).json["outcome"] as? String == "agreementMissing")
         #expect(try cluster.run(resume + ["--from", "17:42"]).json["outcome"] as? String == "accepted")
         try cluster.expectValidAudit()

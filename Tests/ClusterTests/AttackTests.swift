@@ -253,7 +253,7 @@ extension TimedProcesses {
             for number in 1...4 { try probe.send(batch(UInt64(place * 4 + number), amount: 2)) }
         }
         let asked = Date()
-        #expect(try cluster.run("transaction", "\(honest.id)").code == 0)
+        #expect(try cluster.run("payment", "\(honest.id)").code == 0)
         print("a query beside them takes", Date().timeIntervalSince(asked), "s")
         #expect(Date().timeIntervalSince(asked) < 2)
         try eventually("all comparisons have begun") {

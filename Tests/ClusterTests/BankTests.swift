@@ -41,7 +41,7 @@ extension RealProcesses {
             "participants", "import", cluster.file("m.csv", header + "1,17,payments,9000,9000,16000\n"),
         ])
         let outcomes = try zip(UInt64(1)..., ["--ask", "--ask-creditor", "--ask-creditor", "--ask-creditor"]).map {
-            let options = ["submit", "--json", $1, "--answer-time", "10m"]
+            let options = ["pay", "--json", $1, "--answer-time", "10m"]
             return try cluster.run(options + Payment(sequence: $0).arguments).json["outcome"] as? String
         }
         #expect(outcomes == ["reserved", "reserved", "reserved", "permissionLimitExceeded"])
@@ -49,7 +49,7 @@ extension RealProcesses {
         #expect(listed.error.contains("3 payments reserved, 15600 in all"), "\(listed)")
         let cancelled = try cluster.mustRun(["participants", "reservations", "17", "--instructing", "1", "--cancel"])
         #expect(cancelled.error.contains("2 payments cancelled, 10400 in all"), "\(cancelled)")
-        #expect(try cluster.mustRun(["position", "17", "--json"]).json["reserved"] as? Int == 5_200)
+        #expect(try cluster.mustRun(["participants", "position", "17", "--json"]).json["reserved"] as? Int == 5_200)
         try cluster.expectValidAudit()
     }
 
@@ -57,11 +57,11 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         func submit(_ payment: Payment, _ options: String...) throws -> Outcome {
-            try cluster.run(["submit", "--json"] + payment.arguments + options)
+            try cluster.run(["pay", "--json"] + payment.arguments + options)
         }
-        func story(_ payment: Payment) throws -> Outcome { try cluster.run("transaction", "\(payment.id)") }
+        func story(_ payment: Payment) throws -> Outcome { try cluster.run("payment", "\(payment.id)") }
 
-        let subscriber = try cluster.start("subscribe", "17", "--from", "start", "--questions")
+        let subscriber = try cluster.start("payment", "subscribe", "17", "--from", "start", "--questions")
         #expect(try submit(Payment(sequence: 1, creditor: 2)).code == 0)
         try eventually("the subscriber hears of payments") { subscriber.out.contains("accepted\n") }
 
@@ -107,7 +107,7 @@ extension RealProcesses {
 extension LocalCluster {
     /// Starts simulated banks, and waits until they miss no question.
     func startBanks(_ options: String...) throws -> Child {
-        let bank = try start(["bank"] + options)
+        let bank = try start(["simulate", "bank"] + options)
         try eventually("the banks hear all questions") {
             guard bank.isRunning else { throw Failure("\(try bank.wait())") }
             return bank.error.contains("participants answer questions now")

@@ -37,7 +37,7 @@ extension TimedProcesses {
         let old = try cluster.onlyAuthority()
         try cluster.awaitPreferredLeaders()
         let terms = try cluster.status().shards.map(\.term)
-        let subscriber = try cluster.start("subscribe", "17", "--from", "start")
+        let subscriber = try cluster.start("payment", "subscribe", "17", "--from", "start")
         let load = try Load(cluster, rate: 1_000, seconds: 300)
         try load.awaitMore()
 

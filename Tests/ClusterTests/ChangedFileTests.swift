@@ -16,7 +16,7 @@ extension RealProcesses {
             let refused = try cluster.run(arguments)
             #expect(refused.code == 78 && refused.error.contains("'pins'"), "\(refused)")
         }
-        for command in [["submit"] + payment.arguments, ["position", "17"], ["audit"]] { try expectRefusal(command) }
+        for command in [["pay"] + payment.arguments, ["participants", "position", "17"], ["audit"]] { try expectRefusal(command) }
         try cluster.down()
         try expectRefusal(["cluster", "up", "--detach"])
         #expect(cluster.processes.isEmpty)
@@ -60,7 +60,7 @@ extension RealProcesses {
             }
         }
         try FileManager.default.removeItem(atPath: "\(cluster.path)/\(name)")
-        try expectRefusal("is missing", of: ["central-bank"], ["participants", "withdraw", "17", "100"])
+        try expectRefusal("is missing", of: ["simulate", "central-bank"], ["participants", "withdraw", "17", "100"])
         try cluster.put(name, newest.replacing(cluster.clusterID, with: String(repeating: "0", count: 32)))
         try expectRefusal("belongs to cluster", of: fund)
         try cluster.put(name, older)

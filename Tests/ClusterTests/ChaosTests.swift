@@ -95,8 +95,8 @@ extension RealProcesses {
             let outcome = try place.launch([LocalCluster.binary(), "chaos"] + arguments).wait()
             #expect(outcome.code == code && outcome.error.contains(says), "\(outcome)")
         }
-        let plan = try place.launch([LocalCluster.binary(), "chaos", "plan", "--seed", "7"]).wait()
-        let again = try place.launch([LocalCluster.binary(), "chaos", "plan", "--seed", "7"]).wait()
+        let plan = try place.launch([LocalCluster.binary(), "chaos", "preview", "--seed", "7"]).wait()
+        let again = try place.launch([LocalCluster.binary(), "chaos", "preview", "--seed", "7"]).wait()
         #expect(plan.code == 0 && plan.out.contains("faults:") && plan.out == again.out, "\(plan)")
     }
 }

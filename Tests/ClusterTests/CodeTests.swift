@@ -23,35 +23,35 @@ extension RealProcesses {
         // A payer scans the code of a merchant. The name is nowhere in the code.
         let drawing = "\(cluster.root)/code.svg"
         let made = try cluster.mustRun([
-            "code", "make", "--merchant", "5001", "--amount", "1999", "--bill", "42", "--svg", drawing, "--json",
+            "qr", "make", "--merchant", "5001", "--amount", "1999", "--bill", "42", "--svg", drawing, "--json",
         ])
         let code = try #require(made.json["code"] as? String)
         #expect(FileManager.default.fileExists(atPath: drawing))
-        let read = try cluster.run("code", "read", code, "--json")
+        let read = try cluster.run("qr", "read", code, "--json")
         #expect(read.json["name"] as? String == #"Li "Nan", Tea"# && read.json["amount"] as? Int == 1_999, "\(read)")
-        #expect(try cluster.mustRun(["code", "read", code]).out.contains("  19.99 CNY\n"))
-        let paid = try cluster.run("code", "pay", code, "--from", "17:9001", "--json")
+        #expect(try cluster.mustRun(["qr", "read", code]).out.contains("  19.99 CNY\n"))
+        let paid = try cluster.run("qr", "pay", code, "--from", "17:9001", "--json")
         #expect(paid.code == 0 && paid.json["outcome"] as? String == "accepted", "\(paid)")
         #expect(paid.error.contains(#"19.99 CNY to Li "Nan", Tea, 杭州"#), "\(paid)")
         #expect(try cluster.position(of: 17) == (1_999, 0))
         try eventually("the acquirer has the money") { try cluster.position(of: 2) == (0, 1_999) }
         // The code is for one purchase, so a payer pays once with it. Only the shop knows that others have paid too.
-        let again = try cluster.run("code", "pay", code, "--from", "17:9001", "--json")
+        let again = try cluster.run("qr", "pay", code, "--from", "17:9001", "--json")
         #expect(again.code == 0 && again.json["answer"] as? String == "duplicate", "\(again)")
         #expect(try cluster.position(of: 17) == (1_999, 0))
-        let stranger = try cluster.run("code", "pay", code, "--from", "17:9002", "--json")
+        let stranger = try cluster.run("qr", "pay", code, "--from", "17:9002", "--json")
         #expect(stranger.code == 0 && stranger.json["answer"] as? String == "decided", "\(stranger)")
-        let other = try cluster.run("code", "pay", code, "--from", "17:9001", "--amount", "5")
+        let other = try cluster.run("qr", "pay", code, "--from", "17:9001", "--amount", "5")
         #expect(other.code == 64 && other.error.contains("the code says 1999"), "\(other)")
 
         // The payer has not seen the answer, and types the command again, but with another account.
         let first = try #require(paid.json["id"] as? String)
-        let mistaken = try cluster.run("code", "pay", code, "--from", "17:9002", "--id", first)
+        let mistaken = try cluster.run("qr", "pay", code, "--from", "17:9002", "--id", first)
         #expect(mistaken.code == 64 && mistaken.error.contains("belongs to another code or account"), "\(mistaken)")
         // Without a bill, a code is for many purchases. Only --id says that this is the same one.
-        let poster = try cluster.mustRun(["code", "make", "--merchant", "5001", "--json"])
+        let poster = try cluster.mustRun(["qr", "make", "--merchant", "5001", "--json"])
         let open = try #require(poster.json["code"] as? String)
-        let buy = ["code", "pay", open, "--from", "17:9001", "--json"]
+        let buy = ["qr", "pay", open, "--from", "17:9001", "--json"]
         let tea = try cluster.run(buy + ["--amount", "300"])
         let id = try #require(tea.json["id"] as? String)
         #expect(tea.code == 0 && tea.error.contains("\(id)  wants to pay 3.00 CNY"), "\(tea)")
@@ -62,9 +62,9 @@ extension RealProcesses {
         #expect(try cluster.position(of: 17) == (2 * 1_999 + 300, 0))
 
         // A merchant scans the code of a payer: twice by mistake, and then another merchant.
-        let shown = try cluster.mustRun(["code", "make", "--payer", "18:7", "--wallet", "2", "--json"])
+        let shown = try cluster.mustRun(["qr", "make", "--payer", "18:7", "--wallet", "2", "--json"])
         let payer = try #require(shown.json["code"] as? String)
-        let pay = ["code", "pay", payer, "--merchant", "5001", "--json", "--amount"]
+        let pay = ["qr", "pay", payer, "--merchant", "5001", "--json", "--amount"]
         #expect(try cluster.run(pay + ["500"]).json["answer"] as? String == "decided")
         let twice = try cluster.run(pay + ["500"])
         #expect(twice.code == 0 && twice.json["answer"] as? String == "duplicate", "\(twice)")
@@ -74,23 +74,23 @@ extension RealProcesses {
 
         // Somebody else makes a code. Its digits are right, but no wallet has issued it.
         let forged = try cluster.run(
-            "code", "pay", "251000000000000000000009", "--merchant", "5001", "--amount", "500")
+            "qr", "pay", "251000000000000000000009", "--merchant", "5001", "--amount", "500")
         #expect(forged.code == 1 && forged.error.contains("have not issued this code"), "\(forged)")
         // The minute of a code is over. The wallet's memory has the latest time, in milliseconds after midnight.
-        let second = try cluster.mustRun(["code", "make", "--payer", "18:7", "--wallet", "2", "--json"])
+        let second = try cluster.mustRun(["qr", "make", "--payer", "18:7", "--wallet", "2", "--json"])
         let old = try #require(second.json["code"] as? String)
         #expect(old.count == 24 && old != payer)
         let parts = cluster.text("codes/\(old)").split(separator: " ")
         try "\(parts[0]) \(parts[1]) 1".write(toFile: "\(cluster.path)/codes/\(old)", atomically: true, encoding: .utf8)
-        let late = try cluster.run("code", "pay", old, "--merchant", "5001", "--amount", "500")
+        let late = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "500")
         #expect(late.code == 1 && late.error.contains("this code is too old"), "\(late)")
         try "18-2-20200101-1 7 1".write(toFile: "\(cluster.path)/codes/\(old)", atomically: true, encoding: .utf8)
-        let ofAnotherDay = try cluster.run("code", "pay", old, "--merchant", "5001", "--amount", "500")
+        let ofAnotherDay = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "500")
         #expect(ofAnotherDay.code != 0 && ofAnotherDay.error.contains("this code is too old"), "\(ofAnotherDay)")
         #expect(try cluster.position(of: 18) == (500, 0))
 
         for (merchant, says) in [("5002", "is suspended"), ("5003", "there is no merchant 5003")] {
-            let refused = try cluster.run("code", "pay", payer, "--merchant", merchant, "--amount", "500")
+            let refused = try cluster.run("qr", "pay", payer, "--merchant", merchant, "--amount", "500")
             #expect(refused.code == 1 && refused.error.contains(says), "\(refused)")
         }
         try cluster.expectValidAudit()
@@ -105,12 +105,12 @@ extension RealProcesses {
             5802CN5914BEST TRANSPORT6007BEIJING64200002ZH0104最佳运输0202北京540523.7253031565502016233030412340603***0708A6\
             0086670902ME91320016A0112233449988770708123456786304A13A
             """
-        let read = try cluster.mustRun(["code", "read", code])
+        let read = try cluster.mustRun(["qr", "read", code])
         for text in ["BEST TRANSPORT\n", "BEIJING\n", "  23.72 CNY\n", "D15600000000, D15600000001\n"] {
             #expect(read.out.contains(text), "\(read)")
         }
         #expect(read.error.contains("for other wallets"), "\(read)")
-        let paid = try cluster.run("code", "pay", code, "--from", "17:9001")
+        let paid = try cluster.run("qr", "pay", code, "--from", "17:9001")
         #expect(paid.code == 1 && paid.error.contains("for other wallets") && paid.out.isEmpty, "\(paid)")
     }
 
@@ -129,7 +129,7 @@ extension RealProcesses {
     func aCodeThatCannotBe(arguments: [String], code: Int32, says: String) throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }
-        let outcome = try cluster.run(["code"] + arguments + ["--json"])
+        let outcome = try cluster.run(["qr"] + arguments + ["--json"])
         #expect(outcome.code == code && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
     }
 }

@@ -23,7 +23,7 @@ struct CommandTests {
         (["cluster", "help"], "unknown command 'help' of 'suanpan cluster': choose one of up, create, "),
         // The argument parser knows similar options by itself.
         (["cluster", "up", "--nodse", "3"], "Did you mean '--nodes'?"),
-        (["submit", "--amont", "5200"], "Did you mean '--amount'?"),
+        (["pay", "--amont", "5200"], "Did you mean '--amount'?"),
     ])
     func aMistypedCommand(arguments: [String], says: String) throws {
         let outcome = try run(arguments)
@@ -76,17 +76,17 @@ struct CommandTests {
     /// Whatever shows data takes `--json` as a flag, and its errors never reach the JSON.
     @Test(arguments: [
         ["cluster", "status"], ["cluster", "recover"], ["cluster", "faults"], ["cluster", "certificates"],
-        ["participants", "list"], ["calendar"], ["load"], ["audit"], ["bank"], ["transaction", "17-1-20261123-1"],
-        ["position", "17"], ["subscribe", "17"], ["refund", "17-1-20261123-1"], ["resume", "17-1-20261123-1"],
-        ["statistics", "guidance"],
-        ["window"], ["window", "show", "1"], ["window", "positions", "1"], ["settle"], ["central-bank"],
-        ["statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
+        ["participants", "list"], ["calendar"], ["load"], ["audit"], ["simulate", "bank"], ["payment", "17-1-20261123-1"],
+        ["participants", "position", "17"], ["payment", "subscribe", "17"], ["payment", "refund", "17-1-20261123-1"], ["payment", "resume", "17-1-20261123-1"],
+        ["payment", "statistics"],
+        ["window"], ["window", "show", "1"], ["window", "positions", "1"], ["settle"], ["simulate", "central-bank"],
+        ["window", "statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
         ["agreement", "sign", "--debtor", "17", "--instructing", "1"], ["exchange", "list"],
         [
             "exchange", "pay", "--debtor", "17", "--instructing", "1", "--price", "5", "--creditor", "33", "--amount",
             "1",
         ],
-        ["submit", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "5200"],
+        ["pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "5200"],
     ])
     func errorsAreNoJSON(arguments: [String]) throws {
         let outcome = try run(arguments + ["--json", "--dir", "/no/such/cluster"])
@@ -94,10 +94,10 @@ struct CommandTests {
     }
 
     @Test func aPaymentShowsWhatItNeeds() throws {
-        let outcome = try run(["submit"])
+        let outcome = try run(["pay"])
         #expect(outcome.code == 64 && outcome.out.isEmpty, "\(outcome)")
         #expect(outcome.error.contains("missing: --debtor, --instructing, --creditor, --amount\n"), "\(outcome)")
-        let example = "suanpan submit --debtor 17 --instructing 1 --creditor 2 --amount 5200"
+        let example = "suanpan pay --debtor 17 --instructing 1 --creditor 2 --amount 5200"
         #expect(outcome.error.contains("  \(example)\n"), "\(outcome)")
     }
 
@@ -113,17 +113,17 @@ struct CommandTests {
         (["--ask", "--wait", "soon"], "--wait 'soon': give a time"),
     ])
     func aPaymentThatCannotBe(arguments: [String], says: String) throws {
-        let outcome = try run(["submit"] + arguments)
+        let outcome = try run(["pay"] + arguments)
         #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
     }
 
     @Test(arguments: [
-        (["refund", "17"], "'17' is no transaction id"),
-        (["refund", "17-1-20261123-1", "--id", "2"], "'2' is no transaction id"),
-        (["refund", "17-1-20261123-1", "--amount", "0"], "--amount 0: give 1 to"),
-        (["refund", "17-1-20261123-1", "--payee", "2"], "give --payee and --paid together"),
-        (["resume", "17-1-20261123-1", "--from", "18"], "--from '18': give BANK:ACCOUNT"),
-        (["resume", "17-1-20261123-1", "--wait", "soon"], "--wait 'soon': give a time"),
+        (["payment", "refund", "17"], "'17' is no transaction id"),
+        (["payment", "refund", "17-1-20261123-1", "--id", "2"], "'2' is no transaction id"),
+        (["payment", "refund", "17-1-20261123-1", "--amount", "0"], "--amount 0: give 1 to"),
+        (["payment", "refund", "17-1-20261123-1", "--payee", "2"], "give --payee and --paid together"),
+        (["payment", "resume", "17-1-20261123-1", "--from", "18"], "--from '18': give BANK:ACCOUNT"),
+        (["payment", "resume", "17-1-20261123-1", "--wait", "soon"], "--wait 'soon': give a time"),
         (["load", "--resume", "2"], "--resume '2': give a share"),
         (["load", "--resume", "0.5:luck"], "The kinds of guidance are fund, "),
         (["load", "--resume", "0.5:fund:soon"], "--resume '0.5:fund:soon'"),
@@ -139,7 +139,7 @@ struct CommandTests {
         (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--until", "soon"], "--until 'soon': give"),
         (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--wait", "soon"], "--wait 'soon': give"),
         (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--id", "2"], "'2' is no transaction id"),
-        (["submit", "--kind", "payout", "--agreement", "5"], "--agreement goes with --kind agreementDebit"),
+        (["pay", "--kind", "payout", "--agreement", "5"], "--agreement goes with --kind agreementDebit"),
         (["load", "--signing", "fast"], "--signing 'fast': classic or one-step"),
         (["load", "--signing", "one-step", "--leaving", "0.1"], "--leaving goes with --signing classic"),
         (["load", "--signing", "classic", "--leaving", "5"], "--leaving 5.0: a share is"),
@@ -194,7 +194,7 @@ struct CommandTests {
     @Test(arguments: [
         (["clu"], ["cluster"]), (["cluster", "kill", "a"], ["all"]), (["cluster", "cert"], ["certificates"]),
         (["cluster", "up", "--log-level", "de"], ["debug"]), (["load", "--mix", ""], ["transfers", "clearing"]),
-        (["load", "--credits", "a"], ["across"]), (["submit", "--kind", "pay"], ["payout"]),
+        (["load", "--credits", "a"], ["across"]), (["pay", "--kind", "pay"], ["payout"]),
         (["participants", "set", "17", "--status", "act"], ["active"]), (["bench", "--case", "lo"], ["lone", "long"]),
     ])
     func bashCompletes(words: [String], with completions: [String]) throws {

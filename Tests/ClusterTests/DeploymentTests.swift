@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import Yams
 
-/// What `suanpan generate` writes. Its commands run as far as they can without systemd, Docker and Kubernetes.
+/// What `suanpan cluster generate` writes. Its commands run as far as they can without systemd, Docker and Kubernetes.
 extension RealProcesses {
     private static let repository = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .deletingLastPathComponent().deletingLastPathComponent().path
@@ -204,7 +204,7 @@ extension RealProcesses {
         #expect(cluster.text("../systemd/node-3/node.yaml").contains("\nmetrics: \"198.51.100.3:7421\"\n"))
         // Whoever reads the alarm does not have this variable.
         let program = ["env", "SUANPAN_DIR=\(cluster.directory)", try LocalCluster.binary()]
-        let alerts = try cluster.launch(program + ["generate", "alerts", "--output", "\(cluster.root)/alerts"]).wait()
+        let alerts = try cluster.launch(program + ["cluster", "generate", "alerts", "--output", "\(cluster.root)/alerts"]).wait()
         #expect(alerts.code == 0, "\(alerts)")
         #expect(cluster.text("../alerts/alerts.yml").contains("suanpan settle --dir \(cluster.directory)\""))
         #expect(cluster.text("../alerts/alerts.yml").contains("systemctl restart suanpan-node@"))
@@ -226,7 +226,7 @@ extension RealProcesses {
             (["kubernetes", "--topology", topology], "replace 'nodes' with these lines:\nnodes:\n  - id: 1\n"),
             (["kubernetes", "--topology", topology, "--image", ""], "--image is empty"),
         ] {
-            let refused = try cluster.launch([LocalCluster.binary(), "generate"] + arguments).wait()
+            let refused = try cluster.launch([LocalCluster.binary(), "cluster", "generate"] + arguments).wait()
             #expect(refused.code != 0 && refused.error.contains(says), "\(refused)")
         }
         #expect(try cluster.generate("systemd").code == 0)

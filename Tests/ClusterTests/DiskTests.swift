@@ -213,9 +213,9 @@ extension RealProcesses {
         try cluster.expectOut(1, of: ["directory", "1"], why: "its disk is full")
         let load = try cluster.start("load", "--rate", "100", "--duration", "3s")
         try eventually("the load says why nothing is decided") { load.error.contains("disk full on node 1") }
-        let refused = try cluster.run(["submit", "--json", "--timeout", "2"] + Payment(sequence: 2).arguments)
+        let refused = try cluster.run(["pay", "--json", "--timeout", "2"] + Payment(sequence: 2).arguments)
         #expect(refused.code != 0 && refused.out.contains("diskFull"), "\(refused)")
-        #expect(try cluster.run("transaction", "\(payment.id)").code == 0, "what is acknowledged is kept and read")
+        #expect(try cluster.run("payment", "\(payment.id)").code == 0, "what is acknowledged is kept and read")
         #expect(try cluster.metrics(of: 1)["suanpan_refusals_total{reason=\"diskFull\"}"] ?? 0 > 0)
 
         try cluster.resizeDisk(megabytes: 2_500)

@@ -34,7 +34,7 @@ extension RealProcesses {
         let large = try cluster.exchange(price: 30_000)
         #expect(large.code == 1 && large.out.contains("confirmationRequired"), "\(large)")
         #expect(large.error.contains("participant 17 must send the payment itself, with --instructing 17"), "\(large)")
-        let resumed = try cluster.run("resume", try #require(large.ids.first))
+        let resumed = try cluster.run("payment", "resume", try #require(large.ids.first))
         #expect(resumed.code == 1 && resumed.error.contains("participant 17 must send it itself"), "\(resumed)")
         try cluster.mustRun(["participants", "set", "17", "--certificate"])
         let own = try cluster.exchange(price: 30_000, instructing: 17)
@@ -44,7 +44,7 @@ extension RealProcesses {
         try cluster.mustRun(["participants", "set", "33", "--status", "suspended"])
         let refused = try cluster.exchange()
         #expect(refused.code == 1 && refused.error.contains("nothing was paid"), "\(refused)")
-        #expect(try cluster.mustRun(["position", "31", "--json"]).json["reserved"] as? Int == 0)
+        #expect(try cluster.mustRun(["participants", "position", "31", "--json"]).json["reserved"] as? Int == 0)
         #expect(try cluster.exchanges() == ["done", "done", "failed"])
 
         // Each currency is settled by itself.
@@ -60,7 +60,7 @@ extension RealProcesses {
     @Test func anExchangeProviderThatIsAway() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
         defer { cluster.end() }
-        let nobody = try cluster.run("exchange-provider")
+        let nobody = try cluster.run("simulate", "fx-provider")
         #expect(nobody.code == 1 && nobody.error.contains("no active FX provider: "), "\(nobody)")
         try cluster.importPeople()
 
@@ -94,7 +94,7 @@ extension RealProcesses {
         #expect(try cluster.exchanges() == ["done", "failed"])
         // The payee gives it back, and the payer gets its money back once.
         try cluster.mustRun(["participants", "set", "33", "--certificate"])
-        try cluster.mustRun(["refund", try #require(taken.ids.last)])
+        try cluster.mustRun(["payment", "refund", try #require(taken.ids.last)])
         try eventually("the payer has its money") { try cluster.position(of: 17) == (7_750, 7_750) }
         #expect(try cluster.exchanges() == ["failed", "failed"])
 
@@ -102,7 +102,7 @@ extension RealProcesses {
         let paid = try cluster.exchange()
         #expect(paid.code == 0, "\(paid)")
         try cluster.mustRun(["participants", "set", "32", "--certificate"])
-        try cluster.mustRun(["refund", try #require(paid.ids.first)])
+        try cluster.mustRun(["payment", "refund", try #require(paid.ids.first)])
         #expect(try cluster.exchanges(code: 1) == ["failed", "failed", "unpaid"])
         for provider in providers { #expect(provider.isRunning) }
         try cluster.awaitAudit(naming: "participant 17 owes 7750 in currency 156 to participant 32")
@@ -117,7 +117,7 @@ extension RealProcesses {
         for records in 1...5 {
             // Each exchange needs three records of the provider.
             for _ in 0..<2 { payers.append(try cluster.startExchange(["--answer-time", "30s"])) }
-            let provider = try cluster.start("exchange-provider")
+            let provider = try cluster.start("simulate", "fx-provider")
             try eventually("the provider has sent \(records) records") {
                 provider.out.split(separator: "\n").count >= records
             }
@@ -165,7 +165,7 @@ extension LocalCluster {
 
     /// Starts the simulated FX provider, and waits until it works.
     fileprivate func startProvider() throws -> Child {
-        let provider = try start("exchange-provider")
+        let provider = try start("simulate", "fx-provider")
         try eventually("the provider works") {
             guard provider.isRunning else { throw Failure("\(try provider.wait())") }
             return provider.error.contains("exchange money now")

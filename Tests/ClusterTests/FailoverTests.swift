@@ -102,7 +102,7 @@ extension LocalCluster {
         for shard in Set(accepted.map(\.shard)) {
             let own = accepted.filter { $0.shard == shard }.sorted { ($0.index, $0.slot) < ($1.index, $1.slot) }
             for line in [own[0], own[own.count / 2], own[own.count - 1]] {
-                let found = try run("transaction", line.id, "--json")
+                let found = try run("payment", line.id, "--json")
                 #expect(found.json["outcome"] as? String == "accepted", "\(found)")
                 #expect(
                     found.json["index"] as? UInt64 == line.index && found.json["slot"] as? Int == line.slot, "\(line)")

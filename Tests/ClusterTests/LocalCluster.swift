@@ -187,7 +187,7 @@ final class LocalCluster {
     }
 
     func pause(_ target: Target) throws { try mustRun(["cluster", "pause", "\(target)"]) }
-    func resume(_ target: Target) throws { try mustRun(["cluster", "resume", "\(target)"]) }
+    func resume(_ target: Target) throws { try mustRun(["cluster", "unpause", "\(target)"]) }
     func restart(_ target: Target) throws { try mustRun(["cluster", "restart", "\(target)"]) }
     func down() throws { try mustRun(["cluster", "down"]) }
 

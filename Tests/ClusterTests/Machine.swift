@@ -48,6 +48,6 @@ extension LocalCluster {
     /// Makes files from the cluster's topology, beside the cluster's directory.
     func generate(_ kind: String) throws -> Outcome {
         let flags = ["--topology", "\(directory)/topology.yaml", "--output", "\(root)/\(kind)"]
-        return try launch([Self.binary(), "generate", kind] + flags).wait()
+        return try launch([Self.binary(), "cluster", "generate", kind] + flags).wait()
     }
 }

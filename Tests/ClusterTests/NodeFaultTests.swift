@@ -42,7 +42,7 @@ extension RealProcesses {
         faults.areClientsCut = true
         try cluster.setFaults(faults, of: 1)
         try cluster.awaitPeers([], of: 1, revision: 1)
-        let submission = try cluster.start(["submit", "--json"] + Payment(sequence: 1).arguments)
+        let submission = try cluster.start(["pay", "--json"] + Payment(sequence: 1).arguments)
         try eventually("the node holds what the client sends") { try cluster.faults(of: 1)?.delayedBytes ?? 0 > 0 }
         #expect(submission.isRunning, "\(submission.out)\(submission.error)")
         try cluster.setFaults(NodeFaults(), of: 1)

@@ -66,13 +66,13 @@ extension RealProcesses {
         try cluster.kill(.node(1))
         try cluster.kill(.node(2))
         let id = "\(Payment(sequence: 7).id)"
-        let payment = ["submit"] + Payment(sequence: 7).arguments
-        for arguments in [["transaction", id], ["transaction", id, "--void"], payment] {
+        let payment = ["pay"] + Payment(sequence: 7).arguments
+        for arguments in [["payment", id], ["payment", id, "--void"], payment] {
             let outcome = try cluster.run(arguments + ["--timeout", "2"])
             #expect(outcome.code == 2, "\(outcome)")
             #expect(outcome.out.contains("may have been accepted") && !outcome.out.contains("free"), "\(outcome)")
         }
-        let found = try cluster.run("transaction", id, "--timeout", "2", "--json")
+        let found = try cluster.run("payment", id, "--timeout", "2", "--json")
         #expect(found.code == 2 && found.json["outcome"] as? String == "unknown", "\(found)")
     }
 
@@ -112,7 +112,7 @@ extension RealProcesses {
             _ = try probe.isAnswered(hello)
             return probe
         }
-        let own = try cluster.run(["submit", "--json", "--timeout", "2"] + Payment(sequence: 1).arguments)
+        let own = try cluster.run(["pay", "--json", "--timeout", "2"] + Payment(sequence: 1).arguments)
         #expect(own.code != 0 && own.out.contains("tooManyConnections"), "\(own)")
         #expect(try cluster.metrics(of: 1)["suanpan_limit_fill_ratio{limit=\"connections\"}"] == 1)
         try cluster.mustRun(["participants", "set", "3", "--limit", "5"])

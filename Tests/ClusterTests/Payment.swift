@@ -34,11 +34,11 @@ struct Payment {
 
 extension LocalCluster {
     /// Submits a payment; the answer as JSON is `json`.
-    func submit(_ payment: Payment) throws -> Outcome { try run(["submit", "--json"] + payment.arguments) }
+    func submit(_ payment: Payment) throws -> Outcome { try run(["pay", "--json"] + payment.arguments) }
 
     /// Posted debits and credits of a participant, all windows.
     func position(of participant: Int) throws -> (debits: Int, credits: Int) {
-        let windows = try mustRun(["position", "\(participant)", "--json"]).json["windows"] as? [[String: Any]] ?? []
+        let windows = try mustRun(["participants", "position", "\(participant)", "--json"]).json["windows"] as? [[String: Any]] ?? []
         func sum(_ name: String) -> Int { windows.reduce(0) { $0 + ($1[name] as? Int ?? 0) } }
         return (sum("debits"), sum("credits"))
     }

@@ -16,16 +16,16 @@ extension RealProcesses {
         ]
         func fail(_ sequence: UInt64) throws -> String {
             let payment = Payment(debtor: 19, sequence: sequence, creditor: 2)
-            let failed = try cluster.run(["submit", "--json", "--ask", "--wait", "20s"] + payment.arguments)
+            let failed = try cluster.run(["pay", "--json", "--ask", "--wait", "20s"] + payment.arguments)
             #expect(failed.code == 1 && failed.json["repairedBy"] as? String == "payer", "\(failed)")
             #expect(failed.json["resumableUntil"] as? Int ?? 0 > 0, "\(failed)")
             return "\(payment.id)"
         }
         func resume(_ id: String, _ options: String...) throws -> Child {
-            try cluster.start(["resume", id, "--wait", "20s", "--json"] + options)
+            try cluster.start(["payment", "resume", id, "--wait", "20s", "--json"] + options)
         }
         let first = try fail(1)
-        #expect(try cluster.run("transaction", first).out.contains("Then 'suanpan resume \(first)"))
+        #expect(try cluster.run("payment", first).out.contains("Then 'suanpan payment resume \(first)"))
         // The same bank says no again. The next try names the first payment, and goes on with the last one.
         let again = try resume(first).wait()
         #expect(again.code == 1 && again.json["outcome"] as? String == "accountInsufficientFunds", "\(again)")
@@ -35,10 +35,10 @@ extension RealProcesses {
         let late = try resume(first, "--from", "20:42").wait()
         #expect(late.code == 0 && late.json["id"] as? String == id, "\(late)")
         #expect(late.error.contains("This was paid before. Nothing was paid now."), "\(late)")
-        let asked = try cluster.run("transaction", first)
+        let asked = try cluster.run("payment", first)
         #expect(asked.code == 1 && asked.out.hasSuffix("\nPaid by \(id)\n"), "\(asked)")
-        let refund = try cluster.run("refund", first)
-        #expect(refund.code == 1 && refund.error.contains("'suanpan refund \(id)"), "\(refund)")
+        let refund = try cluster.run("payment", "refund", first)
+        #expect(refund.code == 1 && refund.error.contains("'suanpan payment refund \(id)"), "\(refund)")
 
         // Two programs of the same institution, at the same time.
         let second = try fail(2)
@@ -46,11 +46,11 @@ extension RealProcesses {
         #expect(both.allSatisfy { $0.code == 0 } && both[0].json["id"] as? String == both[1].json["id"] as? String)
         #expect(try cluster.position(of: 18).debits + cluster.position(of: 20).debits == 2 * 5_200)
 
-        let statistics = try cluster.run("statistics", "guidance", "--json")
+        let statistics = try cluster.run("payment", "statistics", "--json")
         #expect(statistics.json["failed"] as? Int == 2 && statistics.json["recovered"] as? Int == 2, "\(statistics)")
         let rows = statistics.json["rows"] as? [[String: Any]] ?? []
         #expect(rows.map { $0["bank"] as? Int } == [19], "\(statistics)")
-        let text = try cluster.mustRun(["statistics", "guidance"]).out
+        let text = try cluster.mustRun(["payment", "statistics"]).out
         #expect(text.hasPrefix("2 purchases failed: 2 resumed, 2 paid after all\n"), "\(text)")
         for bank in banks { #expect(bank.isRunning) }
         try cluster.expectValidAudit()
@@ -66,11 +66,11 @@ extension RealProcesses {
             try cluster.startBanks("--participants", "19", "--reject", "1:accountBlocked"),
         ]
         let payment = Payment(debtor: 19, sequence: 1, creditor: 2)
-        #expect(try cluster.run(["submit", "--ask", "--wait", "20s"] + payment.arguments).code == 1)
+        #expect(try cluster.run(["pay", "--ask", "--wait", "20s"] + payment.arguments).code == 1)
         let named = Payment(debtor: 18, sequence: 7, creditor: 2)
         try cluster.send([.note(payment.id, resumedBy: named.id)])
 
-        let resumed = try cluster.run("resume", "\(payment.id)", "--from", "18:42", "--wait", "3s")
+        let resumed = try cluster.run("payment", "resume", "\(payment.id)", "--from", "18:42", "--wait", "3s")
         #expect(resumed.code == 0 && resumed.error.contains("\(named.id) has taken its place"), "\(resumed)")
         // The payment that was named can never be paid any more.
         #expect(try cluster.submit(named).json["outcome"] as? String == "voided")
@@ -84,11 +84,11 @@ extension RealProcesses {
         let payments = [Payment(sequence: 1, creditor: 2), Payment(sequence: 2, creditor: 2)]
         // Bank 17 has another currency, so both payments fail.
         for payment in payments {
-            #expect(try cluster.run(["submit", "--currency", "840"] + payment.arguments).code == 1)
+            #expect(try cluster.run(["pay", "--currency", "840"] + payment.arguments).code == 1)
         }
         let (first, second) = (payments[0].id, payments[1].id)
         try cluster.send([.note(first, resumedBy: second), .note(second, resumedBy: first)])
-        let resumed = try cluster.run("resume", "\(first)")
+        let resumed = try cluster.run("payment", "resume", "\(first)")
         #expect(resumed.code == 1 && resumed.error.contains("in a circle"), "\(resumed)")
     }
 
@@ -97,7 +97,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let payment = Payment(sequence: 1, creditor: 2)
         func refund(_ options: String...) throws -> Child {
-            try cluster.start(["refund", "\(payment.id)", "--json"] + options)
+            try cluster.start(["payment", "refund", "\(payment.id)", "--json"] + options)
         }
         let early = try refund().wait()
         #expect(early.code == 1 && early.error.contains("only an accepted payment can be refunded"), "\(early)")
@@ -112,7 +112,7 @@ extension RealProcesses {
         #expect(again.code == 0 && again.json["answer"] as? String == "duplicate", "\(again)")
         #expect(again.json["id"] as? String == id, "\(again)")
         let different = try refund("--amount", "1999", "--id", id).wait()
-        #expect(different.code == 1 && different.error.contains("'suanpan transaction \(id)"), "\(different)")
+        #expect(different.code == 1 && different.error.contains("'suanpan payment \(id)"), "\(different)")
         #expect(!different.error.contains("nothing was given back"), "\(different)")
         let mistaken = try refund("--id", "\(payment.id)").wait()
         #expect(mistaken.code == 64 && mistaken.error.contains("has shown begins with 2-2-"), "\(mistaken)")
@@ -128,7 +128,7 @@ extension RealProcesses {
         try eventually("the payer has its money back") { try cluster.position(of: 17) == (5_200, 5_200) }
 
         // The cluster does not keep payments for as long as shops take goods back.
-        let old = ["refund", "17-1-20200101-1"]
+        let old = ["payment", "refund", "17-1-20200101-1"]
         let unknown = try cluster.run(old)
         #expect(unknown.code == 1 && unknown.error.contains("--payee and --paid"), "\(unknown)")
         #expect(unknown.error.contains("Suanpan cannot check this payment"), "\(unknown)")
@@ -139,7 +139,7 @@ extension RealProcesses {
         let forgotten = TransactionID(
             debtor: payment.id.debtor, instructing: payment.id.instructing, day: payment.id.day.before(7), sequence: 1)
         func refundForgotten(paid: String) throws -> Outcome {
-            try cluster.run("refund", "\(forgotten)", "--amount", "100", "--payee", "2", "--paid", paid)
+            try cluster.run("payment", "refund", "\(forgotten)", "--amount", "100", "--payee", "2", "--paid", paid)
         }
         #expect(try refundForgotten(paid: "5200").code == 0)
         let other = try refundForgotten(paid: "9999")
@@ -154,7 +154,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let payment = Payment(sequence: 1, creditor: 2)
         func refund(_ amount: Int) throws -> Outcome {
-            try cluster.run("refund", "\(payment.id)", "--amount", "\(amount)")
+            try cluster.run("payment", "refund", "\(payment.id)", "--amount", "\(amount)")
         }
         #expect(try cluster.submit(payment).code == 0)
         try cluster.mustRun(["participants", "set", "2", "--limit", "0"])
@@ -180,7 +180,7 @@ extension RealProcesses {
         let payment = Payment(sequence: 1, creditor: 2)
         #expect(try cluster.submit(payment).code == 0)
         let refund = try withExtendedLifetime(cluster.takeSubscriptions()) { () throws -> Child in
-            let refund = try cluster.start("refund", "\(payment.id)")
+            let refund = try cluster.start("payment", "refund", "\(payment.id)")
             try eventually("the refund waits") { refund.error.contains("too many commands read payments now") }
             return refund
         }
@@ -196,7 +196,7 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "kill", "2,3"])
         // Shortly after the loss of its leader, a replica still tells what it knows.
         try eventually("node 1 hears no leader") { cluster.log(of: 1).contains("hears no leader of these shards") }
-        let commands = try [["statistics", "guidance"], ["exchange", "list"], ["refund", "\(payment.id)"]].map {
+        let commands = try [["payment", "statistics"], ["exchange", "list"], ["payment", "refund", "\(payment.id)"]].map {
             try cluster.start($0)
         }
         let ends = try commands.map { try $0.wait(seconds: 30) }

@@ -37,27 +37,27 @@ struct RealProcesses {
         #expect(again.json["answer"] as? String == "duplicate")
         #expect(again.json["index"] as? Int == index, "the same id gets the original answer")
 
-        let altered = try cluster.run(["submit"] + payment.altered(amount: 5_201).arguments)
+        let altered = try cluster.run(["pay"] + payment.altered(amount: 5_201).arguments)
         #expect(altered.code == 1)
         #expect(altered.out.contains("AM05") && altered.out.contains("--ask"), "\(altered)")
 
-        let asked = try cluster.run("transaction", "\(payment.id)", "--json")
+        let asked = try cluster.run("payment", "\(payment.id)", "--json")
         #expect(asked.code == 0 && asked.json["index"] as? Int == index, "\(asked)")
         // Nobody knows any more what was paid on that day.
-        #expect(try cluster.run("transaction", "17-1-20200101-1").code == 2)
+        #expect(try cluster.run("payment", "17-1-20200101-1").code == 2)
 
         #expect(try cluster.position(of: 17) == (5_200, 0))
         try eventually("the credit on the creditor's shard") { try cluster.position(of: 2) == (0, 5_200) }
 
         // The command shows an example, which works as it is.
-        let example = try #require(try cluster.run("submit").error.split(separator: "\n").last).split(separator: " ")
+        let example = try #require(try cluster.run("pay").error.split(separator: "\n").last).split(separator: " ")
         let paid = try cluster.launch([LocalCluster.binary()] + example.dropFirst().map(String.init)).wait()
         #expect(paid.code == 0, "\(paid)")
 
         try cluster.down()
         #expect(cluster.processes.isEmpty)
         #expect(
-            try cluster.run("submit", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "1").code
+            try cluster.run("pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "1").code
                 == 69)
         try cluster.mustRun(["cluster", "purge"])
         #expect(!FileManager.default.fileExists(atPath: cluster.path))

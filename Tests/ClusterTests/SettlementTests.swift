@@ -48,7 +48,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let payment = Payment(debtor: 17, sequence: 1, creditor: 2)
         try cluster.pay([payment])
-        #expect(try cluster.mustRun(["transaction", "\(payment.id)"]).out.contains("The money of window 1 moves when"))
+        #expect(try cluster.mustRun(["payment", "\(payment.id)"]).out.contains("The money of window 1 moves when"))
         try cluster.mustRun(["window", "cut-off"])
         try eventually("only the time of the booking is missing") {
             try cluster.run("window", "positions", "1", "--xml").error.contains("has not booked window 1")
@@ -57,14 +57,14 @@ extension RealProcesses {
         let message = try cluster.mustRun(["window", "positions", "1", "--xml"]).out
         #expect(message.contains("<MsgId>1-"), "\(message)")
         #expect(try String(contentsOfFile: "\(cluster.root)/s-1.XML", encoding: .utf8) == message)
-        #expect(try cluster.mustRun(["transaction", "\(payment.id)"]).out.contains("The money of window 1 has moved"))
+        #expect(try cluster.mustRun(["payment", "\(payment.id)"]).out.contains("The money of window 1 has moved"))
     }
 
     /// Ctrl-C ends the wait for the central bank's answer. Without the answer, the window is not settled.
     @Test func aSettlementThatIsInterrupted() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        try cluster.mustRun(["central-bank", "--delay", "1m"])
+        try cluster.mustRun(["simulate", "central-bank", "--delay", "1m"])
         try cluster.mustRun(["window", "cut-off"])
         // Ctrl-C comes before the wait begins: the command still waits for the books of the central bank.
         let early = try cluster.holding("cluster.lock") {
@@ -86,7 +86,7 @@ extension RealProcesses {
         try expectInterruption(of: late)
         #expect(try cluster.mustRun(["window", "--json"]).json["settled"] as? Int == 0)
         // The central bank answers again and again, but each answer is lost.
-        try cluster.mustRun(["central-bank", "--delay", "0", "--lose-replies", "100"])
+        try cluster.mustRun(["simulate", "central-bank", "--delay", "0", "--lose-replies", "100"])
         let unanswered = try cluster.run("settle", "--timeout", "3")
         #expect(unanswered.code == 1, "\(unanswered)")
         #expect(unanswered.error.matches(of: /asking until it does/).count == 1, "\(unanswered)")
@@ -102,7 +102,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
         defer { cluster.end() }
         // The central bank answers late, and loses every other answer.
-        try cluster.mustRun(["central-bank", "--delay", "300ms", "--lose-replies", "50"])
+        try cluster.mustRun(["simulate", "central-bank", "--delay", "300ms", "--lose-replies", "50"])
         for window in 1...4 {
             try cluster.pay([Payment(debtor: 17, sequence: UInt64(window), creditor: 2, amount: 100)])
             try cluster.mustRun(["window", "cut-off"])
@@ -142,7 +142,7 @@ extension RealProcesses {
         #expect(tooMuch.code == 1 && tooMuch.error.contains("cannot withdraw 1001 now"), "\(tooMuch)")
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2, amount: 700)])
         // 300 are left. What 2 was paid is not there before the settlement.
-        #expect(try cluster.mustRun(["position", "17", "--json"]).json["withdrawable"] as? Int == 300)
+        #expect(try cluster.mustRun(["participants", "position", "17", "--json"]).json["withdrawable"] as? Int == 300)
         #expect(try withdraw(17, 301).error.contains("at most 300: it has 1000 at the settlement agent, and windows"))
         #expect(try withdraw(2, 1).error.contains("at most 0: it has 0 at the settlement agent\n"))
         #expect(try withdraw(17, 300).code == 0)
@@ -159,14 +159,14 @@ extension RealProcesses {
     @Test func whoCannotPayIsSuspended() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        let nobody = try cluster.run("central-bank", "--short", "17,99")
+        let nobody = try cluster.run("simulate", "central-bank", "--short", "17,99")
         #expect(nobody.code == 64 && nobody.error.contains("there is no participant 99"), "\(nobody)")
         let exported = "\(cluster.path)/exported.csv"
         try cluster.mustRun(["participants", "list", "--csv"]).out.replacing(
             "\n18,bank,active", with: "\n18,bank,closing"
         )
         .write(toFile: exported, atomically: true, encoding: .utf8)
-        try cluster.mustRun(["central-bank", "--short", "17"])
+        try cluster.mustRun(["simulate", "central-bank", "--short", "17"])
         let refused = try cluster.run("participants", "fund", "17", "5")
         #expect(refused.code == 1 && refused.error.contains("participant 17 has no money of its own"), "\(refused)")
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2)])
@@ -208,11 +208,11 @@ extension RealProcesses {
 
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2)])
         try cluster.mustRun(["participants", "set", "17", "--status", "closing"])
-        try cluster.mustRun(["central-bank", "--short", "17"])
+        try cluster.mustRun(["simulate", "central-bank", "--short", "17"])
         try cluster.mustRun(["window", "cut-off"])
         let settled = try cluster.mustRun(["settle"])
         #expect(settled.error.contains("until 'suanpan participants set 17 --end-default"), "\(settled)")
-        try cluster.mustRun(["central-bank", "--short", "none"])
+        try cluster.mustRun(["simulate", "central-bank", "--short", "none"])
         try cluster.mustRun(["participants", "fund", "17", "70"])
         try eventually("17 has money again") { try cluster.money(of: 17) == 70 }
         let refused = try cluster.run(["participants", "withdraw", "17", "70"])
@@ -245,19 +245,19 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 3)
         defer { cluster.end() }
         try cluster.pay((17...22).map { Payment(debtor: $0, sequence: 1, creditor: 2, amount: Int($0)) })
-        let open = try cluster.run("statement", "2", "--window", "1")
+        let open = try cluster.run("window", "statement", "2", "--window", "1")
         #expect(open.code == 1 && open.error.contains("still open"), "\(open)")
         try cluster.mustRun(["window", "cut-off"])
         var statement = ""
         try eventually("the window is closed") {
-            let outcome = try cluster.run("statement", "2", "--window", "1")
+            let outcome = try cluster.run("window", "statement", "2", "--window", "1")
             statement = outcome.out
             return outcome.code == 0
         }
         #expect(statement.split(separator: "\n").count == 7 && statement.hasPrefix("id,type,amount"), "\(statement)")
         func reconcile(_ text: String) throws -> Outcome {
             let file = try cluster.file("own.csv", text)
-            return try cluster.run("reconcile", file, "--participant", "2", "--window", "1")
+            return try cluster.run("window", "reconcile", file, "--participant", "2", "--window", "1")
         }
         #expect(try reconcile(statement).code == 0)
         let wrong = try reconcile(statement.replacing("credit,19,", with: "credit,91,"))
@@ -268,7 +268,7 @@ extension RealProcesses {
         #expect(broken.code == 64 && broken.error.contains("own.csv: line 4 (amount): '0.19'"), "\(broken)")
         #expect(broken.out.isEmpty && broken.error.contains("nothing was compared"), "\(broken)")
         let file = try cluster.file("own.csv", statement)
-        let early = try cluster.run("reconcile", file, "--participant", "2", "--window", "2")
+        let early = try cluster.run("window", "reconcile", file, "--participant", "2", "--window", "2")
         #expect(early.code == 2 && early.error.contains("still open"), "\(early)")
     }
 
@@ -301,17 +301,17 @@ extension LocalCluster {
 
     /// What a participant has at the settlement agent, as the ledger says.
     fileprivate func money(of participant: Int) throws -> Int {
-        let position = try mustRun(["position", "\(participant)", "--json"]).json
+        let position = try mustRun(["participants", "position", "\(participant)", "--json"]).json
         return (position["prefunded"] as? Int ?? 0) + (position["settled"] as? Int ?? 0)
     }
 
     /// What the central bank says, by participant.
     fileprivate func centralBank() throws -> [Int: Int] {
-        let accounts = try mustRun(["central-bank", "--json"]).json["accounts"] as? [[String: Int]] ?? []
+        let accounts = try mustRun(["simulate", "central-bank", "--json"]).json["accounts"] as? [[String: Int]] ?? []
         return Dictionary(uniqueKeysWithValues: accounts.map { ($0["participant"] ?? 0, $0["money"] ?? 0) })
     }
 
     fileprivate func bookedWindow() throws -> Int {
-        try mustRun(["central-bank", "--json"]).json["settled"] as? Int ?? 0
+        try mustRun(["simulate", "central-bank", "--json"]).json["settled"] as? Int ?? 0
     }
 }

@@ -17,10 +17,10 @@ extension RealProcesses {
             }
         }
         let first = try pay(1)
-        let payer = try cluster.start("subscribe", "17", "--from", "start", "--json")
-        let payee = try cluster.start("subscribe", "2", "--from", "start", "--json")
-        let stranger = try cluster.start("subscribe", "18", "--from", "start", "--json")
-        let regulator = try cluster.start("subscribe", "all", "--from", "start", "--json")
+        let payer = try cluster.start("payment", "subscribe", "17", "--from", "start", "--json")
+        let payee = try cluster.start("payment", "subscribe", "2", "--from", "start", "--json")
+        let stranger = try cluster.start("payment", "subscribe", "18", "--from", "start", "--json")
+        let regulator = try cluster.start("payment", "subscribe", "all", "--from", "start", "--json")
         for subscriber in [payer, payee, regulator] { try hears(subscriber, first) }
 
         // Every node that tells them dies once.
@@ -34,16 +34,16 @@ extension RealProcesses {
         let ended = try payer.wait()
         #expect(ended.code == 130, "\(ended)")
         #expect(ended.out.split(separator: "\n").count == 4, "each payment once: \(ended)")
-        let cursor = try #require(ended.error.firstMatch(of: /suanpan subscribe 17 --from (\S+)/), "\(ended)").1
+        let cursor = try #require(ended.error.firstMatch(of: /suanpan payment subscribe 17 --from (\S+)/), "\(ended)").1
 
         for wrong in ["\(cursor.prefix { $0 != "." })", "\(cursor).0"] {
-            let refused = try cluster.run("subscribe", "17", "--from", wrong)
+            let refused = try cluster.run("payment", "subscribe", "17", "--from", wrong)
             #expect(refused.code == 64 && refused.error.contains("a number for each shard (2)"), "\(refused)")
         }
 
         // The next run begins behind what this one has heard.
         let last = try pay(9)
-        let again = try cluster.start("subscribe", "17", "--from", String(cursor))
+        let again = try cluster.start("payment", "subscribe", "17", "--from", String(cursor))
         try hears(again, "\(Payment(sequence: 9).id)  5200 to 2  accepted")
         #expect(again.out.split(separator: "\n").count == 1, "\(again.out)")
         stranger.signal(SIGINT)

@@ -157,7 +157,7 @@ struct ClusterHealthTests {
             advice: "suanpan audit; then suanpan cluster rejoin 2 --wipe")
         let text = """
             degraded: node 1 is paused:
-                suanpan cluster resume 1 --dir /srv/payments/clusters/beijing-1
+                suanpan cluster unpause 1 --dir /srv/payments/clusters/beijing-1
             node 2 does not count in shard 1
               its log contradicts what was committed:
                 suanpan audit --dir /srv/payments/clusters/beijing-1; then

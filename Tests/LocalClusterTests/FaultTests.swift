@@ -25,23 +25,23 @@ struct FaultTests {
     }
 
     @Test func aCutHoldsAtBothEnds() throws {
-        let cut = try active([.cut(.around(two))])
+        let cut = try active([.partition(.around(two))])
         #expect(cut[0].text == "cut between node 2 and all others" && cut[0].nodes == [2])
         #expect(silence(of: 2, cut) == [[1, 3, 4, 5], [1, 3, 4, 5]])
         #expect(silence(of: 1, cut) == [[2], [2]])
 
-        let oneWay = try active([.cut(.between(one, .list([NodeID(2), NodeID(3)]), isOneWay: true))])
+        let oneWay = try active([.partition(.between(one, .list([NodeID(2), NodeID(3)]), isOneWay: true))])
         #expect(oneWay[0].text == "cut from node 1 to nodes 2, 3" && oneWay[0].nodes == [1, 2, 3])
         #expect(silence(of: 1, oneWay) == [[], [2, 3]])
         #expect(silence(of: 2, oneWay) == [[1], []])
         #expect(oneWay.faults(of: 4) == NodeFaults())
 
-        let clients = try active([.cut(.clients(one))])
+        let clients = try active([.partition(.clients(one))])
         #expect(clients.faults(of: 1).areClientsCut && !clients.faults(of: 2).areClientsCut)
     }
 
     @Test func aRingLeavesTheNeighbours() throws {
-        let ring = try active([.cut(.ring)])
+        let ring = try active([.partition(.ring)])
         #expect(silence(of: 1, ring) == [[3, 4], [3, 4]])
         #expect(silence(of: 3, ring) == [[1, 5], [1, 5]])
         #expect(silence(of: 5, ring) == [[2, 3], [2, 3]])
@@ -62,7 +62,7 @@ struct FaultTests {
         let faults = try active([
             .slow(both, Fault.Pace(delayMilliseconds: 50)),
             .slow(.around(one), Fault.Pace(delayMilliseconds: 30, bytesPerSecond: 1_000_000)),
-            .slow(both, Fault.Pace(bytesPerSecond: 2_000_000)), .cut(.between(one, two, isOneWay: true)),
+            .slow(both, Fault.Pace(bytesPerSecond: 2_000_000)), .partition(.between(one, two, isOneWay: true)),
             .disk(one, .slow(milliseconds: 20)), .disk(one, .slow(milliseconds: 10)), .disk(one, .full),
             .disk(one, .failSync(7)), .disk(one, .failSync(3)), .clock(one, milliseconds: 3_000),
             .clock(.all, milliseconds: -1_000),
@@ -78,7 +78,7 @@ struct FaultTests {
 
     @Test func faultsThatCannotBe() {
         let impossible: [Fault] = [
-            .cut(.ring), .cut(.around(.all)), .cut(.between(one, one, isOneWay: false)), .reset(.clients(one)),
+            .partition(.ring), .partition(.around(.all)), .partition(.between(one, one, isOneWay: false)), .reset(.clients(one)),
             .kill(.node(NodeID(9))),
         ]
         for fault in impossible {
@@ -90,8 +90,8 @@ struct FaultTests {
         let status = try ClusterStatus.sample()
         let pair = Target.list([NodeID(1), NodeID(2)])
         let slow = Fault.slow(.around(pair), Fault.Pace(delayMilliseconds: 9))
-        let everyLink = Fault.cut(.between(.all, .all, isOneWay: true))
-        let faults = try active([.cut(.around(pair)), slow, everyLink, .disk(pair, .stall)], nodes: 3)
+        let everyLink = Fault.partition(.between(.all, .all, isOneWay: true))
+        let faults = try active([.partition(.around(pair)), slow, everyLink, .disk(pair, .stall)], nodes: 3)
         let warnings = faults.map { status.warning(of: $0) }
         #expect(warnings[0] == nil && warnings[1] == nil)
         for warning in warnings[2...] {
@@ -103,7 +103,7 @@ struct FaultTests {
         let status = try ClusterStatus.sample()
         let hits = try active(
             [
-                .kill(one), .restart(one), .cut(.around(one)), .disk(one, .stall), .disk(one, .full),
+                .kill(one), .restart(one), .partition(.around(one)), .disk(one, .stall), .disk(one, .full),
                 .clock(one, milliseconds: -600),
             ], nodes: 3)
         for fault in hits {
@@ -111,7 +111,7 @@ struct FaultTests {
         }
         let harmless = try active(
             [
-                .cut(.clients(one)), .disk(one, .slow(milliseconds: 20)), .clock(one, milliseconds: 400),
+                .partition(.clients(one)), .disk(one, .slow(milliseconds: 20)), .clock(one, milliseconds: 400),
                 // Nobody is left who could lead.
                 .kill(.all),
             ], nodes: 3)
@@ -124,7 +124,7 @@ struct FaultTests {
         status.faults = ["freeze of node 2"]
         status.nodes[1].state = .paused
         let text = """
-            degraded: node 2 is paused: suanpan cluster resume 2
+            degraded: node 2 is paused: suanpan cluster unpause 2
             broken on purpose, freeze of node 2: suanpan cluster heal
 
             """

@@ -9,7 +9,7 @@ struct PayerAdviceTests {
     private static let end = ClearingCalendar().closingTime(of: id.day)
 
     private func advice(_ outcome: Outcome, until end: WallTime? = Self.end) -> String? {
-        outcome.advice(on: Self.id, resuming: "suanpan resume \(Self.id)", until: end)
+        outcome.advice(on: Self.id, resuming: "suanpan payment resume \(Self.id)", until: end)
     }
 
     @Test(arguments: Outcome.allCases)
@@ -27,7 +27,7 @@ struct PayerAdviceTests {
     }
 
     @Test func examples() {
-        let resume = "Then 'suanpan resume 17-1-20261123-42' goes on, until 2026-11-23 18:00 UTC."
+        let resume = "Then 'suanpan payment resume 17-1-20261123-42' goes on, until 2026-11-23 18:00 UTC."
         #expect(advice(.accountBlocked) == "The payer can have the account unlocked by participant 17. \(resume)")
         #expect(
             advice(.debtorTimeout, until: nil)

@@ -64,10 +64,10 @@ struct DrawOptions: ParsableArguments {
 
 struct ChaosPlan: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "plan", abstract: "Print the scenario that a seed chooses, so that you can change it.",
+        commandName: "preview", abstract: "Print the scenario that a seed chooses, so that you can change it.",
         discussion: """
             For example:
-              suanpan chaos plan --seed 7 > my.yaml
+              suanpan chaos preview --seed 7 > my.yaml
               suanpan chaos run my.yaml
             """)
     @OptionGroup var draw: DrawOptions

@@ -9,7 +9,7 @@ import Reports
 import Text
 import Wire
 
-/// The story of one payment: what 'suanpan transaction' says, and what the nodes and their logs know besides.
+/// The story of one payment: what 'suanpan payment' says, and what the nodes and their logs know besides.
 extension ClusterSource {
     func payment(_ id: TransactionID) throws -> PaymentStory {
         let result = try regulator.ask { try $0.result(of: id) }

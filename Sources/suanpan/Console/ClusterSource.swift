@@ -9,7 +9,7 @@ import Synchronization
 /// ```
 /// look               admin ports of the nodes, and the list of faults
 /// clearing, payment  a regulator's client, which stays connected; the log of one node
-/// begin, heal        what 'suanpan cluster cut' and its like do
+/// begin, heal        what 'suanpan cluster partition' and its like do
 /// ```
 final class ClusterSource: ConsoleSource {
     let directory: Workspace

@@ -40,7 +40,7 @@ struct ClusterHeal: ParsableCommand {
         commandName: "heal", abstract: "End what is broken on purpose. The nodes run again.",
         discussion: """
             Nodes stay as they are if 'cluster kill' or 'cluster pause' has stopped them: use 'cluster restart' and \
-            'cluster resume'.
+            'cluster unpause'.
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "Numbers, as 'cluster faults' shows them. Default: everything.") var numbers: [Int] = []

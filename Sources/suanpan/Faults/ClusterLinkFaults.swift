@@ -24,7 +24,7 @@ struct LinkOptions: ParsableArguments {
 
 struct ClusterCut: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cut", abstract: "Cut links: nothing passes, and the connections stay open.",
+        commandName: "partition", abstract: "Cut links: nothing passes, and the connections stay open.",
         discussion: """
             'cut 3' separates node 3 from all other nodes, 'cut 3 --to 1' only from node 1. With 'cut ring', each node \
             reaches only its two neighbours in the order of their numbers.
@@ -41,12 +41,12 @@ struct ClusterCut: ParsableCommand {
     private func fault() throws -> Fault {
         guard clients else {
             let meant = try links.links()
-            return reset ? .reset(meant) : .cut(meant)
+            return reset ? .reset(meant) : .partition(meant)
         }
         guard links.to == nil, !links.oneWay, !reset else {
             throw FlagError("--clients goes without --to, --one-way and --reset")
         }
-        return .cut(.clients(.list(try links.options.nodes())))
+        return .partition(.clients(.list(try links.options.nodes())))
     }
 }
 

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// `suanpan generate …`: each subcommand writes the files of one other program.
+/// `suanpan cluster generate …`: each subcommand writes the files of one other program.
 struct GenerateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "generate", abstract: "Write files for other programs, made from a cluster's topology.",

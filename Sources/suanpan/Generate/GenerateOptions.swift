@@ -4,7 +4,7 @@ import CommandSupport
 import Glibc
 import LocalCluster
 
-/// A file that `suanpan generate` writes.
+/// A file that `suanpan cluster generate` writes.
 struct GeneratedFile {
     /// The path inside the folder of the user's choice.
     let name: String

@@ -18,14 +18,14 @@ struct AgreementSign: ParsableCommand {
               suanpan agreement sign --debtor 17 --instructing 1 --amount 2500 --maximum 50000
 
             The bank answers with the number of the agreement. If it is 123, this debits 30.00 by it:
-              suanpan submit --debtor 17 --instructing 1 --creditor 1 --amount 3000 --agreement 123 --ask --wait 5s
+              suanpan pay --debtor 17 --instructing 1 --creditor 1 --amount 3000 --agreement 123 --ask --wait 5s
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown, or the bank has not answered yet. After 2 or \
             Ctrl-C, type the command again with --id and the id that it has shown. So nobody signs or pays twice.
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "The payer's bank: a participant's number.") var debtor: UInt32
-    @Option(help: "The payer's account at this bank. 'suanpan submit' debits account 0.") var account: UInt64 = 0
+    @Option(help: "The payer's account at this bank. 'suanpan pay' debits account 0.") var account: UInt64 = 0
     @Option(help: "The institution that may debit: a participant with a certificate in the cluster's directory.")
     var instructing: UInt32
     @Option(help: "Who gets the first payment: a participant's number (default: the institution).")
@@ -43,7 +43,7 @@ struct AgreementSign: ParsableCommand {
         let directory = location.directory
         let given = try self.id.map { try parseID($0) }
         let validUntil = try validUntil()
-        let timeout = try parseWait(wait)
+        let maximumWait = try parseWait(wait)
         let parties: [(flag: String, id: UInt32?)] = [
             ("debtor", debtor), ("instructing", instructing), ("creditor", creditor),
         ]
@@ -74,7 +74,7 @@ struct AgreementSign: ParsableCommand {
         {
             // The reply may be `accepted` if the client had to send the signing twice. But no reply has the number.
             Terminal.note("\(id)  waits for the answer of participant \(debtor); Ctrl-C ends the wait, not the signing")
-            if let end = listener.end(within: timeout) {
+            if let end = listener.end(within: maximumWait) {
                 result = .decided(end.decision)
                 if end.decision.outcome == .accepted { agreement = end.payment.agreement }
             }

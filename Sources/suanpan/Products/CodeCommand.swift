@@ -9,7 +9,7 @@ import Wire
 
 struct CodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "code", abstract: "Codes that merchants and payers show: make and read codes, and pay with them.",
+        commandName: "qr", abstract: "Codes that merchants and payers show: make and read codes, and pay with them.",
         subcommands: [CodeMake.self, CodeRead.self, CodePay.self])
 }
 

@@ -11,8 +11,8 @@ struct CodeMake: ParsableCommand {
         commandName: "make", abstract: "Make the code that a merchant or a payer shows.",
         discussion: """
             For bill 42 of 19.99, and for the customer of bank 17 with account 9001:
-              suanpan code make --merchant 5001 --amount 1999 --bill 42
-              suanpan code make --payer 17:9001
+              suanpan qr make --merchant 5001 --amount 1999 --bill 42
+              suanpan qr make --payer 17:9001
 
             All wallets can read a merchant's code. With --bill, the code is for one purchase. Without it, the code is \
             for many. A payer's code is good for one purchase, within a minute.
@@ -78,6 +78,6 @@ struct CodeMake: ParsableCommand {
         if json { return Terminal.out((["code": text] as JSONObject).json) }
         Terminal.out(picture.picture(hasColours: Terminal.hasColours))
         Terminal.out("The code of \(owner). To pay with it, for example:")
-        Terminal.out("  suanpan code pay \(text.shellWord) \(options)\(location.directory.flag)")
+        Terminal.out("  suanpan qr pay \(text.shellWord) \(options)\(location.directory.flag)")
     }
 }

@@ -12,12 +12,12 @@ struct CodePay: ParsableCommand {
         commandName: "pay", abstract: "Pay with a code.",
         discussion: """
             A payer scans the code of a merchant, and pays from account 9001 at bank 17:
-              suanpan code pay CODE --from 17:9001
+              suanpan qr pay CODE --from 17:9001
 
             If the code has the number of a bill, an account pays only once with it on a day.
 
             Merchant 5001 scans the code of a payer. Each such code pays only once, within a minute:
-              suanpan code pay CODE --merchant 5001 --amount 1999
+              suanpan qr pay CODE --merchant 5001 --amount 1999
 
             Exit codes: 0 accepted, 1 rejected or refused, 2 unknown, or nobody has answered yet. After 2 or Ctrl-C, \
             type the command again with --id and the id that it has shown. So nobody pays twice.
@@ -110,7 +110,7 @@ struct CodePay: ParsableCommand {
         }
         var payment = payment
         if ask { payment.askBank() }
-        let timeout = try parseWait(wait)
+        let maximumWait = try parseWait(wait)
         let plan = "wants to pay \(Price(units: payment.amount, currency: currency)) to \(shop.name), \(shop.city)"
         let maker = payment.kind == .qrMerchantPresented ? "the merchant" : "the payer's wallet"
         let conflict =
@@ -118,7 +118,7 @@ struct CodePay: ParsableCommand {
             ? "\(maker) must make a new code, because this one was used for another payment"
             : "the first payment with this id was different"
         let result = try payOnce(payment.id, plan, in: location.directory, conflict: conflict) {
-            try client.pay(payment, timeout: timeout)
+            try client.pay(payment, maximumWait: maximumWait)
         }
         let isTooLate =
             switch result {

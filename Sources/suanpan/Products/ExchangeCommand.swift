@@ -18,8 +18,8 @@ struct ExchangeList: ParsableCommand {
             An exchange has two payments. The payer's payment to the FX provider is the price. The provider's payment \
             to the payee is the delivery. The states are:
 
-            owed: the provider has money, and the payee has nothing for it. 'suanpan exchange-provider' pays the \
-            payee, or gives the price back. But if the payee has given back only a part, use 'suanpan refund'.
+            owed: the provider has money, and the payee has nothing for it. 'suanpan simulate fx-provider' pays the \
+            payee, or gives the price back. But if the payee has given back only a part, use 'suanpan payment refund'.
             unpaid: the payee has money, and the provider has nothing for it.
             reserved: money is reserved, and nobody has paid.
             done: both payments are made, and nobody owes anything.

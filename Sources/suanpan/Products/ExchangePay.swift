@@ -13,7 +13,7 @@ struct ExchangePay: ParsableCommand {
               suanpan exchange pay --debtor 17 --instructing 1 --price 7750 --creditor 5003 --amount 1000
 
             The payment of the price asks the FX provider. This one reserves the amount for the payee, says yes, and \
-            then pays the payee. 'suanpan exchange-provider' simulates it. While no provider runs, nobody pays.
+            then pays the payee. 'suanpan simulate fx-provider' simulates it. While no provider runs, nobody pays.
 
             A payment asks only one side, so nobody asks the payer's bank. If the bank must agree, it sends the \
             payment itself: --debtor and --instructing have the same number.
@@ -52,11 +52,11 @@ struct ExchangePay: ParsableCommand {
             try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: price,
             currency: receiver.currency, to: receiver.id, for: order, timeout: time)
         // When the time is over, the shard may need a moment to end the payment.
-        let timeout = Double(max(time, receiver.responseTimeout)) / 10 + 5
+        let maximumWait = Double(max(time, receiver.responseTimeout)) / 10 + 5
         let plan = "wants to pay \(price), so that participant \(creditor) gets \(amount)"
         let result = try payOnce(payment.id, plan, in: directory) {
             try client.pay(
-                payment, timeout: timeout,
+                payment, maximumWait: maximumWait,
                 hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(directory.flag)'")
         }
         if case .decided(let decision) = result, decision.outcome == .confirmationRequired {
@@ -72,11 +72,11 @@ struct ExchangePay: ParsableCommand {
         try PaymentText.tell(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
 
         let delivery = payment.id.delivery(by: order.provider)
-        let end = reader.outcome(of: delivery, within: timeout)
+        let end = reader.outcome(of: delivery, within: maximumWait)
         if end?.outcome != .accepted {
             Terminal.note(
                 "participant \(creditor) is not paid yet. 'suanpan exchange list\(directory.flag)' says who owes money "
-                    + "now. If participant \(receiver.id) does, 'suanpan exchange-provider\(directory.flag)' pays "
+                    + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(directory.flag)' pays "
                     + "participant \(creditor), or gives the price back")
         }
         try tell(delivery, end.map { RecordResult.decided($0) } ?? .unknown)
@@ -99,7 +99,7 @@ struct ExchangePay: ParsableCommand {
         guard payer.currency != payee.currency else {
             throw LaunchError.failed(
                 "participants \(payer.id) and \(payee.id) have the same currency, \(payer.currency): use "
-                    + "'suanpan submit\(directory.flag)'")
+                    + "'suanpan pay\(directory.flag)'")
         }
         let order = ExchangeOrder(amount: amount, payee: payee.id, provider: try provider(of: payee.currency).id)
         return (try provider(of: payer.currency), order)

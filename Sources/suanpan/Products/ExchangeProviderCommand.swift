@@ -8,7 +8,7 @@ import Settlement
 
 struct ExchangeProviderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exchange-provider", abstract: "Simulate the FX providers of a cluster, until Ctrl-C.",
+        commandName: "fx-provider", abstract: "Simulate the FX providers of a cluster, until Ctrl-C.",
         discussion: """
             An FX provider gets a price in one currency, and pays the payee in another one. The payment of the price \
             asks it first. Then it reserves the amount for the payee, takes the price, and pays. If the payee can get \

@@ -10,7 +10,7 @@ extension DirectoryContents {
     var exchangeProviders: [Participant] { participants.filter { $0.kind == .fxProvider } }
 
     /// The participants that simulated banks may play. An FX provider that takes a price must also pay the payee, so
-    /// 'suanpan exchange-provider' plays it.
+    /// 'suanpan simulate fx-provider' plays it.
     var banks: [ParticipantID] { participants.filter { $0.kind != .fxProvider }.map(\.id) }
 }
 

@@ -11,7 +11,7 @@ struct RefundCommand: ParsableCommand {
         commandName: "refund", abstract: "Give back the money of an accepted payment, in part or in full.",
         discussion: """
             The participant that was paid sends the refund. This gives back 10.00 of a payment:
-              suanpan refund 17-1-20261123-42 --amount 1000
+              suanpan payment refund 17-1-20261123-42 --amount 1000
 
             All refunds of a payment together never give back more than was paid. They are possible for \
             \(Limits.refundDays) business days. The cluster itself may keep the payment for a shorter time. Then it \
@@ -93,7 +93,7 @@ struct RefundCommand: ParsableCommand {
         guard decision.answer == .decided, decision.outcome == .accepted else {
             if let other = try client.payment(insteadOf: id, in: directory) {
                 throw LaunchError.failed(
-                    "\(id) has failed, and \(other) has paid instead: 'suanpan refund \(other)\(directory.flag)' gives "
+                    "\(id) has failed, and \(other) has paid instead: 'suanpan payment refund \(other)\(directory.flag)' gives "
                         + "its money back")
             }
             throw LaunchError.failed(

@@ -10,9 +10,9 @@ struct ResumeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "resume", abstract: "Go on with a purchase whose payment has failed.",
         discussion: """
-            'suanpan transaction ID' says why the payment has failed, and what the payer can do. When that is done, \
+            'suanpan payment ID' says why the payment has failed, and what the payer can do. When that is done, \
             this pays under a new id. Or the payer uses another account, here account 42 at bank 18:
-              suanpan resume 17-1-20261123-42 --from 18:42
+              suanpan payment resume 17-1-20261123-42 --from 18:42
 
             A purchase is paid once, even if two programs resume it at the same time. If it has been resumed before, \
             the command goes on with the last payment for it.
@@ -31,10 +31,10 @@ struct ResumeCommand: ParsableCommand {
         let directory = location.directory
         let first = try parseID(id)
         let account = try from.map { try CustomerAccount($0, flag: "from") }
-        let timeout = try parseWait(wait)
+        let maximumWait = try parseWait(wait)
         let client = try Access.asParticipant(first.instructing, directory, timeoutSeconds: timeout)
         defer { client.close() }
-        let purchase = Purchase(first: first, client: client, directory: directory, timeout: timeout)
+        let purchase = Purchase(first: first, client: client, directory: directory, maximumWait: maximumWait)
         if let result = try purchase.hope(for: first) { return try tell(first, earlier: result) }
         let failed = try findRecord(of: first, in: directory)
         guard failed.payment.kind?.isPayment == true else {
@@ -59,7 +59,7 @@ struct ResumeCommand: ParsableCommand {
             payment.askBank()
         }
         if let (last, result) = try purchase.name(next) { return try tell(last, earlier: result) }
-        let result = try client.pay(payment, timeout: timeout)
+        let result = try client.pay(payment, maximumWait: maximumWait)
         try PaymentText.tell(next, result, isRepeated: false, json: json, in: directory)
         if payment.kind == .sign {
             Terminal.note("'suanpan agreement show\(directory.flag)' has the number of the agreement")

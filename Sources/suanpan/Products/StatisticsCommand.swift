@@ -9,13 +9,7 @@ import Wire
 
 struct StatisticsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "statistics", abstract: "Count what has become of the payments that the cluster keeps.",
-        subcommands: [StatisticsGuidance.self])
-}
-
-struct StatisticsGuidance: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "guidance",
+        commandName: "statistics",
         abstract: "How many failed purchases were paid after all, by bank and reason.",
         discussion: """
             A purchase counts once, for the bank and the reason of its first failure. It is recovered if a later \

@@ -12,7 +12,7 @@ struct CentralBankCommand: ParsableCommand {
         commandName: "central-bank", abstract: "The books of the simulated central bank, and how it behaves.",
         discussion: """
             The central bank is the file central-bank.json in the cluster's directory. There participants have money \
-            with which they settle: the settlement agent holds it for them. It is what 'suanpan position' shows as \
+            with which they settle: the settlement agent holds it for them. It is what 'suanpan participants position' shows as \
             prefunded and settled.
 
             What you set here stays until you change it.

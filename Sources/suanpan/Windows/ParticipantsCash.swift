@@ -12,7 +12,7 @@ struct ParticipantsFund: ParsableCommand {
         commandName: "fund", abstract: "Move money of a participant from the central bank to the settlement agent.",
         discussion: """
             The participant can spend it at once. The open window is settled with it, and so are later ones. A window \
-            that was cut off before is not. The central bank is simulated (see 'suanpan central-bank').
+            that was cut off before is not. The central bank is simulated (see 'suanpan simulate central-bank').
             """)
     @OptionGroup var cash: CashOptions
 
@@ -24,7 +24,7 @@ struct ParticipantsWithdraw: ParsableCommand {
         commandName: "withdraw", abstract: "Pay a participant's money at the settlement agent back to it.",
         discussion: """
             Money that a window may still need stays until 'suanpan settle' has settled the window. So does money that \
-            the participant was paid in such a window. 'suanpan position' shows how much is withdrawable.
+            the participant was paid in such a window. 'suanpan participants position' shows how much is withdrawable.
             """)
     @OptionGroup var cash: CashOptions
 
@@ -184,8 +184,8 @@ struct CashOptions: ParsableArguments {
         }
         let flag = location.directory.flag
         return "\(reason), so nobody can say whether it was booked. "
-            + "'suanpan position \(participant)\(flag)' shows what the ledger has (prefunded and settled), and "
-            + "'suanpan central-bank\(flag)' what it must have"
+            + "'suanpan participants position \(participant)\(flag)' shows what the ledger has (prefunded and settled), and "
+            + "'suanpan simulate central-bank\(flag)' what it must have"
     }
 }
 

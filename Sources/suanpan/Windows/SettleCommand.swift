@@ -12,7 +12,7 @@ struct SettleCommand: ParsableCommand {
         commandName: "settle", abstract: "Settle the windows that were cut off, at the simulated central bank.",
         discussion: """
             The command may end at any moment, also by a crash. The next one goes on where it has stopped, and no \
-            window is settled twice. 'suanpan central-bank' shows the central bank's books.
+            window is settled twice. 'suanpan simulate central-bank' shows the central bank's books.
 
             Exit codes: 0 every window that was cut off is settled, 1 failed, 130 interrupted.
             """)
@@ -41,7 +41,7 @@ struct SettleCommand: ParsableCommand {
         defer { settler.close() }
         Interrupts.install()
         if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
-        var timeout = Deadline(seconds: timeout)
+        var maximumWait = Deadline(seconds: timeout)
         var hasSettled = false
         // The window for which the central bank has not answered, as last reported.
         var unanswered: WindowID?
@@ -55,19 +55,19 @@ struct SettleCommand: ParsableCommand {
                         }
                         return
                     }
-                    timeout = Deadline(seconds: timeout)
+                    maximumWait = Deadline(seconds: timeout)
                     Deadline.pause(milliseconds: 100)
                 case .waiting(let error):
-                    if timeout.hasPassed {
+                    if maximumWait.hasPassed {
                         guard follow else { throw error }
                         Terminal.note("\(error)")
-                        timeout = Deadline(seconds: max(timeout, 1))
+                        maximumWait = Deadline(seconds: max(timeout, 1))
                     }
                     Deadline.pause(milliseconds: 50)
                 // Ctrl-C has ended the wait for the answer. Now it ends the loop.
                 case .noAnswer where Interrupts.count > 0: break
                 case .noAnswer(let window):
-                    guard follow || !timeout.hasPassed else {
+                    guard follow || !maximumWait.hasPassed else {
                         throw LaunchError.failed(
                             "the central bank has not answered for window \(window). It may have booked it: "
                                 + "'suanpan settle\(location.directory.flag)' asks again, and nothing is booked twice")
@@ -80,7 +80,7 @@ struct SettleCommand: ParsableCommand {
                 case .settled(let settlement, let booking):
                     tell(settlement, booking)
                     hasSettled = true
-                    timeout = Deadline(seconds: timeout)
+                    maximumWait = Deadline(seconds: timeout)
                 }
             } catch let error where follow && Self.mayPass(error) {
                 Terminal.note("\(error); trying again")

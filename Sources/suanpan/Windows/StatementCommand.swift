@@ -44,7 +44,7 @@ struct ReconcileCommand: ParsableCommand {
         commandName: "reconcile", abstract: "Compare a participant's own list of payments with its statement.",
         discussion: """
             FILE is CSV. Its first line names the columns, and two of them are 'id' and 'amount'. Amounts are in minor \
-            units. If there is a column 'type', it says 'debit' or 'credit'. What 'suanpan statement' writes is such a \
+            units. If there is a column 'type', it says 'debit' or 'credit'. What 'suanpan window statement' writes is such a \
             file.
 
             missing: the cluster has booked the payment, and FILE does not have it.
@@ -78,7 +78,7 @@ struct ReconcileCommand: ParsableCommand {
             Terminal.out(Table(header, rows: result.prefix(Self.shown).map(Self.row)).text)
             if differences > Self.shown { Terminal.out("… and \(differences - Self.shown) more; --json shows all\n") }
             let texts = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.kind)" }
-            Terminal.out("\(texts.joined(separator: ", ")); 'suanpan transaction ID' says what became of a payment")
+            Terminal.out("\(texts.joined(separator: ", ")); 'suanpan payment ID' says what became of a payment")
         }
         if differences > 0 { throw ExitCode(ExitStatus.failed) }
     }

@@ -14,6 +14,7 @@ struct WindowCommand: ParsableCommand {
         commandName: "window", abstract: "Settlement windows: where they stand, who owes how much, cut one off.",
         subcommands: [
             WindowList.self, WindowShow.self, WindowPositions.self, WindowCutOff.self, WindowSchedule.self,
+            StatementCommand.self, ReconcileCommand.self,
         ], defaultSubcommand: WindowList.self)
 }
 

@@ -1,0 +1,11 @@
+import ArgumentParser
+
+struct SimulateCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "simulate", abstract: "Simulate banks, the central bank or FX providers.",
+        discussion: """
+            Example:
+              suanpan simulate central-bank
+            """,
+        subcommands: [BankCommand.self, CentralBankCommand.self, ExchangeProviderCommand.self])
+}
