@@ -17,7 +17,7 @@ struct ClusterCommand: ParsableCommand {
             CommandGroup(
                 name: "Fault",
                 subcommands: [
-                    ClusterKill.self, ClusterPause.self, ClusterResume.self, ClusterPowerOff.self, ClusterCut.self,
+                    ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self, ClusterPartition.self,
                     ClusterSlow.self, ClusterDisk.self, ClusterClock.self, ClusterFaults.self, ClusterHeal.self,
                 ])
         ])
@@ -117,7 +117,7 @@ struct ClusterPause: ParsableCommand {
     }
 }
 
-struct ClusterResume: ParsableCommand {
+struct ClusterUnpause: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "unpause", abstract: "Wake paused nodes (SIGCONT).")
     @OptionGroup var options: TargetOptions
 

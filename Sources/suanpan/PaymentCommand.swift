@@ -10,7 +10,7 @@ struct PaymentCommand: ParsableCommand {
               suanpan payment statistics
             """,
         subcommands: [
-            TransactionCommand.self, RefundCommand.self, ResumeCommand.self, SubscribeCommand.self,
+            PaymentShow.self, RefundCommand.self, ResumeCommand.self, SubscribeCommand.self,
             StatisticsCommand.self,
-        ], defaultSubcommand: TransactionCommand.self)
+        ], defaultSubcommand: PaymentShow.self)
 }

@@ -7,5 +7,5 @@ struct SimulateCommand: ParsableCommand {
             Example:
               suanpan simulate central-bank
             """,
-        subcommands: [BankCommand.self, CentralBankCommand.self, ExchangeProviderCommand.self])
+        subcommands: [BankCommand.self, CentralBankCommand.self, FXProviderCommand.self])
 }

@@ -22,7 +22,7 @@ struct Suanpan: ParsableCommand {
             CommandGroup(
                 name: "Payment",
                 subcommands: [
-                    SubmitCommand.self, PaymentCommand.self, CodeCommand.self, AgreementCommand.self,
+                    PayCommand.self, PaymentCommand.self, QRCommand.self, AgreementCommand.self,
                     ExchangeCommand.self, ParticipantsCommand.self,
                 ]),
             CommandGroup(

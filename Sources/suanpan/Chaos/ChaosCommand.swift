@@ -17,7 +17,7 @@ struct ChaosCommand: ParsableCommand {
 
             docs/operating/chaos.md explains faults, scenarios and reports.
             """,
-        subcommands: [ChaosRunCommand.self, ChaosPlan.self, ChaosCheck.self, ChaosDoctor.self])
+        subcommands: [ChaosRunCommand.self, ChaosPreview.self, ChaosCheck.self, ChaosDoctor.self])
 }
 
 /// The flags for faults that are drawn from a number.
@@ -62,7 +62,7 @@ struct DrawOptions: ParsableArguments {
     }
 }
 
-struct ChaosPlan: ParsableCommand {
+struct ChaosPreview: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "preview", abstract: "Print the scenario that a seed chooses, so that you can change it.",
         discussion: """

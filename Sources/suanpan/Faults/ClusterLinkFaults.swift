@@ -22,7 +22,7 @@ struct LinkOptions: ParsableArguments {
     }
 }
 
-struct ClusterCut: ParsableCommand {
+struct ClusterPartition: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "partition", abstract: "Cut links: nothing passes, and the connections stay open.",
         discussion: """

@@ -6,7 +6,7 @@ import CommandSupport
 import LocalCluster
 import Settlement
 
-struct ExchangeProviderCommand: ParsableCommand {
+struct FXProviderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fx-provider", abstract: "Simulate the FX providers of a cluster, until Ctrl-C.",
         discussion: """

@@ -8,7 +8,7 @@ import Text
 import Wire
 import Workload
 
-struct SubmitCommand: ParsableCommand {
+struct PayCommand: ParsableCommand {
     private static let example = """
         In a new cluster, this pays 52.00 from bank 17 to institution 2:
           suanpan pay --debtor 17 --instructing 1 --creditor 2 --amount 5200
@@ -41,7 +41,7 @@ struct SubmitCommand: ParsableCommand {
             agreementDebit, gatewayPayment, payout, qrMerchantPresented or qrConsumerPresented (default: \
             agreementDebit with --agreement, otherwise gatewayPayment).
             """,
-        completion: .list(SubmitCommand.kinds))
+        completion: .list(PayCommand.kinds))
     var kind: String?
     @Option(help: "For an agreementDebit: the number of the agreement. The bank checks it if it is asked.")
     var agreement: UInt64?
@@ -255,7 +255,7 @@ func payOnce(
     return result
 }
 
-struct TransactionCommand: ParsableCommand {
+struct PaymentShow: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "What became of one id, and what the payer can do next.",
         discussion: """

@@ -7,7 +7,7 @@ import CommandSupport
 import LocalCluster
 import Text
 
-struct CodePay: ParsableCommand {
+struct QRPay: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay with a code.",
         discussion: """

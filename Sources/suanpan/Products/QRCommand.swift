@@ -7,13 +7,13 @@ import LocalCluster
 import Text
 import Wire
 
-struct CodeCommand: ParsableCommand {
+struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "qr", abstract: "Codes that merchants and payers show: make and read codes, and pay with them.",
-        subcommands: [CodeMake.self, CodeRead.self, CodePay.self])
+        subcommands: [QRMake.self, QRRead.self, QRPay.self])
 }
 
-struct CodeRead: ParsableCommand {
+struct QRRead: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "read",
         abstract: "What a code says. If the directory knows the merchant, the name comes from there.")

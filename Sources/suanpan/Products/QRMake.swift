@@ -6,7 +6,7 @@ import CommandSupport
 import LocalCluster
 import Text
 
-struct CodeMake: ParsableCommand {
+struct QRMake: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "make", abstract: "Make the code that a merchant or a payer shows.",
         discussion: """
