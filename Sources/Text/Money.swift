@@ -50,9 +50,9 @@ extension Money {
     ) throws(MoneyError) -> UInt64 {
         func error(_ kind: MoneyError.Kind) -> MoneyError { MoneyError(kind: kind, currency: currency) }
         if text.hasPrefix("-") || text.hasPrefix("+") { throw error(.signed) }
-        if text.contains(where: ",_' ".contains) { throw error(.separators) }
+        if text.contains(where: { ",_' ".contains($0) }) { throw error(.separators) }
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        guard parts.count <= 2, parts.allSatisfy({ !$0.isEmpty && $0.utf8.allSatisfy((48...57).contains) }) else {
+        guard parts.count <= 2, parts.allSatisfy({ !$0.isEmpty && $0.allSatisfy { $0.isASCII && $0.isNumber } }) else {
             throw error(.notANumber)
         }
         let places = parts.count == 2 ? parts[1].count : 0
