@@ -17,7 +17,7 @@ run() {
     .build/release/suanpan chaos run --out "$runs/$1" --unlimited "${@:2}"
 }
 
-for name in leader-killed-under-load one-way-cut city-without-power-at-peak; do
+for name in leader-killed-under-load asymmetric-partition city-power-loss-at-peak; do
     code=0
     run "$name" "cluster/scenarios/$name.yaml" || code=$?
     # 3 = the machine was too busy to measure times. Everything else was checked.

@@ -12,7 +12,7 @@ struct ReportCommand: ParsableCommand {
         discussion: """
             A run is a directory of 'suanpan chaos run', or a file with the result of 'suanpan bench --json'. For \
             example:
-              suanpan report chaos/2026-12-21-195949-city-cut-off
+              suanpan report chaos/2026-12-21-195949-city-partitioned
               suanpan report old.json new.json -o comparison.html
             """)
     @Argument(help: "One run, or two of the same kind: first the old one, then the new one.", completion: .file())

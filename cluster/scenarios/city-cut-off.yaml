@@ -1,7 +1,7 @@
 # GitHub, October 2018: a data centre lost its connection to the others for 43 seconds. Afterwards both sides had writes
 # that the other side did not have. The repair took 24 hours.
 version: 1
-name: city-cut-off
+name: city-partitioned
 cluster: {sites: 3x2, shards: 12}
 load: {rate: 10000}
 faults:

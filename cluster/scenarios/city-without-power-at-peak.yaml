@@ -1,7 +1,7 @@
 # Kakao, October 2022: there was a fire in a data centre, and its power was switched off. KakaoTalk and Kakao Pay
 # stopped for hours.
 version: 1
-name: city-without-power-at-peak
+name: city-power-loss-at-peak
 cluster: {sites: 3x2, shards: 12}
 load: {rate: 20000}
 faults:

@@ -1,7 +1,7 @@
 # Facebook, October 2021: the name servers still worked, but nobody could reach them. Here the nodes reach each other,
 # so they elect no other leader. A leader hands over only if clients still reach its followers.
 version: 1
-name: clients-cut-off
+name: clients-partitioned
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:

@@ -1,6 +1,6 @@
 # Do payments go on if a disk stalls, is full, is slow, or fails? CI asks this for every change.
 version: 1
-name: every-trouble-of-a-disk
+name: disk-faults
 cluster: {nodes: 3, shards: 6}
 load: {rate: 5000, steady: 3s}
 faults:

@@ -1,6 +1,6 @@
 # Do payments go on if links are dead, dead in one direction, late, or broken? CI asks this for every change.
 version: 1
-name: every-trouble-of-a-link
+name: network-faults
 cluster: {nodes: 3, shards: 6}
 load: {rate: 5000, steady: 3s}
 faults:

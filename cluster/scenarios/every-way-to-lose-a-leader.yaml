@@ -1,6 +1,6 @@
 # Do payments go on if a leader ends, stands still, falls silent, or starts again? CI asks this for every change.
 version: 1
-name: every-way-to-lose-a-leader
+name: leader-faults
 cluster: {nodes: 3, shards: 6}
 load: {rate: 5000, steady: 3s}
 faults:

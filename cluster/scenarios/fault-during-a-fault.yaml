@@ -1,7 +1,7 @@
 # tikv/tikv#15035: two of three nodes cannot reach each other, and the third one starts again. It has forgotten its
 # promise to the leader, and votes for another one. So there could be two leaders.
 version: 1
-name: fault-during-a-fault
+name: overlapping-faults
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:

@@ -1,7 +1,7 @@
 # elastic/elasticsearch#10426: a primary was frozen, and another one took its place. When the old one woke, it still
 # confirmed documents that nobody else had. About a tenth of them was lost.
 version: 1
-name: frozen-leader-wakes
+name: leader-paused
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:

@@ -1,7 +1,7 @@
 # Visa, June 2018: a switch in one of two data centres failed only in part. The broken side still sent messages to the
 # other one, and slowed it down. 5.2 million payments failed in ten hours.
 version: 1
-name: half-broken-city
+name: city-grey-failure
 cluster: {sites: 3x2, shards: 12}
 load: {rate: 10000}
 faults:

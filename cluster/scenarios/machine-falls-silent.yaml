@@ -1,7 +1,7 @@
 # How long do payments wait if a machine loses its power? The others notice it by its silence only, because nothing
 # closes its connections.
 version: 1
-name: machine-falls-silent
+name: machine-power-loss
 cluster: {nodes: 3, shards: 6}
 load: {rate: 20000}
 faults:

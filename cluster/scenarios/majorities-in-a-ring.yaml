@@ -1,7 +1,7 @@
 # databendlabs/openraft#2080: an old leader reached too few nodes to work. But it still reached one that the others
 # needed for an election, so there was no new leader. Here each of five nodes sees another majority.
 version: 1
-name: majorities-in-a-ring
+name: ring-partition
 cluster: {nodes: 5, shards: 5, replicas: 5}
 load: {rate: 5000}
 faults:

@@ -1,7 +1,7 @@
 # cockroachdb/cockroach#92991: a node lost its network in one direction only. Writes to its data waited for 30 s, until
 # they timed out. They waited less when the node lost both directions.
 version: 1
-name: one-way-cut
+name: asymmetric-partition
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:

@@ -1,7 +1,7 @@
 # Cloudflare, November 2020: a switch failed only in part. One member of an etcd cluster could not reach the leader any
 # more, but the third member could reach both. The elections did not end, and the cluster took no writes.
 version: 1
-name: two-nodes-lose-sight
+name: partial-partition
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:
