@@ -112,7 +112,7 @@ class Books:
             if any(sums.values()):
                 raise Violation(f"the positions of window {window} add up to {dict(sums)}, and not to 0")
         self.window = settled
-        bank = ask("central-bank")
+        bank = ask("simulate", "central-bank")
         if bank["settled"] != settled:
             raise Violation(f"the central bank has settled {bank['settled']} windows, and the cluster {settled}")
         held = {account["participant"]: account["money"] for account in bank["accounts"]}
@@ -127,7 +127,7 @@ class Books:
 
 
 def ledger(participant):
-    position = ask("position", str(participant))
+    position = ask("participants", "position", str(participant))
     return position["prefunded"] + position["settled"]
 
 

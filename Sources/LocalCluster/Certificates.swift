@@ -22,7 +22,7 @@ public struct Certificates: Hashable, Sendable {
     public static func name(of node: NodeID) -> String { "node-\(node)" }
     public static func name(of participant: ParticipantID) -> String { "participant-\(participant)" }
 
-    /// The participants whose certificates are in this directory. `load` and `submit` can send payments for them.
+    /// The participants whose certificates are in this directory. `load` and `pay` can send payments for them.
     public var participants: [ParticipantID] {
         let prefix = "participant-"
         return (FileStore.names(directory) ?? [])

@@ -1,7 +1,7 @@
 import ClearingModel
 import Foundation
 
-/// A payment as `submit` takes it.
+/// A payment as `pay` takes it.
 struct Payment {
     var id: TransactionID
     var creditor = 1

@@ -122,7 +122,7 @@ extension RealProcesses {
         }
         // A node that started here would be the same node a second time, with an empty disk.
         for (command, node) in [
-            (["restart", "3"], "3"), (["restart", "all"], "N"), (["kill", "leader:1"], "N"), (["cut", "3"], "3"),
+            (["restart", "3"], "3"), (["restart", "all"], "N"), (["kill", "leader:1"], "N"), (["partition", "3"], "3"),
             (["down"], "N"), (["status"], "N"),
         ] {
             let refused = try cluster.run(["cluster"] + command)
