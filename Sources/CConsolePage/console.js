@@ -115,24 +115,24 @@ function patch(old, fresh) {
 /** Name, what happens, the words on the button, and the fault as a scenario has it. */
 const nodeFaults = [
   ['Kill', 'The process ends at once.', 'Kill', at => ({kill: at})],
-  ['Freeze', 'The process stands still. Its connections stay open.', 'Freeze', at => ({freeze: at})],
+  ['Freeze', 'The process stands still. Its connections stay open.', 'Freeze', at => ({pause: at})],
   ['Power off', 'The machine falls silent, and its process is lost.', 'Power off', at => ({powerOff: at})],
   ['Restart', 'The process stops in order, and starts again.', 'Restart', at => ({restart: at})],
-  ['Cut off', 'No message passes to other nodes, or from them.', 'Cut off', at => ({cut: at})],
+  ['Cut off', 'No message passes to other nodes, or from them.', 'Cut off', at => ({partition: at})],
   ['Slow links', 'Messages between nodes take 50 ms longer.', 'Slow the links of',
     at => ({slow: {node: at, delay: '50ms'}})],
   ['Slow disk', 'Each sync takes 20 ms longer.', 'Slow the disk of', at => ({disk: {node: at, slow: '20ms'}})],
   ['Stalled disk', 'No operation of the disk ends.', 'Stall the disk of', at => ({disk: {node: at, stall: '1s'}})],
 ];
 const linkFaults = [
-  ['Cut', 'Nothing passes. The connections stay open.', 'Cut the links between', (from, to) => ({cut: {from, to}})],
+  ['Cut', 'Nothing passes. The connections stay open.', 'Cut the links between', (from, to) => ({partition: {from, to}})],
   ['Slow', 'Messages take 50 ms longer.', 'Slow the links between',
     (from, to) => ({slow: {from, to, delay: '50ms'}})],
   ['Break', 'The connections break, again each time they come back.', 'Break the links between',
     (from, to) => ({reset: {from, to}})],
 ];
 /** These work on every cluster. The others need nodes that take faults. */
-const processFaults = ['kill', 'freeze', 'powerOff', 'restart'];
+const processFaults = ['kill', 'pause', 'powerOff', 'restart'];
 
 /** What the button in the dialog causes. */
 let order = null;

@@ -5,8 +5,8 @@ extension Fault.Kind {
     /// Whether a node causes it in itself, which needs `allowFaults`. The others need only signals and files.
     public var isInsideNode: Bool {
         switch self {
-        case .cut, .slow, .reset, .disk, .clock: true
-        case .kill, .freeze, .powerOff, .restart, .wipe: false
+        case .partition, .slow, .reset, .disk, .clock: true
+        case .kill, .pause, .powerOff, .restart, .wipe: false
         }
     }
 
@@ -14,8 +14,8 @@ extension Fault.Kind {
     /// the fault lasts.
     public var stopsLeaders: Bool {
         switch self {
-        case .kill, .freeze, .powerOff, .wipe: true
-        case .cut, .slow, .reset, .disk, .clock, .restart: false
+        case .kill, .pause, .powerOff, .wipe: true
+        case .partition, .slow, .reset, .disk, .clock, .restart: false
         }
     }
 }
@@ -27,9 +27,9 @@ extension Fault {
     public func fixed(_ numbers: (Target) throws -> [UInt32]) throws -> Fault {
         switch self {
         case .kill(let target): return .kill(try target.fixed(numbers))
-        case .freeze(let target): return .freeze(try target.fixed(numbers))
+        case .pause(let target): return .pause(try target.fixed(numbers))
         case .powerOff(let target): return .powerOff(try target.fixed(numbers))
-        case .cut(let links): return .cut(try links.fixed(numbers))
+        case .partition(let links): return .partition(try links.fixed(numbers))
         case .slow(let links, let pace): return .slow(try links.fixed(numbers), pace)
         case .reset(let links): return .reset(try links.fixed(numbers))
         case .disk(let target, let trouble): return .disk(try target.fixed(numbers), trouble)
@@ -45,10 +45,10 @@ extension Fault {
     /// - Parameter all: the nodes of the cluster.
     public func fixedNodes(of all: [UInt32]) -> [UInt32] {
         switch self {
-        case .kill(let target), .freeze(let target), .powerOff(let target), .restart(let target), .wipe(let target),
+        case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target), .wipe(let target),
             .disk(let target, _), .clock(let target, _):
             return all.filter { target.numbers.contains($0) }
-        case .cut(let links), .reset(let links), .slow(let links, _):
+        case .partition(let links), .reset(let links), .slow(let links, _):
             switch links {
             case .around(let target), .clients(let target): return all.filter { target.numbers.contains($0) }
             case .between(let one, let other, _):
@@ -66,7 +66,7 @@ extension Fault {
     ///   - all: the nodes of the cluster.
     public func touches(leader: UInt32, replicas: [UInt32], of all: [UInt32]) -> Bool {
         switch self {
-        case .cut(let links), .reset(let links), .slow(let links, _):
+        case .partition(let links), .reset(let links), .slow(let links, _):
             if case .clients(let target) = links { return target.numbers.contains(leader) }
             return replicas.contains { $0 != leader && links.hits(leader, $0, of: all) }
         default: return fixedNodes(of: all).contains(leader)

@@ -38,19 +38,19 @@ extension Fault {
     /// `nil` = the fault is in the links.
     private var target: Target? {
         switch self {
-        case .kill(let target), .freeze(let target), .powerOff(let target), .restart(let target), .wipe(let target):
+        case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target), .wipe(let target):
             target
         case .disk(let target, _): target
         case .clock(let target, milliseconds: _): target
-        case .cut, .slow, .reset: nil
+        case .partition, .slow, .reset: nil
         }
     }
 
     private var links: Links? {
         switch self {
-        case .cut(let links), .reset(let links): links
+        case .partition(let links), .reset(let links): links
         case .slow(let links, _): links
-        case .kill, .freeze, .powerOff, .restart, .wipe, .disk, .clock: nil
+        case .kill, .pause, .powerOff, .restart, .wipe, .disk, .clock: nil
         }
     }
 }
@@ -61,8 +61,8 @@ extension Fault.Kind {
     /// What the fault has hold of.
     var part: Part {
         switch self {
-        case .kill, .freeze, .powerOff, .restart, .wipe: .process
-        case .cut, .slow, .reset: .links
+        case .kill, .pause, .powerOff, .restart, .wipe: .process
+        case .partition, .slow, .reset: .links
         case .disk: .disk
         case .clock: .clock
         }

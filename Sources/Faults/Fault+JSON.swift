@@ -3,7 +3,7 @@ import Settings
 extension Fault {
     private static let example = #"{"kill": "3"}"#
 
-    /// Reads one fault from JSON, with the keys of a scenario: `{"kill": "3"}`, `{"cut": {"from": "1", "to": "2"}}`.
+    /// Reads one fault from JSON, with the keys of a scenario: `{"kill": "3"}`, `{"partition": {"from": "1", "to": "2"}}`.
     ///
     /// Somebody who breaks a cluster by hand ends the fault by hand too. So the text has no times, and the one behind
     /// `stall` does not count.

@@ -5,11 +5,11 @@ public enum Fault: Hashable, Sendable {
     /// The processes end at once. They start again when the fault is over.
     case kill(Target)
     /// The processes stand still, and go on when the fault is over. Their connections stay open.
-    case freeze(Target)
+    case pause(Target)
     /// The machines fall silent at once. Their processes start anew when the fault is over.
     case powerOff(Target)
     /// Nothing passes. Connections stay open.
-    case cut(Links)
+    case partition(Links)
     /// Everything passes late, or only so many bytes a second.
     case slow(Links, Pace)
     /// Connections break, and break again each time they come back.
@@ -60,15 +60,15 @@ public enum Fault: Hashable, Sendable {
 
     /// The name in scenarios, commands and reports.
     public enum Kind: String, CaseIterable, Codable, Sendable {
-        case kill, freeze, powerOff, cut, slow, reset, disk, clock, restart, wipe
+        case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe
     }
 
     public var kind: Kind {
         switch self {
         case .kill: .kill
-        case .freeze: .freeze
+        case .pause: .pause
         case .powerOff: .powerOff
-        case .cut: .cut
+        case .partition: .partition
         case .slow: .slow
         case .reset: .reset
         case .disk: .disk

@@ -2,7 +2,7 @@ import ClearingModel
 import Settings
 import Text
 
-/// Reads the faults of a scenario: what stands behind `kill:`, `cut:` and the others.
+/// Reads the faults of a scenario: what stands behind `kill:`, `partition:` and the others.
 struct FaultReader {
     /// At most this many bytes wait in a slow link between two nodes. If more come, the connection breaks.
     private static let mostHeldBytes = 64.0 * 1_048_576
@@ -20,11 +20,11 @@ struct FaultReader {
     func fault(_ kind: Fault.Kind, _ value: YAMLValue) throws(ConfigurationError) -> Fault {
         switch kind {
         case .kill: return .kill(try target(value))
-        case .freeze: return .freeze(try target(value))
+        case .pause: return .pause(try target(value))
         case .powerOff: return .powerOff(try target(value))
         case .restart: return .restart(try target(value))
         case .wipe: return .wipe(try target(value))
-        case .cut: return .cut(try links(value, kind, moreKeys: ["clients"]))
+        case .partition: return .partition(try links(value, kind, moreKeys: ["clients"]))
         case .reset: return .reset(try links(value, kind))
         case .slow: return .slow(try links(value, kind, moreKeys: Self.paceKeys), try pace(value))
         case .disk: return try disk(value)

@@ -67,7 +67,7 @@ struct FaultDraw {
         kinds =
             switch profile {
             case .minority, .all: Fault.Kind.allCases
-            case .site: [.kill, .freeze, .powerOff, .cut, .slow, .reset]
+            case .site: [.kill, .pause, .powerOff, .partition, .slow, .reset]
             case .disk: [.disk, .wipe]
             }
         if !mayWipe { kinds.removeAll { $0 == .wipe } }
@@ -163,11 +163,11 @@ extension FaultDraw {
         let target = victim.target
         switch kind {
         case .kill: return .kill(target)
-        case .freeze: return .freeze(target)
+        case .pause: return .pause(target)
         case .powerOff: return .powerOff(target)
         case .restart: return .restart(target)
         case .wipe: return .wipe(target)
-        case .cut: return .cut(links(kind, victim))
+        case .partition: return .partition(links(kind, victim))
         case .reset: return .reset(links(kind, victim))
         case .slow:
             let links = links(kind, victim)
@@ -192,7 +192,7 @@ extension FaultDraw {
         if kind != .reset {
             choices += [.between(target, rest, isOneWay: true), .between(rest, target, isOneWay: true)]
         }
-        if kind == .cut { choices.append(.clients(target)) }
+        if kind == .partition { choices.append(.clients(target)) }
         return pick(choices)
     }
 

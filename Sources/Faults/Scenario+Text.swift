@@ -71,9 +71,9 @@ extension Fault {
 
     fileprivate func yaml(seconds: Double) -> String {
         switch self {
-        case .kill(let target), .freeze(let target), .powerOff(let target), .restart(let target), .wipe(let target):
+        case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target), .wipe(let target):
             target.yaml
-        case .cut(let links), .reset(let links): links.yaml
+        case .partition(let links), .reset(let links): links.yaml
         case .slow(let links, let pace): block(links.fields + pace.fields)
         case .disk(let target, let trouble): block(["node: \(target.yaml)", trouble.field(seconds: seconds)])
         case .clock(let target, let milliseconds):

@@ -9,7 +9,7 @@ public enum ScenarioFile {
         name: leader-killed
         faults:
           - {at: 5s, kill: leader:busiest, for: 2s}
-          - {after: 1, cut: 3, for: 5s}
+          - {after: 1, partition: 3, for: 5s}
         """
 
     /// Reads a scenario from its text. Error messages use `file` as its name.
@@ -104,7 +104,7 @@ public enum ScenarioFile {
         return limits
     }
 
-    /// `random: {kinds: [kill, cut], every: 5s, atOnce: 2, budget: minority, for: 30s, seed: 7}`. Each key may be left
+    /// `random: {kinds: [kill, partition], every: 5s, atOnce: 2, budget: minority, for: 30s, seed: 7}`. Each key may be left
     /// out. Without a seed, the same text always gives the same faults.
     private static func draw(
         _ value: YAMLValue, text: String, cluster: Scenario.Cluster?

@@ -20,7 +20,7 @@ extension SimScenario {
     private func translated(_ fault: Fault) throws(ConfigurationError) -> (FaultKind, FaultAim) {
         switch fault {
         case .kill(let target): return (.kill, try aim(target))
-        case .freeze(let target): return (.freeze, try aim(target))
+        case .pause(let target): return (.freeze, try aim(target))
         case .powerOff(let target): return (.powerOff, try aim(target))
         case .restart(let target): return (.restart, try aim(target))
         case .wipe(let target): return (.wipe, try aim(target))
@@ -36,7 +36,7 @@ extension SimScenario {
             var both = try aim(links)
             both.isOneWay = false
             return (.resetLinks, both)
-        case .cut(let links):
+        case .partition(let links):
             let aim = try aim(links)
             switch links {
             case .around: return (.isolate, aim)
@@ -88,7 +88,7 @@ extension Fault {
     /// What is different if the fault is simulated. `nil` = nothing.
     var difference: String? {
         switch self {
-        case .kill, .freeze, .cut, .clock, .restart, .wipe, .disk(_, .stall), .disk(_, .slow), .disk(_, .full): nil
+        case .kill, .pause, .partition, .clock, .restart, .wipe, .disk(_, .stall), .disk(_, .slow), .disk(_, .full): nil
         case .powerOff: "here the disks also lose what they have not synced"
         case .slow(_, let pace) where pace.bytesPerSecond == nil: nil
         case .slow(_, let pace) where pace.delayMilliseconds == 0:

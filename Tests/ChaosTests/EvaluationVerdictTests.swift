@@ -40,7 +40,7 @@ struct EvaluationVerdictTests {
         }
         // The outage takes 40 ms, and it is calm after 0.3 s.
         #expect(judged(Scenario.Limit(outage: 0.04, calm: 0.3)).verdict == .valid)
-        #expect(judged(Scenario.Limit(outage: 0.01), kind: "freeze").verdict == .valid)
+        #expect(judged(Scenario.Limit(outage: 0.01), kind: "pause").verdict == .valid)
         let missed = judged(Scenario.Limit(outage: 0.039, calm: 0.2))
         #expect(missed.verdict == .failed)
         #expect(

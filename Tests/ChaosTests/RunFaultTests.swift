@@ -12,26 +12,26 @@ struct RunFaultTests {
         func numbers(_ target: Target) -> [UInt32] { target == .busiest ? [3] : [5, 6] }
         let kill = try Fault.kill(.busiest).fixed(numbers)
         #expect(kill == .kill(try target("3")) && kill.fixedNodes(of: all) == [3])
-        let cut = try Fault.cut(.between(.busiest, .site("Shenzhen"), isOneWay: true)).fixed(numbers)
-        #expect(cut == .cut(.between(try target("3"), try target("5,6"), isOneWay: true)))
+        let cut = try Fault.partition(.between(.busiest, .site("Shenzhen"), isOneWay: true)).fixed(numbers)
+        #expect(cut == .partition(.between(try target("3"), try target("5,6"), isOneWay: true)))
         #expect(cut.fixedNodes(of: all) == [3, 5, 6])
-        #expect(try Fault.cut(.ring).fixed(numbers) == .cut(.ring))
-        #expect(Fault.cut(.ring).fixedNodes(of: all) == all)
+        #expect(try Fault.partition(.ring).fixed(numbers) == .partition(.ring))
+        #expect(Fault.partition(.ring).fixedNodes(of: all) == all)
         let clock = try Fault.clock(.busiest, milliseconds: 3_000).fixed(numbers)
         #expect(clock == .clock(try target("3"), milliseconds: 3_000))
     }
 
     @Test func aFaultOfNodesTouchesWhatTheyLead() throws {
-        let freeze = Fault.freeze(try target("3,4"))
+        let freeze = Fault.pause(try target("3,4"))
         #expect(freeze.touches(leader: 3, replicas: [1, 3, 5], of: all))
         #expect(!freeze.touches(leader: 1, replicas: [1, 3, 5], of: all))
-        let clients = Fault.cut(.clients(try target("3")))
+        let clients = Fault.partition(.clients(try target("3")))
         #expect(clients.touches(leader: 3, replicas: [1, 3, 5], of: all))
         #expect(!clients.touches(leader: 1, replicas: [1, 3, 5], of: all))
     }
 
     @Test func aCutTouchesShardsOnBothSides() throws {
-        let around = Fault.cut(.around(try target("1,2")))
+        let around = Fault.partition(.around(try target("1,2")))
         #expect(around.touches(leader: 1, replicas: [1, 3, 5], of: all))
         #expect(around.touches(leader: 3, replicas: [1, 3, 5], of: all))
         #expect(!around.touches(leader: 3, replicas: [3, 4, 5], of: all))
@@ -42,7 +42,7 @@ struct RunFaultTests {
         #expect(!between.touches(leader: 5, replicas: [1, 3, 5], of: all))
 
         // In a ring of six, node 1 still reaches the nodes 2 and 6.
-        let ring = Fault.cut(.ring)
+        let ring = Fault.partition(.ring)
         #expect(ring.touches(leader: 1, replicas: [1, 2, 3], of: all))
         #expect(!ring.touches(leader: 1, replicas: [6, 1, 2], of: all))
     }

@@ -10,7 +10,7 @@ private final class Chaos {
         load: {rate: 2000, steady: 2s}
         faults:
           - {at: 2s, kill: leader:busiest, for: 1s}
-          - {after: 1, freeze: leader:busiest, for: 1s}
+          - {after: 1, pause: leader:busiest, for: 1s}
 
         """
 

@@ -15,7 +15,7 @@ extension RealProcesses {
         func report() throws -> NodeFaultReport? { try cluster.report(of: cluster.node(victim))?.faults }
 
         let cut = try cluster.mustRun(["cluster", "partition", "\(victim)"])
-        #expect(cut.out.contains("cut between node \(victim) and all others"), "\(cut)")
+        #expect(cut.out.contains("partition between node \(victim) and all others"), "\(cut)")
         let sample = "suanpan_fault_active{kind=\"cut\",peer=\"\(victim == 1 ? 2 : 1)\"}"
         #expect(try cluster.metrics(of: victim)[sample] == 1)
         try eventually("another node leads") { try isReplaced() }

@@ -130,17 +130,17 @@ struct PageTests {
     @Test func cutLinks() throws {
         var look = try look()
         // The nodes 1 and 4 are in Beijing.
-        look.faults = [try active(.cut(.around(.list([NodeID(1), NodeID(4)]))))]
+        look.faults = [try active(.partition(.around(.list([NodeID(1), NodeID(4)]))))]
         var map = try #require(sections(look)["map"])
         #expect(map.components(separatedBy: "class='link cut'").count == 3)
         #expect(map.contains("Beijing and Shanghai: cut<") && map.contains("Shanghai and Shenzhen: 0.4 ms<"))
         #expect(map.contains("data-link='1,4 2,5'") && !map.contains("cut off"))
 
-        look.faults = [try active(.cut(.around(.node(NodeID(1)))))]
+        look.faults = [try active(.partition(.around(.node(NodeID(1)))))]
         map = try #require(sections(look)["map"])
         #expect(map.contains("node 1 in Beijing-0: cut off") && map.contains("Beijing and Shanghai: 2 of 4 cut<"))
 
-        look.faults = [try active(.cut(.between(.node(NodeID(1)), .node(NodeID(4)), isOneWay: false)))]
+        look.faults = [try active(.partition(.between(.node(NodeID(1)), .node(NodeID(4)), isOneWay: false)))]
         let tags = PageTags(try #require(sections(look)["map"]))
         #expect(tags.problems == [] && tags.all.filter { $0.attributes["class"] == "bridge" }.count == 1)
     }

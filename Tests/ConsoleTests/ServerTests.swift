@@ -37,9 +37,9 @@ struct ServerTests {
         #expect(console.cluster.wait { $0.begun.isEmpty })
         #expect(console.ask("POST /faults", body: Self.kill).hasSuffix(#"{"number": 1, "text": "kill of node 1"}"#))
         #expect(console.cluster.wait { $0.begun == [.kill(.node(NodeID(3)))] })
-        for _ in 0..<2 { _ = console.ask("POST /faults", body: #"{"cut": {"from": "1", "to": "2"}}"#) }
+        for _ in 0..<2 { _ = console.ask("POST /faults", body: #"{"partition": {"from": "1", "to": "2"}}"#) }
         #expect(console.ask("DELETE /faults/1").hasSuffix(#"{"ended": ["kill of node 1"]}"#))
-        #expect(console.ask("DELETE /faults").hasSuffix(#"{"ended": ["cut of node 1", "cut of node 1"]}"#))
+        #expect(console.ask("DELETE /faults").hasSuffix(#"{"ended": ["partition of node 1", "partition of node 1"]}"#))
     }
 
     @Test(arguments: ["GET /", "GET /nothing", payment, "GET /runs/a", "POST /faults/plan", "GET /events"])

@@ -41,10 +41,10 @@ struct DrawnScenarioTests {
     private static func suspects(_ fault: Fault) -> Set<String> {
         let targets: [Target]
         switch fault {
-        case .kill(let target), .freeze(let target), .powerOff(let target), .restart(let target), .wipe(let target):
+        case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target), .wipe(let target):
             targets = [target]
         case .disk(let target, _), .clock(let target, _): targets = [target]
-        case .cut(let links), .reset(let links), .slow(let links, _):
+        case .partition(let links), .reset(let links), .slow(let links, _):
             switch links {
             case .around(let target), .clients(let target): targets = [target]
             case .between(let one, let other, _): targets = [one, other]
@@ -98,7 +98,7 @@ struct DrawnScenarioTests {
         let steps = scenarios.flatMap(\.steps)
         #expect(Set(steps.map(\.fault.kind)) == Set(Fault.Kind.allCases))
         // Other nodes elect a leader after a silence of 150 to 600 ms.
-        let freezes = steps.filter { $0.fault.kind == .freeze }.map(\.seconds)
+        let freezes = steps.filter { $0.fault.kind == .pause }.map(\.seconds)
         #expect(freezes.contains { $0 < 0.15 } && freezes.contains { $0 > 0.6 })
         // Some faults end before an older one, and some after it.
         let pairs = scenarios.flatMap { scenario in

@@ -8,10 +8,10 @@ struct FaultJSONTests {
     private static let faults: [(String, Fault)] = [
         (#"{"kill":"3"}"#, .kill(.node(NodeID(3)))),
         (#"{"kill": 3}"#, .kill(.node(NodeID(3)))),
-        (#"{"freeze":["3","4"]}"#, .freeze(.list([NodeID(3), NodeID(4)]))),
+        (#"{"pause":["3","4"]}"#, .pause(.list([NodeID(3), NodeID(4)]))),
         (#"{"powerOff":"site:Shenzhen"}"#, .powerOff(.site("Shenzhen"))),
-        (#"{"cut":{"from":"1","to":"2"}}"#, .cut(.between(.node(NodeID(1)), .node(NodeID(2)), isOneWay: false))),
-        (#"{"cut":{"clients":"all"}}"#, .cut(.clients(.all))),
+        (#"{"partition":{"from":"1","to":"2"}}"#, .partition(.between(.node(NodeID(1)), .node(NodeID(2)), isOneWay: false))),
+        (#"{"partition":{"clients":"all"}}"#, .partition(.clients(.all))),
         // However much the links carry.
         (#"{"slow":{"node":"2","delay":"200s"}}"#, .slow(.around(.node(NodeID(2))), .init(delayMilliseconds: 200_000))),
         (#"{"disk":{"node":"4","full":true}}"#, .disk(.node(NodeID(4)), .full)),
@@ -31,9 +31,9 @@ struct FaultJSONTests {
         (#"{"kill": "3""#, "did not find expected", "mend"),
         (#"{"kil": "3"}"#, "no fault 'kil'", "'kill'"),
         (#"{"kill": "everybody"}"#, "'everybody' is no target", "node numbers (3 or 3,4), all, site:NAME"),
-        (#"{"kill": "3", "freeze": "4"}"#, "'freeze' is a second fault", "line of its own"),
+        (#"{"kill": "3", "pause": "4"}"#, "'pause' is a second fault", "line of its own"),
         (#"{"kill": "3", "for": "2s"}"#, "no fault 'for'", "fault"),
-        (#"{"cut": {"node": "3", "to": "4"}}"#, "not clear which links", "'from' and 'to'"),
+        (#"{"partition": {"node": "3", "to": "4"}}"#, "not clear which links", "'from' and 'to'"),
     ])
     func aWrongFault(json: String, problem: String, remedy: String) throws {
         let error = try #require(throws: ConfigurationError.self) { try Fault(json: json) }

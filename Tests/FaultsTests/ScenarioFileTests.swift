@@ -35,12 +35,12 @@ struct ScenarioFileTests {
             Self.head + """
                 faults:
                   - {at: 5s, kill: leader:busiest, for: 800ms}
-                  - {at: 7s, freeze: [3, 4], for: 2m}
+                  - {at: 7s, pause: [3, 4], for: 2m}
                   - {after: 1, wait: 1.5s, powerOff: site:Shenzhen, for: 10s}
-                  - {at: 20s, cut: 3, for: 1s}
-                  - {at: 30s, cut: {from: site:Beijing, to: 5, oneWay: true}, for: 1s}
-                  - {at: 40s, cut: {clients: all}, for: 1s}
-                  - {at: 50s, cut: ring, for: 1s}
+                  - {at: 20s, partition: 3, for: 1s}
+                  - {at: 30s, partition: {from: site:Beijing, to: 5, oneWay: true}, for: 1s}
+                  - {at: 40s, partition: {clients: all}, for: 1s}
+                  - {at: 50s, partition: ring, for: 1s}
                   - {at: 60s, slow: {node: 2, delay: 50ms, rate: 2MB}, for: 1s}
                   - {at: 70s, reset: {from: 1, to: 2}, for: 1s}
                   - {at: 80s, disk: {node: 4, stall: 800ms}}
@@ -56,10 +56,10 @@ struct ScenarioFileTests {
                 """)
         func node(_ number: UInt32) -> Target { .node(NodeID(number)) }
         let expected: [(Double, Fault, Double)] = [
-            (5, .kill(.busiest), 0.8), (7, .freeze(.list([NodeID(3), NodeID(4)])), 120),
-            (0, .powerOff(.site("Shenzhen")), 10), (20, .cut(.around(node(3))), 1),
-            (30, .cut(.between(.site("Beijing"), node(5), isOneWay: true)), 1), (40, .cut(.clients(.all)), 1),
-            (50, .cut(.ring), 1),
+            (5, .kill(.busiest), 0.8), (7, .pause(.list([NodeID(3), NodeID(4)])), 120),
+            (0, .powerOff(.site("Shenzhen")), 10), (20, .partition(.around(node(3))), 1),
+            (30, .partition(.between(.site("Beijing"), node(5), isOneWay: true)), 1), (40, .partition(.clients(.all)), 1),
+            (50, .partition(.ring), 1),
             (60, .slow(.around(node(2)), Fault.Pace(delayMilliseconds: 50, bytesPerSecond: 2_000_000)), 1),
             (70, .reset(.between(node(1), node(2), isOneWay: false)), 1), (80, .disk(node(4), .stall), 0.8),
             (90, .disk(node(4), .slow(milliseconds: 20)), 1), (100, .disk(node(4), .full), 1),
@@ -82,7 +82,7 @@ struct ScenarioFileTests {
     }
 
     @Test func aFaultWithoutAnEndOutlastsTheOthers() throws {
-        let scenario = try read(Self.head + "faults:\n  - {at: 6s, freeze: 3}\n  - {at: 8s, kill: 4, for: 2s}\n")
+        let scenario = try read(Self.head + "faults:\n  - {at: 6s, pause: 3}\n  - {at: 8s, kill: 4, for: 2s}\n")
         #expect(scenario.steps.map(\.seconds) == [9, 2])
         #expect(scenario.plannedEnd == 15)
     }
@@ -99,13 +99,13 @@ struct ScenarioFileTests {
         let error = #expect(throws: ConfigurationError.self) {
             try read(Self.head + "faults:\n  - {at: 5s, frezze: 3, for: 2s}\n")
         }
-        #expect(error?.description == "s.yaml:8:14: there is no fault 'frezze'; did you mean 'freeze'?")
+        #expect(error?.description == "s.yaml:8:14: there is no fault 'frezze'; did you mean 'pause'?")
     }
 
     private static let wrongSteps = [
         ("{at: 5s, ▸kil: 3, for: 2s}", "no fault 'kil'", "'kill'"),
         ("{at: 5s, ▸explode: 3, for: 2s}", "no fault 'explode'", "kill, freeze, powerOff"),
-        ("{at: 5s, kill: 3, ▸freeze: 4, for: 2s}", "'freeze' is a second fault", "line of its own"),
+        ("{at: 5s, kill: 3, ▸pause: 4, for: 2s}", "'pause' is a second fault", "line of its own"),
         ("{at: 5s, kill: 3,▸4, for: 2s}", "'4' stands alone", "[3, 4]"),
         ("▸{at: 5s, for: 2s}", "here stands no fault", "kill: 3"),
         ("▸kill 3", "here stands no fault", "kill: 3"),
@@ -129,10 +129,10 @@ struct ScenarioFileTests {
         // Steps that do not fit together
         ("{after: ▸1, kill: 3, for: 2s}", "does not stand above", "at: 5s"),
         ("{at: 5s, kill: 3, for: 2s}\n{after: ▸3, kill: 4, for: 2s}\n{at: 9s, kill: 5, for: 1s}", "fault 3", "above"),
-        ("{at: 5s, freeze: 3}\n{after: ▸1, kill: 4, for: 2s}", "fault 1 has no end", "for: 5s"),
-        ("{at: 5s, kill: 3, for: 5s}\n{at: 9s, freeze: ▸[2, 3], for: 1s}", "fault 1 still has hold", "other nodes"),
+        ("{at: 5s, pause: 3}\n{after: ▸1, kill: 4, for: 2s}", "fault 1 has no end", "for: 5s"),
+        ("{at: 5s, kill: 3, for: 5s}\n{at: 9s, pause: ▸[2, 3], for: 1s}", "fault 1 still has hold", "other nodes"),
         ("{at: 5s, kill: site:Beijing, for: 5s}\n{at: 9s, restart: ▸2}", "fault 1 still has hold", "other nodes"),
-        ("{at: 5s, cut: ring, for: 5s}\n{at: 5s, cut: ▸ring, for: 1s}", "fault 1 still has hold", "other nodes"),
+        ("{at: 5s, partition: ring, for: 5s}\n{at: 5s, partition: ▸ring, for: 1s}", "fault 1 still has hold", "other nodes"),
     ]
 
     @Test(arguments: wrongSteps)
@@ -142,11 +142,11 @@ struct ScenarioFileTests {
     }
 
     private static let wrongFaults = [
-        ("cut: ▸{node: 3, clients: 4}", "not clear which links", "'clients'"),
-        ("cut: ▸{node: 3, to: 4}", "not clear which links", "'from' and 'to'"),
-        ("cut: ▸{from: 3}", "has no 'to'", "to"),
-        ("cut: ▸{from: 3, to: 3}", "both ends are 3", "two different ends"),
-        ("cut: ▸all", "no links to others", "ring"),
+        ("partition: ▸{node: 3, clients: 4}", "not clear which links", "'clients'"),
+        ("partition: ▸{node: 3, to: 4}", "not clear which links", "'from' and 'to'"),
+        ("partition: ▸{from: 3}", "has no 'to'", "to"),
+        ("partition: ▸{from: 3, to: 3}", "both ends are 3", "two different ends"),
+        ("partition: ▸all", "no links to others", "ring"),
         ("reset: {▸clients: 3}", "unknown key 'clients'", "node, from, to"),
         ("slow: {node: 3, delay: ▸200s}", "64 MiB", "give at most"),
         ("slow: {node: 3, rate: ▸100}", "rate is '100'", "500KB"),
@@ -193,10 +193,10 @@ struct ScenarioFileTests {
 
     @Test func faultsThatAreDrawnFromTheText() throws {
         let text = "version: 1\nname: a\ncluster: {nodes: 3, shards: 6}\n"
-        let random = text + "random: {kinds: [kill, cut], every: 4s, atOnce: 1, budget: minority, for: 40s}\n"
+        let random = text + "random: {kinds: [kill, partition], every: 4s, atOnce: 1, budget: minority, for: 40s}\n"
         let scenario = try read(random)
         #expect(scenario.steps.count > 3 && scenario.plannedEnd < 46)
-        #expect(scenario.steps.allSatisfy { [.kill, .cut].contains($0.fault.kind) })
+        #expect(scenario.steps.allSatisfy { [.kill, .partition].contains($0.fault.kind) })
         #expect(try read(random) == scenario)
         #expect(try read(random.replacing("40s", with: "41s")).steps != scenario.steps)
         let seeded = try read(text + "random: {seed: 7}\n")

@@ -49,10 +49,10 @@ import Wire
         let launcher = try cluster()
         try launcher.start(foreground: false)
         let process = try process(of: two)
-        let first = try launcher.begin(.freeze(.node(two)))
-        let second = try launcher.begin(.freeze(.all))
+        let first = try launcher.begin(.pause(.node(two)))
+        let second = try launcher.begin(.pause(.all))
         #expect(first.number == 1 && second.number == 2 && second.nodes == [1, 2, 3])
-        #expect(try directory.activeFaults().map(\.text) == ["freeze of node 2", "freeze of nodes 1, 2, 3"])
+        #expect(try directory.activeFaults().map(\.text) == ["pause of node 2", "pause of nodes 1, 2, 3"])
         try launcher.end(first)
         #expect(process.isPaused)
         try launcher.end(second)
@@ -80,7 +80,7 @@ import Wire
 
         // A cluster that stops forgets its faults.
         _ = try launcher.begin(.kill(.node(one)))
-        _ = try launcher.begin(.freeze(.node(two)))
+        _ = try launcher.begin(.pause(.node(two)))
         #expect(try launcher.down())
         #expect(try directory.activeFaults().isEmpty)
         #expect(try running().isEmpty)
@@ -166,7 +166,7 @@ import Wire
         // One frozen node is enough for a cluster that runs, and nobody waits for its answer.
         try launcher.startNode(one, foreground: false)
         _ = try launcher.pause([one])
-        let fault = try launcher.begin(.cut(.around(.node(two))))
+        let fault = try launcher.begin(.partition(.around(.node(two))))
         let files = ["faults.json", "node-1/faults.json", "node-2/faults.json", "node-3/faults.json"]
         let begun = try files.map { try #require(temporary.read("cluster/\($0)")) }
         #expect(try fileFaults(of: two).links.map(\.peer) == [1, 3])
@@ -188,7 +188,7 @@ import Wire
         var launcher = try cluster()
         try launcher.startNode(one, foreground: false)
         _ = try launcher.pause([one])
-        _ = try launcher.begin(.cut(.around(.node(two))))
+        _ = try launcher.begin(.partition(.around(.node(two))))
         // Where new files would be written first, there is something else: nothing can be written, as on a full disk.
         for file in ["cluster.json", "node-1/faults.json"] {
             try FileManager.default.createDirectory(

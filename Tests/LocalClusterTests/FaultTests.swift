@@ -26,12 +26,12 @@ struct FaultTests {
 
     @Test func aCutHoldsAtBothEnds() throws {
         let cut = try active([.partition(.around(two))])
-        #expect(cut[0].text == "cut between node 2 and all others" && cut[0].nodes == [2])
+        #expect(cut[0].text == "partition between node 2 and all others" && cut[0].nodes == [2])
         #expect(silence(of: 2, cut) == [[1, 3, 4, 5], [1, 3, 4, 5]])
         #expect(silence(of: 1, cut) == [[2], [2]])
 
         let oneWay = try active([.partition(.between(one, .list([NodeID(2), NodeID(3)]), isOneWay: true))])
-        #expect(oneWay[0].text == "cut from node 1 to nodes 2, 3" && oneWay[0].nodes == [1, 2, 3])
+        #expect(oneWay[0].text == "partition from node 1 to nodes 2, 3" && oneWay[0].nodes == [1, 2, 3])
         #expect(silence(of: 1, oneWay) == [[], [2, 3]])
         #expect(silence(of: 2, oneWay) == [[1], []])
         #expect(oneWay.faults(of: 4) == NodeFaults())
@@ -121,7 +121,7 @@ struct FaultTests {
     @Test func theStatusNamesTheCommandThatHelps() throws {
         var status = try ClusterStatus.sample()
         #expect(status.areBack([1, 2, 3]))
-        status.faults = ["freeze of node 2"]
+        status.faults = ["pause of node 2"]
         status.nodes[1].state = .paused
         let text = """
             degraded: node 2 is paused: suanpan cluster unpause 2

@@ -12,9 +12,9 @@ struct SimScenarioTests {
         load: {rate: 20000}
         faults:
           - {at: 5s, kill: leader:busiest, for: 1s}
-          - {after: 1, freeze: leader:1, for: 1s}
+          - {after: 1, pause: leader:1, for: 1s}
           - {after: 2, powerOff: 2, for: 1s}
-          - {after: 3, cut: {from: site:Beijing, to: 3, oneWay: true}, for: 1s}
+          - {after: 3, partition: {from: site:Beijing, to: 3, oneWay: true}, for: 1s}
           - {after: 4, slow: {node: 1, delay: 50ms}, for: 1s}
           - {after: 5, reset: 2, for: 1s}
           - {after: 6, wait: 500ms, disk: {node: 3, stall: 800ms}}

@@ -5,9 +5,9 @@ name: flapping-link
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:
-  - {at: 5s, cut: 1, for: 700ms}
-  - {at: 6s, cut: 1, for: 500ms}
-  - {at: 7.5s, cut: 1, for: 900ms}
-  - {at: 9s, cut: 1, for: 200ms}
-  - {at: 9.5s, cut: 1, for: 700ms}
+  - {at: 5s, partition: 1, for: 700ms}
+  - {at: 6s, partition: 1, for: 500ms}
+  - {at: 7.5s, partition: 1, for: 900ms}
+  - {at: 9s, partition: 1, for: 200ms}
+  - {at: 9.5s, partition: 1, for: 700ms}
   - {after: 5, wait: 2s, reset: 1, for: 3s}

@@ -6,7 +6,7 @@ extension ActiveFault {
     /// Finds out what a fault means at the moment: which nodes it hits, and what each node has to do. Causes nothing.
     public init(_ fault: Fault, state: ClusterState, topology: ClusterTopology) throws(LaunchError) {
         switch fault {
-        case .kill(let target), .freeze(let target), .powerOff(let target), .wipe(let target):
+        case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
             let nodes = try target.nodes(state: state, topology: topology)
             let name = fault.kind == .powerOff ? "power-off" : fault.kind.rawValue
             self.init(
@@ -15,21 +15,21 @@ extension ActiveFault {
         case .restart(let target):
             let nodes = try target.nodes(state: state, topology: topology)
             self.init(kind: .restart, nodes: nodes.map(\.rawValue), text: "restart of \(nodes.named)")
-        case .cut(.clients(let target)):
+        case .partition(.clients(let target)):
             let links = try FaultyLinks(.clients(target), state: state, topology: topology)
             var faults = NodeFaults()
             faults.areClientsCut = true
             self.init(
-                kind: .cut, nodes: links.nodes, text: "cut \(links.text)",
+                kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.nodes.map { Part(node: $0, faults: faults) })
         case .slow(.clients, _), .reset(.clients):
             throw .usage("clients can only be cut off. Slow or broken connections exist only between nodes")
-        case .cut(let meant):
+        case .partition(let meant):
             let links = try FaultyLinks(meant, state: state, topology: topology)
             var way = NodeFaults.Way()
             way.isCut = true
             self.init(
-                kind: .cut, nodes: links.nodes, text: "cut \(links.text)", parts: links.parts(way, isDouble: true))
+                kind: .partition, nodes: links.nodes, text: "partition \(links.text)", parts: links.parts(way, isDouble: true))
         case .reset(let meant):
             let links = try FaultyLinks(meant, state: state, topology: topology)
             var way = NodeFaults.Way()

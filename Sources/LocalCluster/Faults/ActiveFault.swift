@@ -35,8 +35,8 @@ public struct ActiveFault: Codable, Hashable, Sendable {
     /// How it is caused.
     public var way: String {
         switch kind {
-        case .kill, .freeze, .powerOff, .wipe: "signal"
-        case .cut, .slow, .reset: "link gate"
+        case .kill, .pause, .powerOff, .wipe: "signal"
+        case .partition, .slow, .reset: "link gate"
         case .disk: "disk gate"
         case .clock: "clock"
         case .restart: "restart"

@@ -141,13 +141,13 @@ extension Launcher {
         case .wipe:
             _ = try kill(nodes)
             for node in nodes where directory.hasData(node) { try setAside(node) }
-        case .freeze, .powerOff:
+        case .pause, .powerOff:
             _ = try pause(nodes)
             let frozen = try directory.state().nodes.filter { nodes.contains($0.nodeID) }.compactMap(\.process)
             _ = Deadline(seconds: 1).await(every: 1) {
                 frozen.contains { $0.isAlive && !$0.isPaused } ? nil : true
             }
-        case .cut, .slow, .reset, .disk, .clock, .restart: break
+        case .partition, .slow, .reset, .disk, .clock, .restart: break
         }
     }
 

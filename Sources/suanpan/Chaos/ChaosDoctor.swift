@@ -56,9 +56,9 @@ extension Fault.Kind {
     fileprivate var way: String {
         switch self {
         case .kill: "SIGKILL"
-        case .freeze: "SIGSTOP, then SIGCONT"
+        case .pause: "SIGSTOP, then SIGCONT"
         case .powerOff: "SIGSTOP, then SIGKILL"
-        case .cut: "messages held back"
+        case .partition: "messages held back"
         case .slow: "messages delayed"
         case .reset: "connections broken"
         case .disk: "writes delayed or refused"

@@ -29,21 +29,21 @@ struct FaultEvidence {
     mutating func lookDuring(_ status: ClusterStatus) {
         switch kind {
         case .kill, .wipe: note("process gone") { !$0.isAlive }
-        case .freeze, .powerOff: note("stood still") { $0.isPaused }
+        case .pause, .powerOff: note("stood still") { $0.isPaused }
         case .disk:
             note("process ended") { !$0.isAlive }
             for node in now(status) {
                 guard let free = node.freeBytes, free < UInt64(Limits.diskReserveBytes) else { continue }
                 texts.append("node \(node.id): disk full")
             }
-        case .cut, .slow, .reset, .clock, .restart: break
+        case .partition, .slow, .reset, .clock, .restart: break
         }
     }
 
     /// Call this when the nodes are back.
     mutating func lookAfter(_ status: ClusterStatus) {
         switch kind {
-        case .cut, .slow: count(\.delayedBytes, "bytes delayed", status)
+        case .partition, .slow: count(\.delayedBytes, "bytes delayed", status)
         case .reset: count(\.brokenConnections, "connections broken", status)
         case .disk:
             count(\.delayedOperations, "disk operations delayed", status)
@@ -52,7 +52,7 @@ struct FaultEvidence {
             let changed = zip(before, now(status)).filter { $0.faults?.revision != $1.faults?.revision }
             if !changed.isEmpty { texts.append("\(changed.map { NodeID($0.0.id) }.named): clock changed") }
         case .restart: note("process replaced") { !$0.isAlive }
-        case .kill, .wipe, .freeze, .powerOff: break
+        case .kill, .wipe, .pause, .powerOff: break
         }
     }
 

@@ -5,4 +5,4 @@ name: partial-partition
 cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:
-  - {at: 5s, cut: {from: 1, to: 3}, for: 8s}
+  - {at: 5s, partition: {from: 1, to: 3}, for: 8s}

@@ -6,6 +6,6 @@ cluster: {nodes: 3, shards: 6}
 load: {rate: 10000}
 faults:
   # After 150 ms the other nodes look for another leader. The freezes are shorter, a little longer, and much longer.
-  - {at: 5s, freeze: leader:busiest, for: 100ms}
-  - {after: 1, wait: 2s, freeze: leader:busiest, for: 200ms}
-  - {after: 2, wait: 2s, freeze: leader:busiest, for: 3s}
+  - {at: 5s, pause: leader:busiest, for: 100ms}
+  - {after: 1, wait: 2s, pause: leader:busiest, for: 200ms}
+  - {after: 2, wait: 2s, pause: leader:busiest, for: 3s}
