@@ -21,7 +21,7 @@ public struct Participant: Hashable, Sendable {
     /// Numeric ISO 4217 code of the currency in which the participant settles.
     public var currency: UInt16
     /// Largest amount that the participant may owe, in minor units.
-    public var limit: UInt64
+    public var netDebitCap: UInt64
     /// How long the participant may take to answer a question, in units of 100 ms. Nobody may give it less time.
     public var responseTimeout: UInt16
     /// It could not pay what was due at a settlement. Whatever its status, it can neither pay nor withdraw money.
@@ -30,13 +30,13 @@ public struct Participant: Hashable, Sendable {
 
     public init(
         id: ParticipantID, kind: ParticipantKind, status: ParticipantStatus = .active, currency: UInt16,
-        limit: UInt64, responseTimeout: UInt16 = Participant.defaultResponseTimeout, isInDefault: Bool = false
+        netDebitCap: UInt64, responseTimeout: UInt16 = Participant.defaultResponseTimeout, isInDefault: Bool = false
     ) {
         self.id = id
         self.kind = kind
         self.status = status
         self.currency = currency
-        self.limit = limit
+        self.netDebitCap = netDebitCap
         self.responseTimeout = responseTimeout
         self.isInDefault = isInDefault
     }

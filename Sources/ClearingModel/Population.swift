@@ -62,11 +62,11 @@ public struct Population: Hashable, Sendable {
             institutions.map { ($0.participant, $0.share * payoutShare * 20, ParticipantKind.paymentInstitution) }
             + banks.map { ($0.participant, $0.share, ParticipantKind.bank) }
         let payers = debits.map { id, share, kind in
-            Participant(id: id, kind: kind, currency: currency, limit: limit(share: share))
+            Participant(id: id, kind: kind, currency: currency, netDebitCap: netDebitCap(share: share))
         }
         // It moves money between the participants and the central bank, and makes no payments.
         let agent = Participant(
-            id: ParticipantID(UInt32(count)), kind: .settlementAgent, currency: currency, limit: 0)
+            id: ParticipantID(UInt32(count)), kind: .settlementAgent, currency: currency, netDebitCap: 0)
         return Population(
             participants: payers.sorted { $0.id < $1.id } + [agent],
             permissions: institutions.map {
@@ -93,7 +93,7 @@ public struct Population: Hashable, Sendable {
 
     /// Four times what the participant pays in an hour of a million payments a second, at 520.00 on average. It is
     /// always enough for ten of the largest single amounts.
-    private static func limit(share: Double) -> UInt64 {
+    private static func netDebitCap(share: Double) -> UInt64 {
         let anHour = 1e6 * 3_600 * 52_000 * 4
         return min(max(UInt64(share * anHour), 10 * Limits.maximumAmount), Limits.maximumParticipantLimit)
     }

@@ -79,7 +79,7 @@ struct RowReader {
         }
         guard faults.isEmpty, let id, let kind, let status, let currency, let limit else { return nil }
         return Participant(
-            id: id, kind: kind, status: status, currency: UInt16(currency), limit: limit, responseTimeout: responseTimeout)
+            id: id, kind: kind, status: status, currency: UInt16(currency), netDebitCap: limit, responseTimeout: responseTimeout)
     }
 
     /// In units of 100 ms.
@@ -183,7 +183,7 @@ extension DirectoryFile {
     /// Writes participants as CSV, which can be imported again.
     public static func csv(_ participants: [Participant]) -> String {
         participants.reduce(into: participantColumns.joined(separator: ",") + "\n") { text, one in
-            text += "\(one.id),\(one.kind),\(one.status),\(one.currency),\(one.limit)"
+            text += "\(one.id),\(one.kind),\(one.status),\(one.currency),\(one.netDebitCap)"
             text += ",\(Int(one.responseTimeout) * 100)\n"
         }
     }

@@ -8,7 +8,7 @@ extension PositionReply {
     /// too, and are in other replies.
     public var withdrawable: Int128? {
         if isInDefault { return 0 }
-        let free = available - Int128(limit)
+        let free = available - Int128(netDebitCap)
         var money = prefunded + settled
         var most = min(free, money)
         // Each window needs enough money when it is settled.

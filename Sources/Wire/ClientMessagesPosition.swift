@@ -52,7 +52,7 @@ public struct PositionReply: ClientMessage, Hashable {
     public var settled: Int128
     /// Deposits less withdrawals.
     public var prefunded: Int128
-    public var limit: UInt64
+    public var netDebitCap: UInt64
     public var reserved: Int128
     public var available: Int128
     /// The unsettled windows, ascending. A closed window is left out if the participant has no payments in it.
@@ -60,7 +60,7 @@ public struct PositionReply: ClientMessage, Hashable {
 
     public init(
         participant: ParticipantID, shard: ShardID, status: ParticipantStatus?, currency: UInt16, applied: LogIndex,
-        directoryVersion: DirectoryVersion, settled: Int128 = 0, prefunded: Int128 = 0, limit: UInt64,
+        directoryVersion: DirectoryVersion, settled: Int128 = 0, prefunded: Int128 = 0, netDebitCap: UInt64,
         reserved: Int128 = 0, available: Int128, rows: [PositionRow]
     ) {
         self.participant = participant
@@ -71,7 +71,7 @@ public struct PositionReply: ClientMessage, Hashable {
         self.directoryVersion = directoryVersion
         self.settled = settled
         self.prefunded = prefunded
-        self.limit = limit
+        self.netDebitCap = netDebitCap
         self.reserved = reserved
         self.available = available
         self.rows = rows
@@ -79,7 +79,7 @@ public struct PositionReply: ClientMessage, Hashable {
 
     public static let blank = PositionReply(
         participant: .none, shard: .directory, status: nil, currency: 0, applied: .zero, directoryVersion: .zero,
-        limit: 0, available: 0, rows: [])
+        netDebitCap: 0, available: 0, rows: [])
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&participant)
@@ -95,7 +95,7 @@ public struct PositionReply: ClientMessage, Hashable {
         try coder.field(&directoryVersion)
         try coder.field(&settled)
         try coder.field(&prefunded)
-        try coder.field(&limit)
+        try coder.field(&netDebitCap)
         try coder.field(&reserved)
         try coder.field(&available)
         try coder.list(&rows, "position rows", atMost: Self.maximumRows)

@@ -5,7 +5,7 @@ import ClearingModel
 
 /// A participant has 19 bytes.
 extension Participant: WireStruct {
-    public static let blank = Participant(id: .none, kind: .bank, currency: 0, limit: 0)
+    public static let blank = Participant(id: .none, kind: .bank, currency: 0, netDebitCap: 0)
 
     @inlinable
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
@@ -13,7 +13,7 @@ extension Participant: WireStruct {
         try coder.field(&kind, "participant kind")
         try coder.field(&status, "participant status")
         try coder.field(&currency)
-        try coder.field(&limit)
+        try coder.field(&netDebitCap)
         try coder.field(&responseTimeout)
         try coder.check(responseTimeout <= Limits.longestTimeout, "participant answer time", responseTimeout)
         try coder.field(&isInDefault, "participant default")

@@ -186,7 +186,7 @@ struct ParticipantsSet: ParsableCommand {
             Terminal.out("issued \(directory.certificates.certificate(Certificates.name(of: id)))")
             guard isChange || endDefault else { return }
         }
-        changed.limit = limit ?? changed.limit
+        changed.netDebitCap = limit ?? changed.netDebitCap
         changed.responseTimeout = responseTimeout ?? changed.responseTimeout
         let changes: [DirectoryChange] =
             (isChange ? [.participant(changed)] : []) + (endDefault ? [.defaulted(id, false)] : [])

@@ -30,7 +30,7 @@ struct PositionCommand: ParsableCommand {
             let fields: JSONObject = [
                 "participant": participant, "shard": reply.shard.rawValue, "status": "\(status)",
                 "inDefault": reply.isInDefault,
-                "currency": reply.currency, "applied": reply.applied.rawValue, "limit": reply.limit,
+                "currency": reply.currency, "applied": reply.applied.rawValue, "limit": reply.netDebitCap,
                 "prefunded": reply.prefunded, "settled": reply.settled, "reserved": reply.reserved,
                 "available": reply.available, "withdrawable": reply.withdrawable, "windows": windows,
             ]
@@ -40,7 +40,7 @@ struct PositionCommand: ParsableCommand {
         var rows = [
             ["participant", "\(participant)"], ["shard", "\(reply.shard)"],
             ["status", "\(status)" + (reply.isInDefault ? ", in default" : "")],
-            ["currency", "\(reply.currency)"], ["limit", "\(reply.limit)"], ["prefunded", "\(reply.prefunded)"],
+            ["currency", "\(reply.currency)"], ["limit", "\(reply.netDebitCap)"], ["prefunded", "\(reply.prefunded)"],
             ["settled", "\(reply.settled)"], ["reserved", "\(reply.reserved)"], ["available", "\(reply.available)"],
         ]
         if let withdrawable = reply.withdrawable { rows.append(["withdrawable", "\(withdrawable)"]) }

@@ -11,9 +11,9 @@ struct ExchangeTests {
 
     init() {
         let people = [
-            Participant(id: ParticipantID(901), kind: .fxProvider, currency: 978, limit: 1_000_000),
-            Participant(id: ParticipantID(902), kind: .fxProvider, currency: Population.currency, limit: 1_000_000),
-            Participant(id: ParticipantID(903), kind: .bank, currency: 978, limit: 1_000_000),
+            Participant(id: ParticipantID(901), kind: .fxProvider, currency: 978, netDebitCap: 1_000_000),
+            Participant(id: ParticipantID(902), kind: .fxProvider, currency: Population.currency, netDebitCap: 1_000_000),
+            Participant(id: ParticipantID(903), kind: .bank, currency: 978, netDebitCap: 1_000_000),
         ]
         cluster.commitDirectory(people.map { .participant($0) })
         for shard in 1...cluster.shardCount { cluster.sendDirectory(shard) }

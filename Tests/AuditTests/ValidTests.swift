@@ -37,7 +37,7 @@ struct LedgerRuleTests {
                 let sponsor = 20 + Int(random.below(10))
                 people[sponsor].limit = 100_000
                 people[sponsor].status = .active
-                let indirect = sponsored(1 + UInt32(turn), by: people[sponsor].id.rawValue, limit: 500_000)
+                let indirect = sponsored(1 + UInt32(turn), by: people[sponsor].id.rawValue, netDebitCap: 500_000)
                 cluster.commitDirectory([.participant(people[sponsor])])
                 cluster.commitDirectory([.participant(people[at]), .participant(indirect)])
                 people.append(indirect)

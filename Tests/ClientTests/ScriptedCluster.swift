@@ -119,7 +119,7 @@ final class ScriptedCluster {
             reply(connection, at: node) {
                 PositionReply(
                     participant: request.participant, shard: ShardID(1), status: .active, currency: 156,
-                    applied: LogIndex(1), directoryVersion: DirectoryVersion(1), prefunded: 1, limit: 2, available: 3,
+                    applied: LogIndex(1), directoryVersion: DirectoryVersion(1), prefunded: 1, netDebitCap: 2, available: 3,
                     rows: []
                 ).encode(request: header.request, into: &$0)
             }

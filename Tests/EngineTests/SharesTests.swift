@@ -121,7 +121,7 @@ struct SharesTests {
 
     @Test("leaves operators room in the directory's log, if it is a settlement agent")
     func directoryCommands() throws {
-        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, limit: 0)
+        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         scenario.change([.participant(agent)])
         #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
         let node = try #require(cluster.leader(of: .directory))

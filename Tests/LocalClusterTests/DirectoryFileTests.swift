@@ -27,16 +27,16 @@ struct DirectoryFileTests {
         let file = try DirectoryFile(text: Self.good, file: "p.csv")
         #expect(file.lines == [2, 3, 4])
         let expected = [
-            Participant(id: ParticipantID(1_001), kind: .bank, currency: 156, limit: 5_000_000),
-            Participant(id: ParticipantID(7), kind: .paymentInstitution, currency: 156, limit: 0),
+            Participant(id: ParticipantID(1_001), kind: .bank, currency: 156, netDebitCap: 5_000_000),
+            Participant(id: ParticipantID(7), kind: .paymentInstitution, currency: 156, netDebitCap: 0),
             Participant(
-                id: ParticipantID(1 << 20 | 1_001), kind: .indirect, status: .suspended, currency: 156, limit: 10,
+                id: ParticipantID(1 << 20 | 1_001), kind: .indirect, status: .suspended, currency: 156, netDebitCap: 10,
                 responseTimeout: 20),
         ]
         #expect(file.changes == expected.map { .participant($0) })
         #expect(try DirectoryFile(text: DirectoryFile.csv(expected), file: "p.csv").changes == file.changes)
         let slow = try DirectoryFile(text: "id,kind,currency,limit,answerMs\n7,bank,156,5,2500\n", file: "p.csv")
-        let bank = Participant(id: ParticipantID(7), kind: .bank, currency: 156, limit: 5, responseTimeout: 25)
+        let bank = Participant(id: ParticipantID(7), kind: .bank, currency: 156, netDebitCap: 5, responseTimeout: 25)
         #expect(slow.changes == [.participant(bank)])
         #expect(try DirectoryFile(text: DirectoryFile.csv([bank]), file: "p.csv").changes == slow.changes)
         // Columns may stand in another order, with CRLF, quotes and notes.
@@ -45,9 +45,9 @@ struct DirectoryFileTests {
     }
 
     @Test func anImportSaysWhatItChangesAndKeepsStatusesThatItDoesNotName() throws {
-        var suspended = Participant(id: ParticipantID(1), kind: .bank, status: .suspended, currency: 156, limit: 5)
+        var suspended = Participant(id: ParticipantID(1), kind: .bank, status: .suspended, currency: 156, netDebitCap: 5)
         suspended.isInDefault = true
-        let other = Participant(id: ParticipantID(2), kind: .bank, status: .suspended, currency: 156, limit: 5)
+        let other = Participant(id: ParticipantID(2), kind: .bank, status: .suspended, currency: 156, netDebitCap: 5)
         let present = [DirectoryChange.participant(suspended), .participant(other)]
         let text = "id,kind,status,currency,limit\n1,bank,,156,5\n2,bank,active,156,6\n3,bank,,156,0\n"
         var file = try DirectoryFile(text: text, file: "p.csv")
@@ -121,7 +121,7 @@ struct DirectoryFileTests {
 
     @Test func filesOfExcel() throws {
         let text = "\u{FEFF}id;kind;currency;limit\r\n1001;bank;156;5\r\n;;;\r\n"
-        let participant = Participant(id: ParticipantID(1_001), kind: .bank, currency: 156, limit: 5)
+        let participant = Participant(id: ParticipantID(1_001), kind: .bank, currency: 156, netDebitCap: 5)
         #expect(try DirectoryFile(text: text, file: "p.csv").changes == [.participant(participant)])
     }
 
@@ -142,7 +142,7 @@ struct DirectoryFileTests {
         let topology = try topology()
         let file = try DirectoryFile(text: Self.good, file: "p.csv")
         #expect(file.faults(existing: [], permissions: [], in: topology).isEmpty)
-        let old = Participant(id: ParticipantID(7), kind: .bank, currency: 156, limit: 0)
+        let old = Participant(id: ParticipantID(7), kind: .bank, currency: 156, netDebitCap: 0)
         #expect(file.faults(existing: [old], permissions: [], in: topology).map(\.line) == [3])
         let orphan = try DirectoryFile(text: "id,kind,currency,limit\n1048582,indirect,156,1\n", file: "p.csv")
         #expect(orphan.faults(existing: [old], permissions: [], in: topology).map(\.field) == ["id"])
@@ -155,7 +155,7 @@ struct DirectoryFileTests {
     func roomOfTheNodes() throws {
         let topology = try topology(shards: 256)
         let existing = (1...UInt32(25_000)).map {
-            Participant(id: ParticipantID($0), kind: .bank, currency: 156, limit: 0)
+            Participant(id: ParticipantID($0), kind: .bank, currency: 156, netDebitCap: 0)
         }
         func faults(adding id: Int) throws -> [String] {
             try DirectoryFile(text: "id,kind,currency,limit\n\(id),bank,156,5\n", file: "p.csv")
@@ -168,8 +168,8 @@ struct DirectoryFileTests {
 
     @Test("a full directory takes changes of its permissions, and refuses new ones")
     func fullOfPermissions() throws {
-        let institution = Participant(id: ParticipantID(7), kind: .paymentInstitution, currency: 156, limit: 0)
-        let bank = Participant(id: ParticipantID(8), kind: .bank, currency: 156, limit: 0)
+        let institution = Participant(id: ParticipantID(7), kind: .paymentInstitution, currency: 156, netDebitCap: 0)
+        let bank = Participant(id: ParticipantID(8), kind: .bank, currency: 156, netDebitCap: 0)
         let full = (1...UInt32(Limits.maximumPermissions)).map {
             Permission(instructing: ParticipantID($0), debtors: .one(bank.id), maximumAmount: 1)
         }

@@ -52,7 +52,7 @@ struct MerchantFileTests {
         let topology = try TopologyPlan(nodes: 3, shards: 2, replicas: 3)
             .complete(cluster: ClusterID(high: 1, low: 2), base: 7400)
         let file = try DirectoryFile(text: Self.short, file: "m.csv")
-        let acquirer = Participant(id: ParticipantID(2), kind: .acquirer, currency: 156, limit: 0)
+        let acquirer = Participant(id: ParticipantID(2), kind: .acquirer, currency: 156, netDebitCap: 0)
         func reasons(_ existing: [Participant], _ merchants: Set<MerchantID> = []) -> [String] {
             file.faults(existing: existing, permissions: [], merchants: merchants, in: topology).map(\.reason)
         }

@@ -50,7 +50,7 @@ struct CentralBankTests {
 
     @Test func transfers() throws {
         var bank = CentralBank()
-        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, limit: 0)
+        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, netDebitCap: 0)
         let day = BusinessDay(20_780)
         func open(_ amount: UInt64, isWithdrawal: Bool) throws -> CentralBank.Transfer {
             try bank.open(amount, of: owner, by: Self.agent, isWithdrawal: isWithdrawal, on: day, at: Self.time)
@@ -84,7 +84,7 @@ struct CentralBankTests {
     /// Somebody types a command again that was cut short.
     @Test func theSameTransferIsContinued() throws {
         var bank = CentralBank()
-        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, limit: 0)
+        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, netDebitCap: 0)
         func open(_ amount: UInt64, on day: UInt16) throws -> CentralBank.Transfer {
             try bank.open(amount, of: owner, by: Self.agent, isWithdrawal: false, on: BusinessDay(day), at: Self.time)
         }
@@ -99,7 +99,7 @@ struct CentralBankTests {
 
     /// The ledger still knows the transfers of the books that were lost.
     @Test func newBooksHaveNewNumbers() throws {
-        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, limit: 0)
+        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, netDebitCap: 0)
         func first(at milliseconds: UInt64) throws -> UInt64 {
             var bank = CentralBank()
             let transfer = try bank.open(

@@ -6,8 +6,8 @@ import Wire
 /// What FX providers hear of, and what they have to do. Provider 31 has euros, and 32 is its participant for yuan.
 struct ExchangeTests {
     static let providers = [
-        Participant(id: ParticipantID(31), kind: .fxProvider, currency: 978, limit: 0),
-        Participant(id: ParticipantID(32), kind: .fxProvider, currency: 156, limit: 0),
+        Participant(id: ParticipantID(31), kind: .fxProvider, currency: 978, netDebitCap: 0),
+        Participant(id: ParticipantID(32), kind: .fxProvider, currency: 156, netDebitCap: 0),
     ]
 
     /// Bank 17 pays 620.00 yuan, and 33 gets 80.00 euros. The provider has 10 seconds.

@@ -7,7 +7,7 @@ import Wire
 struct WithdrawableTests {
     /// - Parameter nets: what the participant has received less what it has paid, for each window that is not settled.
     private static func position(
-        of participant: UInt32 = 104, prefunded: Int128, limit: UInt64 = 0, reserved: Int128 = 0, nets: [Int128],
+        of participant: UInt32 = 104, prefunded: Int128, netDebitCap: UInt64 = 0, reserved: Int128 = 0, nets: [Int128],
         sponsored: Int128 = 0
     ) -> PositionReply {
         let rows = nets.indices.map { place in
@@ -19,7 +19,7 @@ struct WithdrawableTests {
         return PositionReply(
             participant: ParticipantID(participant), shard: ShardID(1), status: .active, currency: 156,
             applied: LogIndex(1), directoryVersion: DirectoryVersion(1), settled: 10, prefunded: prefunded - 10,
-            limit: limit, reserved: reserved, available: prefunded + net - reserved + Int128(limit) + sponsored,
+            netDebitCap: netDebitCap, reserved: reserved, available: prefunded + net - reserved + Int128(netDebitCap) + sponsored,
             rows: rows)
     }
 
@@ -31,7 +31,7 @@ struct WithdrawableTests {
         #expect(Self.position(prefunded: 100, nets: [90]).withdrawable == 100)
         #expect(Self.position(prefunded: 100, reserved: 30, nets: [-20]).withdrawable == 50)
         // The limit is no money.
-        #expect(Self.position(prefunded: 100, limit: 500, nets: [-300]).withdrawable == 0)
+        #expect(Self.position(prefunded: 100, netDebitCap: 500, nets: [-300]).withdrawable == 0)
     }
 
     @Test func whatOtherRepliesHave() {

@@ -7,15 +7,15 @@ public let noon = WallTime(rawValue: testDay.start(offsetMinutes: 480).rawValue 
 /// The secret of clusters that tests make without leaders.
 public let testSecret = ClusterSecret(high: 0x0F1E_2D3C_4B5A_6978, low: 0x8796_A5B4_C3D2_E1F0)
 
-public func bank(_ id: UInt32, limit: UInt64 = 1_000_000, status: ParticipantStatus = .active) -> Participant {
-    Participant(id: ParticipantID(id), kind: .bank, status: status, currency: 156, limit: limit)
+public func bank(_ id: UInt32, netDebitCap: UInt64 = 1_000_000, status: ParticipantStatus = .active) -> Participant {
+    Participant(id: ParticipantID(id), kind: .bank, status: status, currency: 156, netDebitCap: netDebitCap)
 }
 
 /// Participant 1, 2, … of those that a sponsor has.
 public func sponsored(
-    _ number: UInt32, by sponsor: UInt32, limit: UInt64 = 1_000_000, currency: UInt16 = 156
+    _ number: UInt32, by sponsor: UInt32, netDebitCap: UInt64 = 1_000_000, currency: UInt16 = 156
 ) -> Participant {
-    Participant(id: ParticipantID(sponsor | number << 20), kind: .indirect, currency: currency, limit: limit)
+    Participant(id: ParticipantID(sponsor | number << 20), kind: .indirect, currency: currency, netDebitCap: netDebitCap)
 }
 
 /// A merchant in the directory.

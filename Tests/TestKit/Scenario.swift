@@ -20,12 +20,12 @@ public final class Scenario {
     }
 
     /// Waits until the cluster has leaders, its banks and open days.
-    public init(_ cluster: EngineCluster, limit: UInt64 = 1_000_000) throws {
+    public init(_ cluster: EngineCluster, netDebitCap: UInt64 = 1_000_000) throws {
         self.cluster = cluster
         participants = (1...12).map { ParticipantID($0) }
         client = TestClient(participants.map { .participant($0) })
         try cluster.require(cluster.allGroupsAreLed)
-        change(participants.map { .participant(bank($0.rawValue, limit: limit)) })
+        change(participants.map { .participant(bank($0.rawValue, netDebitCap: netDebitCap)) })
         try cluster.require(cluster.directoryReached(UInt64(participants.count)) && cluster.daysAreOpen)
     }
 

@@ -21,7 +21,7 @@ enum Samples {
         slots: SlotMap(shardCount: 4, largest: [(ParticipantID(1), 0.26), (ParticipantID(2), 0.08)]),
         calendar: ClearingCalendar(zoneOffsetMinutes: -60, nextDayOpens: 1_300, previousDayCloses: 90))
     static let bank = Participant(
-        id: ParticipantID(104), kind: .bank, status: .sendSuspended, currency: 156, limit: 1 << 50)
+        id: ParticipantID(104), kind: .bank, status: .sendSuspended, currency: 156, netDebitCap: 1 << 50)
     static let permissions = [
         Permission(
             instructing: ParticipantID(7), debtors: .every(.bank), kinds: .plain, maximumAmount: 5_000,
@@ -37,7 +37,7 @@ enum Samples {
         leaderAddress: "127.77.1.2:7402", message: "ask node 2")
     static let position = PositionReply(
         participant: ParticipantID(104), shard: ShardID(2), status: .active, currency: 156, applied: LogIndex(99),
-        directoryVersion: DirectoryVersion(12), settled: -5, prefunded: 6, limit: 7, reserved: 8,
+        directoryVersion: DirectoryVersion(12), settled: -5, prefunded: 6, netDebitCap: 7, reserved: 8,
         available: -(1 << 100), rows: [PositionRow(window: WindowID(4), postedDebits: 1 << 90, postedCredits: 3)])
     static let clusterReply = ClusterReply(
         replica: replica, topology: topology,

@@ -30,7 +30,7 @@ struct SuanpanClientTests {
         }
         let operation = try client.operate(.recoverShard(ShardID(1)), at: .node(NodeID(1)))
         #expect(operation == OperateReply(.started, message: "as told"))
-        let changes = (1...2_500).map { DirectoryChange.participant(bank(UInt32($0), limit: 1)) }
+        let changes = (1...2_500).map { DirectoryChange.participant(bank(UInt32($0), netDebitCap: 1)) }
         let change = try client.change(changes)
         #expect(change.version == DirectoryVersion(500) && change.failures.map(\.change) == [1, 1_001, 2_001])
         do {

@@ -45,7 +45,7 @@ extension ByteReader {
         }
         return Participant(
             id: ParticipantID(id), kind: kind, status: status, currency: try take("a participant's currency"),
-            limit: try take("a participant's limit"), responseTimeout: try take("a participant's answer time"),
+            netDebitCap: try take("a participant's limit"), responseTimeout: try take("a participant's answer time"),
             isInDefault: try flag("a participant's default"))
     }
 

@@ -18,7 +18,7 @@ public struct ReplayedDecision: Hashable, Sendable {
 
 /// The money of a participant in its home shard.
 public struct ReplayedPosition: Hashable, Sendable {
-    public var limit: UInt64
+    public var netDebitCap: UInt64
     /// Deposits less withdrawals.
     public var prefunded: Int128
     public var settled: Int128
@@ -28,8 +28,8 @@ public struct ReplayedPosition: Hashable, Sendable {
     /// Money of payments that wait for an answer.
     public var reserved: Int128
 
-    public init(limit: UInt64, prefunded: Int128, settled: Int128, net: Int128, available: Int128, reserved: Int128) {
-        self.limit = limit
+    public init(netDebitCap: UInt64, prefunded: Int128, settled: Int128, net: Int128, available: Int128, reserved: Int128) {
+        self.netDebitCap = netDebitCap
         self.prefunded = prefunded
         self.settled = settled
         self.net = net
@@ -189,7 +189,7 @@ public final class LiveReplay {
     public func position(of participant: ParticipantID, in shard: ShardID) -> ReplayedPosition? {
         account(participant, shard).map {
             ReplayedPosition(
-                limit: $0.limit, prefunded: $0.prefunded, settled: $0.settled, net: $0.net, available: $0.available,
+                netDebitCap: $0.netDebitCap, prefunded: $0.prefunded, settled: $0.settled, net: $0.net, available: $0.available,
                 reserved: $0.reserved)
         }
     }

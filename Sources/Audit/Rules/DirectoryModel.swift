@@ -134,7 +134,7 @@ final class DirectoryModel {
         case .calendar(let orders):
             return max(orders.heldFrom, orders.openedThrough) <= calendar.usualDays(at: time).upperBound.next
         case .participant(let one):
-            guard one.id != .none, CurrencyCode(number: one.currency) != nil, one.limit <= 1 << 60,
+            guard one.id != .none, CurrencyCode(number: one.currency) != nil, one.netDebitCap <= 1 << 60,
                 one.responseTimeout <= 6_000
             else { return false }
             if let before = participant(one.id, pending) {

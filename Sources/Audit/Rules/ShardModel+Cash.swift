@@ -31,7 +31,7 @@ extension ShardModel {
     private func withdrawable(_ row: Int) -> Int128 {
         let members = (0..<accounts.count).filter { group(of: $0) == row }
         var money = members.reduce(accounts[row].prefunded) { $0 + accounts[$1].settled }
-        var lowest = min(money, accounts[row].available - Int128(accounts[row].limit))
+        var lowest = min(money, accounts[row].available - Int128(accounts[row].netDebitCap))
         for report in unfolded {
             for line in report.rows where group(of: self.row(line.participant)) == row { money += line.totals.net }
             lowest = min(lowest, money)

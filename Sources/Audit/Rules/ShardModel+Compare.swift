@@ -99,12 +99,12 @@ extension ShardModel {
             let found = other.accountRows.find(UInt64(mine.id))
             guard found >= 0 else { return "it does not know participant \(mine.id)" }
             let theirs = other.accounts[found]
-            if (theirs.net, theirs.settled, theirs.limit, theirs.prefunded, theirs.sponsored)
-                != (mine.net, mine.settled, mine.limit, mine.prefunded, mine.sponsored)
+            if (theirs.net, theirs.settled, theirs.netDebitCap, theirs.prefunded, theirs.sponsored)
+                != (mine.net, mine.settled, mine.netDebitCap, mine.prefunded, mine.sponsored)
             {
                 return
-                    "participant \(mine.id) stands at \(theirs.net) with limit \(theirs.limit), \(theirs.prefunded) "
-                    + "prefunded and \(theirs.settled) settled, in the replay at \(mine.net) with \(mine.limit), "
+                    "participant \(mine.id) stands at \(theirs.net) with limit \(theirs.netDebitCap), \(theirs.prefunded) "
+                    + "prefunded and \(theirs.settled) settled, in the replay at \(mine.net) with \(mine.netDebitCap), "
                     + "\(mine.prefunded) and \(mine.settled)"
             }
             if theirs.totals != mine.totals {

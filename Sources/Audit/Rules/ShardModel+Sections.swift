@@ -77,8 +77,8 @@ extension ShardModel {
         account.mayWithdraw = [.active, .closing].contains(one.status) && !one.isInDefault
         account.isPayee = !isRegulator && [.active, .sendSuspended, .closing].contains(one.status)
         account.decidesHere = Int(topology.slots.route(one.id, sequence: 0).rawValue) == shard
-        if one.limit < account.limit { account.wasLowered = true }
-        account.limit = one.limit
+        if one.netDebitCap < account.netDebitCap { account.wasLowered = true }
+        account.netDebitCap = one.netDebitCap
         account.questions.responseTimeout = one.responseTimeout
         if found >= 0 {
             accounts[found] = account

@@ -24,7 +24,7 @@ final class ShardModel {
         var decidesHere = false
         /// Whether its limit was ever lowered, or credits were taken back from it or from somebody that it sponsors.
         var wasLowered = false
-        var limit: UInt64 = 0
+        var netDebitCap: UInt64 = 0
         /// Deposits less withdrawals.
         var prefunded: Int128 = 0
         var settled: Int128 = 0
@@ -46,7 +46,7 @@ final class ShardModel {
         @inline(__always)
         var balance: Int128 { settled + net - reserved }
         @inline(__always)
-        var available: Int128 { Int128(limit) + prefunded + balance + sponsored }
+        var available: Int128 { Int128(netDebitCap) + prefunded + balance + sponsored }
     }
 
     struct PermissionRow: BitwiseCopyable {

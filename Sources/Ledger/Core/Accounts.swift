@@ -25,7 +25,7 @@ struct Account: BitwiseCopyable {
     var responseTimeout: UInt16
     /// The row in `AccountTable.funds`; −1 = the participant belongs to another shard.
     var fundsRow: Int32
-    var limit: UInt64
+    var netDebitCap: UInt64
     /// Directory version of the participant's last change.
     var version: UInt64
     /// What the participant may still pay: limit + prefunded + settled + posted credits − posted debits − reserved,
@@ -35,12 +35,12 @@ struct Account: BitwiseCopyable {
 
     static let nobody = Account(
         id: 0, sponsorSlot: -1, cell: -1, home: 0, currency: 0, kind: 0, status: 0, rights: 0, isInDefault: false,
-        responseTimeout: 0, fundsRow: -1, limit: 0, version: 0, available: 0)
+        responseTimeout: 0, fundsRow: -1, netDebitCap: 0, version: 0, available: 0)
 
     var participant: Participant {
         Participant(
             id: ParticipantID(id), kind: ParticipantKind(rawValue: kind)!, status: ParticipantStatus(rawValue: status)!,
-            currency: currency, limit: limit, responseTimeout: responseTimeout, isInDefault: isInDefault)
+            currency: currency, netDebitCap: netDebitCap, responseTimeout: responseTimeout, isInDefault: isInDefault)
     }
 
     /// Sets what the participant may do, from its kind, its status and its default.
@@ -81,14 +81,14 @@ final class AccountTable {
         let known = slot(of: participant.id)
         let home = slots.home(of: participant.id)
         var account = known.map { rows[$0] } ?? .nobody
-        account.available += Int128(participant.limit) - Int128(account.limit)
+        account.available += Int128(participant.netDebitCap) - Int128(account.netDebitCap)
         account.id = participant.id.rawValue
         account.home = home.rawValue
         account.currency = participant.currency
         account.kind = participant.kind.rawValue
         account.status = participant.status.rawValue
         account.isInDefault = participant.isInDefault
-        account.limit = participant.limit
+        account.netDebitCap = participant.netDebitCap
         account.responseTimeout = participant.responseTimeout
         account.version = one.version.rawValue
         account.setRights()
@@ -126,7 +126,7 @@ final class AccountTable {
         }
         rows.base[slot].sponsorSlot = Int32(sponsor)
         rows.base[slot].setRights()
-        rows.base[sponsor].available += rows[slot].available - Int128(rows[slot].limit)
+        rows.base[sponsor].available += rows[slot].available - Int128(rows[slot].netDebitCap)
         if rows[slot].fundsRow >= 0 { funds[Int(rows[sponsor].fundsRow)].settledOfSponsored += funds(of: slot).settled }
     }
 

@@ -28,7 +28,7 @@ extension ShardLedger {
         var sums: [UInt16: UInt128] = [:]
         for row in money.indices {
             let account = accounts.rows[Int(funds[row].slot)]
-            sums[account.currency, default: 0] += (account.available - Int128(account.limit) - money[row]).magnitude
+            sums[account.currency, default: 0] += (account.available - Int128(account.netDebitCap) - money[row]).magnitude
         }
         return sums.keys.sorted().map { ($0, sums[$0, default: 0]) }
     }

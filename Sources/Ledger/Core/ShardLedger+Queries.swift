@@ -126,7 +126,7 @@ extension ShardLedger {
         var reply = PositionReply(
             participant: id, shard: shard, status: ParticipantStatus(rawValue: account.status),
             currency: account.currency, applied: appliedIndex, directoryVersion: directoryVersion,
-            settled: funds.settled, prefunded: funds.prefunded, limit: account.limit,
+            settled: funds.settled, prefunded: funds.prefunded, netDebitCap: account.netDebitCap,
             reserved: slot.map { Int128(accounts.parties[$0].reserved) } ?? 0, available: account.available,
             rows: rows)
         reply.isInDefault = account.isInDefault

@@ -167,7 +167,7 @@ extension DirectoryLedger {
         let sponsor = participant.id.sponsor
         if participant.id == .none || (sponsor != nil) != (participant.kind == .indirect) { return .invalidID }
         if CurrencyCode(number: participant.currency) == nil { return .invalidCurrency }
-        if participant.limit > Limits.maximumParticipantLimit { return .amountTooLarge }
+        if participant.netDebitCap > Limits.maximumParticipantLimit { return .amountTooLarge }
         if let before = known(participant.id, new) {
             // The participant's position is in this currency, and permissions may be for all participants of this kind.
             if before.kind != participant.kind || before.currency != participant.currency { return .immutableField }

@@ -40,7 +40,7 @@ extension ShardLedger {
             if Mutation.active == .withdrawAvailable { return accounts.rows[slot].available }
         #endif
         // What it has after the open window is never less than what it may still pay without its limit.
-        var most = accounts.rows[slot].available - Int128(accounts.rows[slot].limit)
+        var most = accounts.rows[slot].available - Int128(accounts.rows[slot].netDebitCap)
         var money = accounts.funds(of: slot).total
         most = min(most, money)
         for window in ended {

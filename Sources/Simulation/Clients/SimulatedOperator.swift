@@ -30,15 +30,15 @@ struct SimulatedOperator {
         random = SeededRandom(seed: seed)
         for number in 1...UInt32(parameters.participants) {
             var participant = usual(number)
-            if random.below(100) < parameters.poorParticipants { limit(&participant, to: 200_000) }
+            if random.below(100) < parameters.poorParticipants { netDebitCap(&participant, to: 200_000) }
             changes.append(.participant(participant))
         }
         if parameters.hasSettlement {
             changes.append(
-                .participant(Participant(id: parameters.agent, kind: .settlementAgent, currency: 156, limit: 0)))
+                .participant(Participant(id: parameters.agent, kind: .settlementAgent, currency: 156, netDebitCap: 0)))
         }
         changes.append(
-            .participant(Participant(id: parameters.indirect, kind: .indirect, currency: 156, limit: 1 << 50)))
+            .participant(Participant(id: parameters.indirect, kind: .indirect, currency: 156, netDebitCap: 1 << 50)))
         changes.append(
             .permission(
                 Permission(
@@ -105,7 +105,7 @@ struct SimulatedOperator {
         if random.oneIn(8) { return merchant() }
         var participant = anyone()
         switch random.below(4) {
-        case 0: limit(&participant, to: 1_000_000)
+        case 0: netDebitCap(&participant, to: 1_000_000)
         case 1: participant.status = random.pick([.suspended, .sendSuspended, .closing])
         default: break
         }
@@ -129,13 +129,13 @@ struct SimulatedOperator {
         let id = ParticipantID(number)
         return Participant(
             id: id, kind: number <= 2 ? .paymentInstitution : .bank, currency: parameters.currency(of: id),
-            limit: parameters.isPrefunded ? 0 : 1 << 50, responseTimeout: [1, 5, 10, 20][Int(number % 4)])
+            netDebitCap: parameters.isPrefunded ? 0 : 1 << 50, responseTimeout: [1, 5, 10, 20][Int(number % 4)])
     }
 
     /// Gives a participant a random limit, unless it may owe nothing.
-    private mutating func limit(_ participant: inout Participant, to most: UInt64) {
-        let limit = random.within(0...most)
-        if !parameters.isPrefunded { participant.limit = limit }
+    private mutating func netDebitCap(_ participant: inout Participant, to most: UInt64) {
+        let netDebitCap = random.within(0...most)
+        if !parameters.isPrefunded { participant.netDebitCap = netDebitCap }
     }
 }
 

@@ -44,7 +44,7 @@ extension Checker {
 
     /// Whether the participant's limit was 0 all the time.
     func mayOweNothing(_ participant: ParticipantID, in shard: ShardID) -> Bool {
-        replay.position(of: participant, in: shard)?.limit == 0 && !replay.wasLowered(participant, in: shard)
+        replay.position(of: participant, in: shard)?.netDebitCap == 0 && !replay.wasLowered(participant, in: shard)
     }
 
     // MARK: What clients are told

@@ -22,7 +22,7 @@ struct LedgerModel: Invariant {
         tally.checks += 1
         let told = reply.status.map { _ in
             ReplayedPosition(
-                limit: reply.limit, prefunded: reply.prefunded, settled: reply.settled,
+                netDebitCap: reply.netDebitCap, prefunded: reply.prefunded, settled: reply.settled,
                 net: reply.rows.reduce(0) { $0 + $1.postedCredits - $1.postedDebits }, available: reply.available,
                 reserved: reply.reserved)
         }

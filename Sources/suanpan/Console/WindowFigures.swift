@@ -82,7 +82,7 @@ final class WindowFigures: Sendable {
             rooms.append(
                 ClearingSnapshot.Room(
                     participant: participant.rawValue, available: reply.available,
-                    whole: reply.settled + reply.prefunded + Int128(reply.limit)))
+                    whole: reply.settled + reply.prefunded + Int128(reply.netDebitCap)))
         }
         return rooms
     }

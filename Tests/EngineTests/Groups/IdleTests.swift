@@ -52,7 +52,7 @@ struct IdleTests {
             cluster.expect(cluster.appliedBatches(from: source, to: destination) == number, within: 100)
             cluster.expect(cluster.confirmedBatches(from: source, to: destination) == number, within: 200)
             cluster.run(milliseconds: 2_000)
-            scenario.change([.participant(bank(12, limit: number))])
+            scenario.change([.participant(bank(12, netDebitCap: number))])
             cluster.expect(cluster.directoryReached(UInt64(scenario.participants.count) + number), within: 100)
         }
     }

@@ -173,7 +173,7 @@ struct WindowTests {
     func rights() throws {
         let scenario = try Scenario()
         let cluster = scenario.cluster
-        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, limit: 0)
+        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         scenario.change([.participant(agent)])
         try cluster.require(cluster.directoryReached(UInt64(scenario.participants.count) + 1))
         func result(_ order: WindowOperation?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
@@ -204,7 +204,7 @@ struct WindowTests {
     func reports() throws {
         let scenario = try Scenario(shards: 1)
         let (cluster, shard) = (scenario.cluster, ShardID(1))
-        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, limit: 0)
+        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         scenario.change([.participant(agent), .participant(sponsored(1, by: 1))])
         try cluster.require(cluster.directoryReached(UInt64(scenario.participants.count) + 2))
         let indirect = ParticipantID(1 | 1 << 20)
@@ -240,7 +240,7 @@ struct WindowTests {
     func cash() throws {
         let scenario = try Scenario(shards: 1)
         let (cluster, shard) = (scenario.cluster, ShardID(1))
-        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, limit: 0)
+        let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         scenario.change([.participant(agent)])
         try cluster.require(cluster.directoryReached(UInt64(scenario.participants.count) + 1))
         func outcome(

@@ -62,7 +62,7 @@ struct AnswerTests {
         for (party, timedOut) in parties {
             for isLate in [false, true] {
                 let driver = ReservationTests.driver()
-                var asked = bank(party == Instruction.debtorAuthorises ? 1 : 2, limit: 1_000)
+                var asked = bank(party == Instruction.debtorAuthorises ? 1 : 2, netDebitCap: 1_000)
                 asked.responseTimeout = time.responseTimeout
                 driver.load([asked])
                 var question = question.asking(party, timeout: time.timeout)
@@ -81,7 +81,7 @@ struct AnswerTests {
         let ids = Array(UInt32(1)...10)
         let debtor = try #require(ids.first { slots.home(of: ParticipantID($0)) == ShardID(1) })
         let creditor = try #require(ids.first { slots.home(of: ParticipantID($0)) == ShardID(2) })
-        driver.load(ids.map { bank($0, limit: 1_000) })
+        driver.load(ids.map { bank($0, netDebitCap: 1_000) })
         driver.open(testDay)
         let question = { (sequence: UInt64) in
             payment(debtor, creditor, 300, sequence: sequence).asking(Instruction.creditorAuthorises)

@@ -23,7 +23,7 @@ struct EntryFormatTests {
             Versioned(
                 version: DirectoryVersion(3),
                 record: Participant(
-                    id: ParticipantID(1 << 20 | 1), kind: .indirect, status: .closing, currency: 840, limit: 1)),
+                    id: ParticipantID(1 << 20 | 1), kind: .indirect, status: .closing, currency: 840, netDebitCap: 1)),
         ],
         permissions: [
             Versioned(

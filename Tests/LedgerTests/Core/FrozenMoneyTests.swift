@@ -30,7 +30,7 @@ struct FrozenMoneyTests {
     }
 
     private func apply(_ stop: Stop) -> Outcome {
-        var debtor = bank(1, limit: 1_000)
+        var debtor = bank(1, netDebitCap: 1_000)
         switch stop {
         case .blocked: driver.load([], [permission(.blocked)])
         case .withdrawn: driver.load([], [permission(.withdrawn)])
@@ -39,7 +39,7 @@ struct FrozenMoneyTests {
         case .institution:
             driver.load([
                 Participant(
-                    id: ParticipantID(6), kind: .paymentInstitution, status: .suspended, currency: 156, limit: 0)
+                    id: ParticipantID(6), kind: .paymentInstitution, status: .suspended, currency: 156, netDebitCap: 0)
             ])
             return .instructingSuspended
         case .debtor, .debtorInDefault:
@@ -47,7 +47,7 @@ struct FrozenMoneyTests {
             driver.load([debtor])
             return .debtorSuspended
         case .creditor:
-            driver.load([bank(2, limit: 1_000, status: .suspended)])
+            driver.load([bank(2, netDebitCap: 1_000, status: .suspended)])
             return .creditorSuspended
         }
         return .noPermission

@@ -94,6 +94,6 @@ extension ModelLedger {
     private func withdrawable(_ owner: Participant) -> Int128 {
         let group = group(owner.id)
         let settlements = (foldedThrough...windows.open.rawValue).map { money(group, through: $0) }
-        return min(settlements.min() ?? 0, available(owner.id) - Int128(owner.limit))
+        return min(settlements.min() ?? 0, available(owner.id) - Int128(owner.netDebitCap))
     }
 }

@@ -81,7 +81,7 @@ struct ModelLedger {
 
     func available(_ id: ParticipantID) -> Int128 {
         let group = group(id)
-        return Int128(participants[id]!.limit) + money(group, through: windows.open.rawValue)
+        return Int128(participants[id]!.netDebitCap) + money(group, through: windows.open.rawValue)
             - group.reduce(0) { $0 + reserved($1) }
     }
 

@@ -20,10 +20,10 @@ struct OutcomeTableTests {
         let driver = ShardDriver()
         driver.load(
             [
-                bank(1), bank(2), bank(3, status: .suspended), bank(4, limit: 10),
-                Participant(id: ParticipantID(5), kind: .bank, currency: 840, limit: 1_000),
-                Participant(id: ParticipantID(6), kind: .paymentInstitution, currency: 156, limit: 1_000),
-                Participant(id: ParticipantID(7), kind: .regulator, currency: 156, limit: 1_000),
+                bank(1), bank(2), bank(3, status: .suspended), bank(4, netDebitCap: 10),
+                Participant(id: ParticipantID(5), kind: .bank, currency: 840, netDebitCap: 1_000),
+                Participant(id: ParticipantID(6), kind: .paymentInstitution, currency: 156, netDebitCap: 1_000),
+                Participant(id: ParticipantID(7), kind: .regulator, currency: 156, netDebitCap: 1_000),
             ],
             [
                 Permission(
@@ -147,9 +147,9 @@ struct OutcomeTableTests {
     @Test("an indirect participant is checked against its own limit and its sponsor's")
     func sponsor() {
         let driver = ShardDriver()
-        let indirect = sponsored(1, by: 1, limit: 80)
+        let indirect = sponsored(1, by: 1, netDebitCap: 80)
         let id = indirect.id.rawValue
-        driver.load([bank(1, limit: 100), bank(2), indirect])
+        driver.load([bank(1, netDebitCap: 100), bank(2), indirect])
         driver.open(testDay)
         #expect(driver.decide(payment(id, 2, 81, sequence: 1)).outcome == .insufficientFunds)
         #expect(driver.decide(payment(id, 2, 60, sequence: 2)).outcome == .accepted)
@@ -165,13 +165,13 @@ struct OutcomeTableTests {
     @Test("an indirect participant can do nothing until the page with its sponsor has come")
     func unknownSponsor() {
         let driver = ShardDriver()
-        let indirect = sponsored(1, by: 1, limit: 80)
+        let indirect = sponsored(1, by: 1, netDebitCap: 80)
         let id = indirect.id.rawValue
         driver.load([bank(2), indirect])
         driver.open(testDay)
         #expect(driver.decide(payment(id, 2, 5, sequence: 1)).outcome == .debtorSuspended)
         #expect(driver.decide(payment(2, id, 5, sequence: 2)).outcome == .creditorSuspended)
-        driver.load([bank(1, limit: 100)])
+        driver.load([bank(1, netDebitCap: 100)])
         #expect(driver.decide(payment(id, 2, 5, sequence: 3)).outcome == .accepted)
         #expect(driver.decide(payment(2, id, 5, sequence: 4)).outcome == .accepted)
     }

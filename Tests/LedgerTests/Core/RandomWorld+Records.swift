@@ -13,7 +13,7 @@ extension RandomWorld {
             id: id, kind: before?.kind ?? (id.sponsor == nil ? random.pick(kinds) : .indirect),
             status: random.chance(75) ? .active : random.pick(ParticipantStatus.allCases),
             currency: before?.currency ?? (random.chance(90) ? 156 : 840),
-            limit: random.below(random.chance(40) ? 6_000_000 : 60_000), responseTimeout: UInt16(random.below(30)),
+            netDebitCap: random.below(random.chance(40) ? 6_000_000 : 60_000), responseTimeout: UInt16(random.below(30)),
             isInDefault: random.chance(5))
     }
 

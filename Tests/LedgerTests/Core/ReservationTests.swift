@@ -10,12 +10,12 @@ struct ReservationTests {
     /// Banks 1 to 5 with 1,000 each, a participant that bank 1 sponsors, and institution 6, which may debit the banks.
     static func driver(reservations: Int = Limits.reservations) -> ShardDriver {
         let driver = ShardDriver(options: LedgerOptions(reservations: reservations))
-        let banks = (1...5).map { bank($0, limit: 1_000) }
-        let institution = Participant(id: ParticipantID(6), kind: .paymentInstitution, currency: 156, limit: 0)
+        let banks = (1...5).map { bank($0, netDebitCap: 1_000) }
+        let institution = Participant(id: ParticipantID(6), kind: .paymentInstitution, currency: 156, netDebitCap: 0)
         let permission = Permission(
             instructing: ParticipantID(6), debtors: .every(.bank), maximumAmount: 1_000, floorLimit: 100, dailyCap: 600
         )
-        driver.load(banks + [institution, sponsored(1, by: 1, limit: 500)], [permission])
+        driver.load(banks + [institution, sponsored(1, by: 1, netDebitCap: 500)], [permission])
         driver.open(testDay)
         // The ordinal of the first record is 0, which also stands for "no answer yet". So no question gets it.
         driver.decide(.queryOrVoid(payment(5, 5, 1, sequence: 1_000).id))
@@ -132,7 +132,7 @@ struct ReservationTests {
     @Test("is paid after a yes, whatever has become of the limits")
     func promised() {
         driver.decide(question, at: noon)
-        driver.load([bank(1, limit: 100)])
+        driver.load([bank(1, netDebitCap: 100)])
         #expect(driver.money(1) == [-200, 300])
         #expect(driver.decide(question.accepting).outcome == .accepted)
         #expect(driver.money(1) == [-200, 0] && driver.money(2) == [1_300, 0])

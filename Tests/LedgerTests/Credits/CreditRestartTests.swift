@@ -166,7 +166,7 @@ struct CreditRestartTests {
         func driver(_ shard: UInt16) -> ShardDriver {
             let driver = ShardDriver(shard: shard, shardCount: 2, slots: slots)
             for start in stride(from: 0, to: people.count, by: 2_000) {
-                driver.load(people[start..<start + 2_000].map { bank($0, limit: 1 << 40) })
+                driver.load(people[start..<start + 2_000].map { bank($0, netDebitCap: 1 << 40) })
             }
             driver.open(testDay)
             return driver

@@ -24,7 +24,7 @@ struct TwoShards {
             (1...40).filter { slots.home(of: ParticipantID($0)) == ShardID(shard) }
         }
         for shard in shards {
-            shard.load((1...40).map { bank($0, limit: 1 << 40) })
+            shard.load((1...40).map { bank($0, netDebitCap: 1 << 40) })
             shard.open(testDay)
         }
     }
@@ -177,7 +177,7 @@ struct CreditStreamTests {
         let world = TwoShards(seed: 3)
         let destination = world.shards[1]
         let sponsor = world.people[1][0]
-        let indirect = sponsored(1, by: sponsor, limit: 10)
+        let indirect = sponsored(1, by: sponsor, netDebitCap: 10)
         destination.load([indirect])
         let before = destination.ledger.position(of: ParticipantID(sponsor)).available
         destination.entry { _ = $0.add(batch(1, amount: 70, to: indirect.id.rawValue)) }
@@ -359,7 +359,7 @@ struct CreditStreamTests {
         var random = SeededRandom(seed: 8)
         let people = (1...12_000).map { UInt32($0) }
         for start in stride(from: 0, to: people.count, by: 2_000) {
-            source.load(people[start..<start + 2_000].map { bank($0, limit: 1 << 40) })
+            source.load(people[start..<start + 2_000].map { bank($0, netDebitCap: 1 << 40) })
         }
         source.open(testDay)
         let debtor = people.first { slots.home(of: ParticipantID($0)) == ShardID(1) }!

@@ -25,9 +25,9 @@ struct ForgetfulShards {
     private var sequence: UInt64 = 0
     private var openWindow: UInt32 = 1
 
-    private static let limit: UInt64 = 1 << 40
+    private static let netDebitCap: UInt64 = 1 << 40
     private static let participants: [Participant] =
-        (1...16).map { bank($0, limit: limit) } + (1...8).map { sponsored(1, by: $0, limit: limit) }
+        (1...16).map { bank($0, netDebitCap: netDebitCap) } + (1...8).map { sponsored(1, by: $0, netDebitCap: netDebitCap) }
 
     init(seed: UInt64, count: Int) {
         random = SeededRandom(seed: seed)
@@ -169,7 +169,7 @@ struct ForgetfulShards {
             #expect(net == wanted[id, default: 0], "participant \(id)")
             // A sponsor pays for those that it sponsors.
             let group = Self.participants.map(\.id).filter { $0 == id || $0.sponsor == id }
-            let available = group.reduce(Int128(Self.limit)) { $0 + wanted[$1, default: 0] }
+            let available = group.reduce(Int128(Self.netDebitCap)) { $0 + wanted[$1, default: 0] }
             #expect(position.available == available, "participant \(id)")
         }
         for driver in shards {

@@ -72,16 +72,16 @@ struct DirectoryLedgerTests {
         let bad: [(DirectoryChange, DirectoryError)] = [
             (.participant(bank(0)), .invalidID), (.participant(bank(1 << 20)), .invalidID),
             (.participant(bank(1 << 20 | 1)), .invalidID),
-            (.participant(Participant(id: ParticipantID(9), kind: .indirect, currency: 156, limit: 1)), .invalidID),
-            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 0, limit: 1)), .invalidCurrency),
-            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 157, limit: 1)), .invalidCurrency),
-            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 1_000, limit: 1)), .invalidCurrency),
-            (.participant(bank(9, limit: Limits.maximumParticipantLimit + 1)), .amountTooLarge),
+            (.participant(Participant(id: ParticipantID(9), kind: .indirect, currency: 156, netDebitCap: 1)), .invalidID),
+            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 0, netDebitCap: 1)), .invalidCurrency),
+            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 157, netDebitCap: 1)), .invalidCurrency),
+            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 1_000, netDebitCap: 1)), .invalidCurrency),
+            (.participant(bank(9, netDebitCap: Limits.maximumParticipantLimit + 1)), .amountTooLarge),
             (
-                .participant(Participant(id: ParticipantID(1), kind: .acquirer, currency: 156, limit: 1)),
+                .participant(Participant(id: ParticipantID(1), kind: .acquirer, currency: 156, netDebitCap: 1)),
                 .immutableField
             ),
-            (.participant(Participant(id: ParticipantID(1), kind: .bank, currency: 840, limit: 1)), .immutableField),
+            (.participant(Participant(id: ParticipantID(1), kind: .bank, currency: 840, netDebitCap: 1)), .immutableField),
             (.participant(sponsored(1, by: 0)), .unknownSponsor), (.participant(sponsored(1, by: 8)), .unknownSponsor),
             (.participant(sponsored(2, by: 1, currency: 840)), .unknownSponsor),
             (permission(9, .every(.bank)), .unknownInstructing),
@@ -125,19 +125,19 @@ struct DirectoryLedgerTests {
         let replies = driver.apply([
             [.participant(bank(1)), permission(1, .one(ParticipantID(2)))],
             [.participant(bank(1)), .participant(bank(2)), permission(1, .one(ParticipantID(2)))],
-            [.participant(bank(2, limit: 7))],
+            [.participant(bank(2, netDebitCap: 7))],
         ])
         #expect(replies.map(\.version.rawValue) == [0, 3, 4])
         #expect(replies[0].failures == [.init(change: 1, fault: .unknownDebtor)])
         #expect(driver.ledger.participant(ParticipantID(2))?.version == DirectoryVersion(4))
-        #expect(driver.ledger.participant(ParticipantID(2))?.record.limit == 7)
+        #expect(driver.ledger.participant(ParticipantID(2))?.record.netDebitCap == 7)
         let changes = driver.ledger.update(after: .zero, maxBytes: 1_000)
         #expect(changes?.permissions.map(\.version) == [DirectoryVersion(3)])
         #expect(driver.ledger.commandCount == 3)
         let page = driver.ledger.list(DirectoryListRequest(.participants, maximumItems: 1))
         #expect(page.items == [.participant(bank(1))] && page.next == 1)
         let last = driver.ledger.list(DirectoryListRequest(.participants, cursor: 1))
-        #expect(last.items == [.participant(bank(2, limit: 7))] && last.next == 0)
+        #expect(last.items == [.participant(bank(2, netDebitCap: 7))] && last.next == 0)
     }
 
     @Test("bounds on participants and permissions")
@@ -153,7 +153,7 @@ struct DirectoryLedgerTests {
         #expect(driver.ledger.participantList.count == Limits.maximumParticipants)
         #expect(driver.apply([.participant(bank(next))]).failures.map(\.fault) == [.tooManyParticipants])
         // A change of one that is there is no addition.
-        #expect(driver.apply([.participant(bank(5, limit: 3)), .participant(bank(6))]).failures.isEmpty)
+        #expect(driver.apply([.participant(bank(5, netDebitCap: 3)), .participant(bank(6))]).failures.isEmpty)
         var made = 0
         for instructing in UInt32(1)...200 {
             let changes = (0..<1_000).map { permission(instructing, .one(ParticipantID(1_000 + $0))) }
@@ -171,7 +171,7 @@ struct DirectoryLedgerTests {
         driver.ledger = try DirectoryLedger(
             restoring: driver.ledger.encodeState(), cluster: testCluster, maximumParticipants: 2)
         #expect(driver.apply([.participant(bank(3))]).failures.map(\.fault) == [.tooManyParticipants])
-        #expect(driver.apply([.participant(bank(2, limit: 7))]).failures.isEmpty)
+        #expect(driver.apply([.participant(bank(2, netDebitCap: 7))]).failures.isEmpty)
     }
 
     @Test("checkpoint and restore", arguments: [UInt64(1), 2])
@@ -182,7 +182,7 @@ struct DirectoryLedgerTests {
         for _ in 0..<100 {
             let change: DirectoryChange =
                 random.chance(50)
-                ? .participant(bank(UInt32(1 + random.below(60)), limit: random.below(1_000)))
+                ? .participant(bank(UInt32(1 + random.below(60)), netDebitCap: random.below(1_000)))
                 : permission(UInt32(1 + random.below(70)), .one(ParticipantID(UInt32(1 + random.below(70)))))
             driver.apply([[change]])
         }
@@ -239,7 +239,7 @@ struct DirectoryLedgerTests {
         for _ in 0..<600 {
             if random.chance(60) {
                 let id = UInt32(1 + random.below(220))
-                var command: [DirectoryChange] = [.participant(bank(id, limit: random.below(1_000_000)))]
+                var command: [DirectoryChange] = [.participant(bank(id, netDebitCap: random.below(1_000_000)))]
                 if random.chance(30) {
                     command.append(permission(UInt32(1 + random.below(200)), .every(random.pick([.bank, .acquirer]))))
                 }
@@ -283,7 +283,7 @@ struct DirectoryLedgerTests {
         for directory in [driver, late] { directory.apply([(1...60).map { .participant(bank($0)) }]) }
         let shard = ShardDriver()
         // Participant 50 has changed since. So the page that passes its old place does not have it.
-        driver.apply([[.participant(bank(50, limit: 7)), .calendar(CalendarOverrides(openedThrough: BusinessDay(1)))]])
+        driver.apply([[.participant(bank(50, netDebitCap: 7)), .calendar(CalendarOverrides(openedThrough: BusinessDay(1)))]])
         let first = try #require(driver.ledger.update(after: .zero, maxBytes: 1_450))
         #expect(first.through == DirectoryVersion(52))
         shard.entry { _ = $0.add(first) }

@@ -27,7 +27,7 @@ struct DirectoryPageTests {
             driver.load(Array(people[start..<start + 8]))
             // A known participant changes too.
             var changed = random.pick(Array(people[...start]))
-            changed.limit += random.below(1_000)
+            changed.netDebitCap += random.below(1_000)
             driver.load([changed])
 
             let content = driver.ledger.encodeCheckpoint(standsAlone: true)
@@ -58,7 +58,7 @@ struct DirectoryPageTests {
                 driver.load((first..<first + 500).map { bank($0) })
             }
             let start = threadTime()
-            for id in 1...UInt32(200) { driver.load([bank(id, limit: 5), bank(participants + id)]) }
+            for id in 1...UInt32(200) { driver.load([bank(id, netDebitCap: 5), bank(participants + id)]) }
             return threadTime() - start
         }
         let (few, many) = (seconds(participants: 500), seconds(participants: 50_000))

@@ -8,8 +8,8 @@ struct ExchangeTests {
     @Test("the payee's money is reserved before the payer pays, and both get what they want")
     func exchange() throws {
         let driver = ShardDriver()
-        let euros = [3, 4].map { Participant(id: ParticipantID($0), kind: .bank, currency: 978, limit: 10_000) }
-        driver.load([bank(1, limit: 70_000), bank(2, limit: 0)] + euros)
+        let euros = [3, 4].map { Participant(id: ParticipantID($0), kind: .bank, currency: 978, netDebitCap: 10_000) }
+        driver.load([bank(1, netDebitCap: 70_000), bank(2, netDebitCap: 0)] + euros)
         driver.open(testDay)
         let price = Instruction.price(
             payment(1, 2, 0, sequence: 1).id, paying: 62_000, currency: 156, to: ParticipantID(2),

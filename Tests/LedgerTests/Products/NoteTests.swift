@@ -13,7 +13,7 @@ struct NoteTests {
 
     init() {
         driver = ShardDriver()
-        driver.load([bank(1, limit: 10), bank(2), bank(3), bank(4)])
+        driver.load([bank(1, netDebitCap: 10), bank(2), bank(3), bank(4)])
         driver.open(testDay)
     }
 

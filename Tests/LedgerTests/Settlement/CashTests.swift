@@ -12,10 +12,10 @@ struct CashTests {
     static func driver() -> ShardDriver {
         let driver = ShardDriver()
         func other(_ id: UInt32, _ kind: ParticipantKind, _ status: ParticipantStatus = .active) -> Participant {
-            Participant(id: ParticipantID(id), kind: kind, status: status, currency: 156, limit: 0)
+            Participant(id: ParticipantID(id), kind: kind, status: status, currency: 156, netDebitCap: 0)
         }
         driver.load([
-            bank(1, limit: 1_000), bank(2, limit: 1_000), bank(3, limit: 0), sponsored(1, by: 1, limit: 500),
+            bank(1, netDebitCap: 1_000), bank(2, netDebitCap: 1_000), bank(3, netDebitCap: 0), sponsored(1, by: 1, netDebitCap: 500),
             other(7, .regulator), other(8, .settlementAgent, .suspended), other(9, .settlementAgent),
         ])
         driver.open(testDay)
@@ -50,7 +50,7 @@ struct CashTests {
         "leave only if the bank is active or closing, and not in default", arguments: ParticipantStatus.allCases,
         [false, true])
     func stopped(_ status: ParticipantStatus, isInDefault: Bool) {
-        var owner = bank(3, limit: 0, status: status)
+        var owner = bank(3, netDebitCap: 0, status: status)
         owner.isInDefault = isInDefault
         driver.load([owner])
         #expect(outcome(.deposit, 100, 1) == .accepted)

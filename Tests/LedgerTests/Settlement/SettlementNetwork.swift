@@ -21,23 +21,23 @@ struct SettlementNetwork {
     private static let banks = (UInt32(1)...8).map { ParticipantID($0) }
     private static let agent: UInt32 = 9
     private static let participants: [Participant] =
-        banks.map { bank($0.rawValue, limit: limit(of: $0)) }
+        banks.map { bank($0.rawValue, netDebitCap: netDebitCap(of: $0)) }
         + [sponsored(1, by: 1), sponsored(1, by: 2), sponsored(2, by: 2), sponsored(1, by: 4)]
 
     /// Every second bank pays only with its own money.
-    private static func limit(of bank: ParticipantID) -> UInt64 { bank.rawValue % 2 == 1 ? 0 : 100 }
+    private static func netDebitCap(of bank: ParticipantID) -> UInt64 { bank.rawValue % 2 == 1 ? 0 : 100 }
 
     init(seed: UInt64) {
         random = SeededRandom(seed: seed)
         let count = Int(2 + random.below(3))
         let slots = SlotMap(shardCount: count)
         shards = (1...count).map { ShardDriver(shard: UInt16($0), shardCount: count, slots: slots) }
-        let agent = Participant(id: ParticipantID(Self.agent), kind: .settlementAgent, currency: 156, limit: 0)
+        let agent = Participant(id: ParticipantID(Self.agent), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         for shard in shards {
             shard.load(Self.participants + [agent])
             shard.open(testDay)
         }
-        for bank in Self.banks where Self.limit(of: bank) == 0 { move(.deposit, 200, of: bank) }
+        for bank in Self.banks where Self.netDebitCap(of: bank) == 0 { move(.deposit, 200, of: bank) }
     }
 
     mutating func step() {
@@ -110,7 +110,7 @@ struct SettlementNetwork {
             for batch in taken { _ = builder.add(batch) }
             for confirmation in confirmed { _ = builder.add(confirmation) }
         }
-        for bank in Self.banks where Self.limit(of: bank) == 0 && home(of: bank) === driver {
+        for bank in Self.banks where Self.netDebitCap(of: bank) == 0 && home(of: bank) === driver {
             #expect(driver.ledger.position(of: bank).available >= 0, "bank \(bank)")
         }
         return decisions
@@ -146,8 +146,8 @@ struct SettlementNetwork {
             let direct = row.participant.direct
             accounts[direct, default: 0] += row.net + Int128(row.due)
             // A participant owes no more than its limit. Without a limit it can always pay.
-            let limit = direct == row.participant ? Self.limit(of: direct) : 0
-            #expect(row.due <= UInt128(limit), "participant \(row.participant) in window \(window)")
+            let netDebitCap = direct == row.participant ? Self.netDebitCap(of: direct) : 0
+            #expect(row.due <= UInt128(netDebitCap), "participant \(row.participant) in window \(window)")
             if row.due > 0 { counts.due += 1 }
         }
         for bank in Self.banks { #expect(accounts[bank, default: 0] >= 0, "bank \(bank) in window \(window)") }

@@ -62,11 +62,11 @@ final class CheckedPayments {
     var shown: UInt64 = 0
 
     init(
-        shards: Int = 2, limit: UInt64 = 1_000_000, seed: UInt64 = 1, options: LedgerOptions = LedgerOptions()
+        shards: Int = 2, netDebitCap: UInt64 = 1_000_000, seed: UInt64 = 1, options: LedgerOptions = LedgerOptions()
     ) throws {
         let (cluster, witness) = EngineCluster.checked(shards: shards, seed: seed, options: options)
         self.witness = witness
-        scenario = try Scenario(cluster, limit: limit)
+        scenario = try Scenario(cluster, netDebitCap: netDebitCap)
     }
 
     var cluster: EngineCluster { scenario.cluster }

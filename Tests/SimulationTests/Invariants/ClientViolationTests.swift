@@ -119,7 +119,7 @@ struct ClientViolationTests {
                     participant,
                     PositionReply(
                         participant: participant, shard: shard, status: .active, currency: 156, applied: applied,
-                        directoryVersion: DirectoryVersion(1), limit: 1_000_000, available: 999_890,
+                        directoryVersion: DirectoryVersion(1), netDebitCap: 1_000_000, available: 999_890,
                         rows: [row]),
                     after: told)
             }

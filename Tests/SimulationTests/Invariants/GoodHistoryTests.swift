@@ -25,7 +25,7 @@ struct GoodHistoryTests {
 
     @Test("finds nothing in payments, repeats, conflicts, queries, lowered limits and quiet", arguments: [1, 4])
     func payments(shards: Int) throws {
-        let payments = try CheckedPayments(shards: shards, limit: 2_000)
+        let payments = try CheckedPayments(shards: shards, netDebitCap: 2_000)
         for number in UInt64(1)...60 {
             let payment = payments.payment(number, from: Int(number % 5), to: Int(5 + number % 7), amount: 40 + number)
             _ = try #require(payments.decide(payment))
@@ -38,7 +38,7 @@ struct GoodHistoryTests {
                 #expect(payments.query(payments.payment(1_000 + number, from: 1, to: 2).id)?.answer == .notFound)
             }
             if number == 30 {
-                payments.scenario.change([.participant(bank(payments.participants[1].rawValue, limit: 10))])
+                payments.scenario.change([.participant(bank(payments.participants[1].rawValue, netDebitCap: 10))])
             }
         }
         payments.cluster.run(milliseconds: 2_000)

@@ -61,7 +61,7 @@ struct WindowViolationTests {
         let poor = ParticipantID(50)
         func history() throws -> ForgedHistory {
             let history = try ForgedHistory()
-            history.payments.scenario.change([.participant(bank(poor.rawValue, limit: 0))])
+            history.payments.scenario.change([.participant(bank(poor.rawValue, netDebitCap: 0))])
             history.payments.cluster.run(milliseconds: 500)
             return history
         }
