@@ -180,7 +180,7 @@ public struct Decision: Hashable, Sendable {
     public static let size = 32
 
     public var outcomeCode: UInt8
-    public var answerCode: UInt8
+    public var statusCode: UInt8
     /// The record's place in its entry, from 0.
     public var slot: UInt16
     /// The settlement window in which the payment is booked.
@@ -194,11 +194,11 @@ public struct Decision: Hashable, Sendable {
 
     @inlinable
     public init(
-        outcome: Outcome, answer: SubmitStatus, slot: UInt16, window: WindowID, index: LogIndex, shard: ShardID,
+        outcome: Outcome, status: SubmitStatus, slot: UInt16, window: WindowID, index: LogIndex, shard: ShardID,
         ledgerTime: WallTime
     ) {
         outcomeCode = outcome.rawValue
-        answerCode = answer.rawValue
+        statusCode = status.rawValue
         self.slot = slot
         self.window = window
         self.index = index.rawValue
@@ -208,7 +208,7 @@ public struct Decision: Hashable, Sendable {
 
     /// `nil` for a code that this version does not know.
     @inlinable public var outcome: Outcome? { Outcome(rawValue: outcomeCode) }
-    @inlinable public var answer: SubmitStatus? { SubmitStatus(rawValue: answerCode) }
+    @inlinable public var status: SubmitStatus? { SubmitStatus(rawValue: statusCode) }
 }
 
 /// Why a request was refused. A refusal says nothing about the outcomes of its ids; the client may send them again.

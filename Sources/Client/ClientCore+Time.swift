@@ -166,7 +166,7 @@ extension ClientCore {
 extension RecordResult {
     @inline(__always)
     init(_ decision: Decision) {
-        switch decision.answer {
+        switch decision.status {
         case .decided, .duplicate: self = .decided(decision)
         case .idConflict: self = .conflict(decision)
         case .chooseAnotherSequence: self = .refused(.chooseAnotherSequence)

@@ -35,7 +35,7 @@ public struct EngineMetrics: Sendable {
     mutating func count(_ decisions: ArraySlice<Decision>) {
         for decision in decisions {
             outcomes[Int(decision.outcomeCode)] += 1
-            answers[Int(decision.answerCode)] += 1
+            answers[Int(decision.statusCode)] += 1
         }
     }
 }

@@ -36,10 +36,10 @@ struct OpenSignings {
         for call in calls {
             guard case .reply(_, let body) = call.result,
                 let decision = try? body.withUnsafeBytes({ try Decisions.decode($0)[0] }),
-                decision.answer != .decided || decision.outcome != .reserved
+                decision.status != .decided || decision.outcome != .reserved
             else { continue }
             // If the cluster does not know the signing any more, the payer can sign again.
-            try book.end(call.token, isSigned: decision.answer == .decided && decision.outcome == .accepted)
+            try book.end(call.token, isSigned: decision.status == .decided && decision.outcome == .accepted)
             open.removeAll { $0.agreement.number == call.token }
         }
     }

@@ -151,7 +151,7 @@ struct Microbenchmark: Sendable {
     private static func replies(records: Int) -> () -> Void {
         let decisions = (0..<count).map { slot in
             Decision(
-                outcome: .accepted, answer: .decided, slot: UInt16(slot % 8_192), window: WindowID(1),
+                outcome: .accepted, status: .decided, slot: UInt16(slot % 8_192), window: WindowID(1),
                 index: LogIndex(9), shard: ShardID(1), ledgerTime: .zero)
         }
         return {

@@ -106,7 +106,7 @@ struct DemoPayment {
     private func answer(_ result: RecordResult) -> String {
         switch result {
         case .decided(let decision):
-            PaymentText.name(decision) + (decision.answer == .duplicate ? ", decided before" : "")
+            PaymentText.name(decision) + (decision.status == .duplicate ? ", decided before" : "")
         case .conflict: "refused (AM05)"
         case .refused(let code): "not decided: \(code.reason)"
         case .unknown, .expired: "unknown"

@@ -214,7 +214,7 @@ extension SuanpanClient {
             guard now < end else { return nil }
             // Without a reply, the next question may get one.
             let decision = try? query([id], within: Double(end - now) / 1e9)[0]
-            if let decision, decision.answer == .decided, decision.outcome != .reserved { return decision }
+            if let decision, decision.status == .decided, decision.outcome != .reserved { return decision }
             Deadline.pause(milliseconds: 20)
         }
     }
@@ -224,7 +224,7 @@ extension SuanpanClient {
         do {
             let decision = try query([id])[0]
             // An expired payment may have been accepted, so its outcome is unknown.
-            return decision.answer == .expired ? .expired : .decided(decision)
+            return decision.status == .expired ? .expired : .decided(decision)
         } catch let error as ClientError {
             // The cluster has not answered the question. That says nothing about the payment.
             if case .refused(let refusal) = error { return .refused(refusal.code) }

@@ -17,7 +17,7 @@ enum PaymentText {
     ) -> JSONObject {
         let fields: JSONObject =
             switch result {
-            case .decided(let decision) where decision.answer == .notFound: ["outcome": "notFound"]
+            case .decided(let decision) where decision.status == .notFound: ["outcome": "notFound"]
             case .decided(let decision), .conflict(let decision):
                 [
                     "outcome": name(decision), "answer": answer(decision), "isoReason": decision.outcome?.isoReason,
@@ -65,7 +65,7 @@ enum PaymentText {
         let lookUp = "look up the outcome with '\(command)\(directory.flag)'"
         let doNotPay = "\(lookUp), and do not pay in another way until there is an answer"
         switch result {
-        case .decided(let decision) where decision.answer == .notFound:
+        case .decided(let decision) where decision.status == .notFound:
             return ["This is not final: '\(command) --void\(directory.flag)' makes the id void for ever"]
         case .decided(let decision) where decision.outcome == .reserved:
             return ["The participant that was asked has not answered yet: \(lookUp)"]
@@ -93,7 +93,7 @@ enum PaymentText {
 
     /// Whether an earlier try with the same id may still be accepted after this answer.
     private static func isOpenStill(_ decision: Decision) -> Bool {
-        decision.outcome == .dayNotOpen || decision.answer == .chooseAnotherSequence
+        decision.outcome == .dayNotOpen || decision.status == .chooseAnotherSequence
     }
 
     /// What became of the question to a participant, or why a refund was rejected, and what the payer can do next.
@@ -133,14 +133,14 @@ enum PaymentText {
 
     /// The outcome, when it was decided, in which window the payment was booked, and the place in the log.
     static func describe(_ decision: Decision) -> String {
-        switch decision.answer {
+        switch decision.status {
         case .notFound: return "not found"
         case .chooseAnotherSequence: return "not decided: choose another sequence"
         default: break
         }
         var text = name(decision)
         if let reason = decision.outcome?.isoReason { text += " (\(reason), \(decision.outcome!.row.disposition))" }
-        if decision.answer == .duplicate, decision.outcome != .reserved { text += ", decided before" }
+        if decision.status == .duplicate, decision.outcome != .reserved { text += ", decided before" }
         text += " at \(decision.ledgerTime.date) \(decision.ledgerTime.timeOfDay) UTC"
         if decision.outcome?.isAccepted == true { text += " in window \(decision.window)" }
         return text + " (shard \(decision.shard), index \(decision.index), slot \(decision.slot))"
@@ -148,7 +148,7 @@ enum PaymentText {
 
     static func name(_ decision: Decision) -> String { Outcome.name(of: decision.outcomeCode) }
 
-    private static func answer(_ decision: Decision) -> String { decision.answer.map { "\($0)" } ?? "unknown" }
+    private static func answer(_ decision: Decision) -> String { decision.status.map { "\($0)" } ?? "unknown" }
 
     /// Prints the result, and ends the command with the right exit code.
     static func tell(
@@ -165,7 +165,7 @@ enum PaymentText {
     /// 0 if the payment was accepted, 2 if its outcome is not known yet, and 1 in all other cases.
     static func exitStatus(_ result: RecordResult, isRepeated: Bool) -> Int32 {
         switch result {
-        case .decided(let decision) where decision.answer == .notFound: ExitStatus.failed
+        case .decided(let decision) where decision.status == .notFound: ExitStatus.failed
         // A later version of the cluster may have outcomes that this program does not know.
         case .decided(let decision) where (decision.outcome ?? .reserved) == .reserved: ExitStatus.unknown
         case .decided(let decision) where isRepeated && isOpenStill(decision): ExitStatus.unknown

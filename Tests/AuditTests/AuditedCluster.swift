@@ -299,7 +299,7 @@ final class AuditedCluster {
 
     func journal(_ record: Instruction, _ decision: Decision, outcome: String? = nil) {
         // Comparisons are the node's business; the journal gets what was decided here.
-        guard decision.answer == .decided, let found = decision.outcome else { return }
+        guard decision.status == .decided, let found = decision.outcome else { return }
         if found == .accepted, record.kind?.isPayment ?? false { accepted += 1 }
         journal.append(
             """

@@ -98,7 +98,7 @@ struct AuthorisationTests {
         let yes = cluster.commit(1) { $0.append(asked.accepting) }[0]
         cluster.journal(asked, yes)
         let again = cluster.commit(1) { $0.append(asked) }[0]
-        #expect(first.outcome == .reserved && yes.outcome == .accepted && again.answer == .needsDuplicateCheck)
+        #expect(first.outcome == .reserved && yes.outcome == .accepted && again.status == .needsDuplicateCheck)
         for shard in 1...3 { cluster.checkpointEverywhere(shard) }
         #expect(cluster.expect(.valid).reserved == 0)
     }
@@ -179,7 +179,7 @@ private final class Banks {
                 cluster.exchange(shard, &builder)
                 for record in records { builder.append(record) }
             }
-            for (record, decision) in zip(records, decisions) where decision.answer == .decided {
+            for (record, decision) in zip(records, decisions) where decision.status == .decided {
                 cluster.journal(record, decision)
                 waiting[shard].removeAll { $0.id == record.id }
                 if decision.outcome == .reserved { waiting[shard].append(record) }

@@ -40,7 +40,7 @@ struct InvalidTests {
         cluster.journal(
             one,
             Decision(
-                outcome: .accepted, answer: .decided, slot: 0, window: WindowID(1),
+                outcome: .accepted, status: .decided, slot: 0, window: WindowID(1),
                 index: cluster.indexes[2].next, shard: ShardID(2), ledgerTime: cluster.wall))
         let report = cluster.audit()
         expectInvalid(report, one.id.description, "acknowledged decision is lost")
@@ -80,11 +80,11 @@ struct InvalidTests {
         cluster.journal(one, first)
         // A node whose index forgot the id accepts it again; the replay does not.
         let second = cluster.commit(1) { $0.append(one) }[0]
-        #expect(first.outcome == .accepted && second.answer == .needsDuplicateCheck)
+        #expect(first.outcome == .accepted && second.status == .needsDuplicateCheck)
         cluster.journal(
             one,
             Decision(
-                outcome: .accepted, answer: .decided, slot: 0, window: WindowID(1),
+                outcome: .accepted, status: .decided, slot: 0, window: WindowID(1),
                 index: cluster.indexes[1], shard: ShardID(1), ledgerTime: cluster.wall))
         let report = cluster.audit()
         expectInvalid(report, "but the id was decided in")

@@ -23,7 +23,7 @@ struct RecentLogTests {
             for record in records { builder.append(record) }
         }
         return zip(records, decisions).filter { record, decision in
-            decision.answer == .decided && decision.outcome == .accepted && record.kind?.isPayment == true
+            decision.status == .decided && decision.outcome == .accepted && record.kind?.isPayment == true
                 && Int(home(of: record).rawValue) != source
         }
     }

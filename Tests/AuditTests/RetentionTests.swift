@@ -36,12 +36,12 @@ struct RetentionTests {
         cluster.expire()
         cluster.journal = []
         let again = cluster.commit(1) { $0.append(records[at]) }[0]
-        #expect(again.answer == .needsDuplicateCheck)
+        #expect(again.status == .needsDuplicateCheck)
         #expect(cluster.audit().verdict == .valid)
         cluster.journal(
             records[at],
             Decision(
-                outcome: .accepted, answer: .decided, slot: 0, window: WindowID(1),
+                outcome: .accepted, status: .decided, slot: 0, window: WindowID(1),
                 index: cluster.indexes[1], shard: ShardID(1), ledgerTime: cluster.wall))
         let report = cluster.audit()
         #expect(report.verdict == .invalid && report.duplicated == 1, "\(report.table)")

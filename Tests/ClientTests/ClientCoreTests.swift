@@ -52,7 +52,7 @@ struct ClientCoreTests {
         // Their decisions are the original ones, told as duplicates.
         #expect(
             world.completions.allSatisfy {
-                if case .decided(let d) = $0.result { d.answer == .duplicate } else { false }
+                if case .decided(let d) = $0.result { d.status == .duplicate } else { false }
             })
     }
 

@@ -187,12 +187,12 @@ final class ScriptedCluster {
         precondition(topology.slots.route(instruction.id) == shard, "routed to the wrong shard")
         if var known = decided[instruction.id] {
             let isSame = bodies[instruction.id] == instruction
-            known.answerCode = (isSame ? SubmitStatus.duplicate : .idConflict).rawValue
+            known.statusCode = (isSame ? SubmitStatus.duplicate : .idConflict).rawValue
             return known
         }
         let isExpired = isExpired(instruction.id)
         let decision = Decision(
-            outcome: outcome(instruction), answer: isExpired ? .expired : .decided, slot: UInt16(slot),
+            outcome: outcome(instruction), status: isExpired ? .expired : .decided, slot: UInt16(slot),
             window: WindowID(1), index: LogIndex(nextIndex), shard: shard,
             ledgerTime: WallTime(rawValue: nextIndex))
         nextIndex += 1

@@ -10,13 +10,13 @@ struct ClusterTests {
         let scenario = try Scenario()
         let payment = scenario.payment(1, from: 0, to: 1)
         let first = try #require(scenario.decide(payment))
-        #expect(first.outcome == .accepted && first.answer == .decided)
+        #expect(first.outcome == .accepted && first.status == .decided)
         let again = try #require(scenario.decide(payment))
-        #expect(again.outcome == .accepted && again.answer == .duplicate)
+        #expect(again.outcome == .accepted && again.status == .duplicate)
         #expect(again.index == first.index && again.slot == first.slot && again.ledgerTime == first.ledgerTime)
         var altered = payment
         altered.amount += 1
-        #expect(scenario.decide(altered)?.answer == .idConflict)
+        #expect(scenario.decide(altered)?.status == .idConflict)
     }
 
     @Test("keep every decision when the leader is killed, and answer duplicates on the next one")
@@ -252,6 +252,6 @@ struct ClusterTests {
         let note = Instruction.note(payment.id, resumedBy: scenario.payment(2, from: 3, to: 4).id)
         #expect(refusal([.participant(ParticipantID(999))], note, shard: shard) == .unauthorised)
         #expect(refusal([.participant(payment.id.debtor)], payment, shard: ShardID(77)) == .wrongShard)
-        #expect(try #require(scenario.decide(payment)).answer == .decided)
+        #expect(try #require(scenario.decide(payment)).status == .decided)
     }
 }

@@ -39,7 +39,7 @@ struct FaultTests {
         cluster.expect(cluster.allGroupsAreLed)
         for (payment, decision) in decided {
             let again = try #require(scenario.decide(payment))
-            #expect(again.outcome == .accepted && again.answer == .duplicate && again.index == decision.index)
+            #expect(again.outcome == .accepted && again.status == .duplicate && again.index == decision.index)
         }
     }
 
@@ -76,13 +76,13 @@ struct FaultTests {
         cluster.jump(days: 3)
         cluster.expect(cluster.daysAre { !$0.contains(day) })
         let again = try #require(scenario.decide(paid))
-        #expect(again.answer == .duplicate && again.outcome == .accepted && again.index == first.index)
+        #expect(again.status == .duplicate && again.outcome == .accepted && again.index == first.index)
         #expect(scenario.decide(unpaid)?.outcome == .dayClosed)
         #expect(scenario.decide(.queryOrVoid(unpaid.id))?.outcome == .dayClosed)
         #expect(scenario.decide(.queryOrVoid(paid.id))?.outcome == .accepted)
         var altered = paid
         altered.amount += 1
-        #expect(scenario.decide(altered)?.answer == .idConflict)
+        #expect(scenario.decide(altered)?.status == .idConflict)
     }
 
     @Test("stop rather than go on with another state than their peers")

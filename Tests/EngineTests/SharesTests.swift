@@ -116,7 +116,7 @@ struct SharesTests {
         submit([own[1]], from: honest)
         cluster.run(milliseconds: 20)
         #expect(attacker.refusals[1]?.code == .overloaded)
-        #expect(honest.refusals.isEmpty && honest.decisions[1]?.first?.answer == .decided)
+        #expect(honest.refusals.isEmpty && honest.decisions[1]?.first?.status == .decided)
     }
 
     @Test("leaves operators room in the directory's log, if it is a settlement agent")

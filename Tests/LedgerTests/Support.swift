@@ -104,7 +104,7 @@ extension ShardDriver {
         let before = ledger.lookup(record.id)
         let decision = decide(record, at: wall)
         #expect(
-            decision.answer == .needsDuplicateCheck && decision.outcome == outcome, "\(record)",
+            decision.status == .needsDuplicateCheck && decision.outcome == outcome, "\(record)",
             sourceLocation: sourceLocation)
         #expect(decision.index == before?.ordinal.rawValue, sourceLocation: sourceLocation)
         #expect(ledger.lookup(record.id) == before, sourceLocation: sourceLocation)

@@ -203,7 +203,7 @@ extension FeedLine {
     /// - Parameter seconds: when it was decided.
     init(_ record: Instruction, _ outcome: Outcome, at seconds: UInt64) {
         let decision = Decision(
-            outcome: outcome, answer: .decided, slot: 0, window: WindowID(1), index: LogIndex(1), shard: ShardID(1),
+            outcome: outcome, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1), shard: ShardID(1),
             ledgerTime: WallTime(milliseconds: seconds * 1_000))
         self.init(decision, record)
     }

@@ -41,7 +41,7 @@ func feedLine(
 ) -> FeedLine {
     let payment = Instruction(id: id, kind: kind, amount: amount, currency: 156, creditor: creditor)
     let decision = Decision(
-        outcome: outcome, answer: .decided, slot: 0, window: window, index: LogIndex(1), shard: ShardID(1),
+        outcome: outcome, status: .decided, slot: 0, window: window, index: LogIndex(1), shard: ShardID(1),
         ledgerTime: WallTime(5))
     return FeedLine(decision, payment)
 }

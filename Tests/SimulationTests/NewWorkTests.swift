@@ -6,7 +6,7 @@ import Testing
 struct NewWorkTests {
     private func decision(_ shard: UInt16, _ outcome: Outcome) -> Decision {
         Decision(
-            outcome: outcome, answer: .decided, slot: 0, window: WindowID(1),
+            outcome: outcome, status: .decided, slot: 0, window: WindowID(1),
             index: LogIndex(1), shard: ShardID(shard), ledgerTime: .zero)
     }
 
@@ -30,7 +30,7 @@ struct NewWorkTests {
         var work = NewWork(shards: 1)
         for _ in 0..<10 { work.sent(to: ShardID(1)) }
         var again = decision(1, .accepted)
-        again.answerCode = SubmitStatus.duplicate.rawValue
+        again.statusCode = SubmitStatus.duplicate.rawValue
         work.answered(again)
         #expect(work.missing.count == 1)
     }

@@ -67,7 +67,7 @@ struct ScenarioTests {
         #expect(checks("AcknowledgedOutcomes", story) > 500)
         // Of what callers wanted once only, the client asked for something twice: it was decided, and the answer lost.
         let wishes = Dictionary(grouping: story.heard.filter { !$0.isQuery }, by: \.id)
-        let repeated = wishes.values.filter { $0.count == 1 && $0[0].decision?.answer == .duplicate }
+        let repeated = wishes.values.filter { $0.count == 1 && $0[0].decision?.status == .duplicate }
         #expect(repeated.count >= 5)
     }
 
@@ -291,7 +291,7 @@ struct ScenarioTests {
         }
         #expect(late.count >= 5)
         // Each first request is told of the void, as a duplicate or as another body under the id; none is decided.
-        #expect(late.allSatisfy { $0.decision.map { $0.answer == .duplicate && $0.outcome == .voided } ?? true })
+        #expect(late.allSatisfy { $0.decision.map { $0.status == .duplicate && $0.outcome == .voided } ?? true })
         #expect(late.contains { $0.decision != nil && $0.took > 500_000 })
     }
 

@@ -53,7 +53,7 @@ public final class Scenario {
     ) {
         for (payment, decision) in decided {
             let again = decide(payment)
-            #expect(again?.answer == .duplicate && again?.index == decision.index, sourceLocation: sourceLocation)
+            #expect(again?.status == .duplicate && again?.index == decision.index, sourceLocation: sourceLocation)
             #expect(again?.outcome == decision.outcome, sourceLocation: sourceLocation)
         }
     }

@@ -23,7 +23,7 @@ struct PaymentLinesTests {
 
     private func decision(_ outcomeCode: UInt8, number: UInt64 = 0) -> Decision {
         var decision = Decision(
-            outcome: .accepted, answer: .decided, slot: 3, window: WindowID(9), index: LogIndex(7 + number),
+            outcome: .accepted, status: .decided, slot: 3, window: WindowID(9), index: LogIndex(7 + number),
             shard: ShardID(2), ledgerTime: WallTime(Self.time.rawValue + number * 271_828))
         decision.outcomeCode = outcomeCode
         return decision

@@ -95,7 +95,7 @@ enum Samples {
 
     static func decision(_ n: Int) -> Decision {
         Decision(
-            outcome: n % 2 == 0 ? .accepted : .insufficientFunds, answer: .decided, slot: UInt16(n),
+            outcome: n % 2 == 0 ? .accepted : .insufficientFunds, status: .decided, slot: UInt16(n),
             window: WindowID(2), index: LogIndex(UInt64(40 + n)), shard: ShardID(3),
             ledgerTime: WallTime(rawValue: 1_790_000_000_000_000))
     }

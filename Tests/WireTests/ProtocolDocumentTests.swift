@@ -46,7 +46,7 @@ struct ProtocolDocumentTests {
         let answer = frame { Submit.encode(request: 5, shard: ShardID(3), asked.accepting, into: &$0) }
         #expect(try example("answer") == answer)
         let decision = Decision(
-            outcome: .accepted, answer: .decided, slot: 0, window: WindowID(1),
+            outcome: .accepted, status: .decided, slot: 0, window: WindowID(1),
             index: LogIndex(1_234), shard: ShardID(3), ledgerTime: WallTime(rawValue: 1_795_420_800_123_456))
         let reply = frame { writer in
             [decision].withUnsafeBufferPointer {

@@ -18,7 +18,7 @@ struct AgreementTests {
             to: ParticipantID(1), maximumAmount: maximum, validUntil: until, timeout: 10)
         signing.debtorAccount = 9
         let place = Decision(
-            outcome: .reserved, answer: .decided, slot: slot, window: WindowID(1), index: LogIndex(500),
+            outcome: .reserved, status: .decided, slot: slot, window: WindowID(1), index: LogIndex(500),
             shard: ShardID(2), ledgerTime: noon)
         return Agreement(signing: signing, at: place)
     }

@@ -199,7 +199,7 @@ private final class Server: SecureConnectionDelegate {
             let answers = (0..<query.count).map { position in
                 decided[query[position]]
                     ?? Decision(
-                        outcome: .unsupported, answer: .notFound, slot: 0,
+                        outcome: .unsupported, status: .notFound, slot: 0,
                         window: WindowID(1), index: .zero, shard: query.shard,
                         ledgerTime: .zero)
             }
@@ -227,7 +227,7 @@ private final class Server: SecureConnectionDelegate {
             let reason = successors.contains(payment.id) ? nil : behaviour.firstAnswer
             var end = decision
             end.outcomeCode = (reason ?? .accepted).rawValue
-            end.answerCode = SubmitStatus.decided.rawValue
+            end.statusCode = SubmitStatus.decided.rawValue
             let yes = payment.kind == .sign ? payment.accepting(agreement: 77) : payment.accepting
             lines.append(FeedLine(end, reason.map { payment.rejecting($0) } ?? yes))
         }
@@ -252,7 +252,7 @@ private final class Server: SecureConnectionDelegate {
 
     private func decision(_ slot: Int, _ instruction: Instruction, _ shard: ShardID) -> Decision {
         if var known = decided[instruction.id] {
-            known.answerCode = SubmitStatus.duplicate.rawValue
+            known.statusCode = SubmitStatus.duplicate.rawValue
             return known
         }
         var outcome: Outcome = instruction.flags == 0 ? .accepted : .reserved
@@ -263,7 +263,7 @@ private final class Server: SecureConnectionDelegate {
             successors.insert(instruction.relatedID)
         }
         let decision = Decision(
-            outcome: outcome, answer: .decided, slot: UInt16(slot), window: WindowID(1), index: LogIndex(index),
+            outcome: outcome, status: .decided, slot: UInt16(slot), window: WindowID(1), index: LogIndex(index),
             shard: shard, ledgerTime: WallTime(rawValue: index))
         if index < 1_000 || behaviour.resetAfter > 0 { decided[instruction.id] = decision }
         return decision

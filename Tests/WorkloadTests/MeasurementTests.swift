@@ -136,7 +136,7 @@ struct MeasurementTests {
     func feeds() throws {
         func news(_ count: Int, late milliseconds: UInt64) -> FeedEvent {
             let decision = Decision(
-                outcome: .accepted, answer: .decided, slot: 0, window: WindowID(1), index: LogIndex(1),
+                outcome: .accepted, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1),
                 shard: ShardID(1), ledgerTime: WallTime(Clocks.wall().rawValue - milliseconds * 1_000))
             let line = FeedLine(decision, payment(17, 2, 5, sequence: 1))
             return .told(
@@ -158,7 +158,7 @@ struct MeasurementTests {
     func heard() throws {
         func line(_ outcome: Outcome, _ sequence: UInt64) -> FeedLine {
             let decision = Decision(
-                outcome: outcome, answer: .decided, slot: 3, window: WindowID(1), index: LogIndex(7),
+                outcome: outcome, status: .decided, slot: 3, window: WindowID(1), index: LogIndex(7),
                 shard: ShardID(2), ledgerTime: WallTime(5))
             return FeedLine(decision, payment(17, 18, 5, sequence: sequence, instructing: 1))
         }

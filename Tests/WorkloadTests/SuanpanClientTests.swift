@@ -56,7 +56,7 @@ struct SuanpanClientTests {
         let answers = try client.query(ids)
         #expect(answers.count == 30)
         for (id, answer) in zip(ids, answers) {
-            #expect(answer.answer == .notFound && answer.shard == cluster.topology.slots.route(id))
+            #expect(answer.status == .notFound && answer.shard == cluster.topology.slots.route(id))
         }
     }
 
@@ -86,7 +86,7 @@ struct SuanpanClientTests {
         defer { client.close() }
         let id = TransactionID(
             debtor: ParticipantID(2), instructing: ParticipantID(1), day: BusinessDay(1), sequence: 1)
-        #expect(try client.query([id])[0].answer == .notFound)
+        #expect(try client.query([id])[0].status == .notFound)
     }
 
     @Test("an event loop that has ended gets no more work")

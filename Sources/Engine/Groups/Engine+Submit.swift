@@ -88,7 +88,7 @@ extension Engine {
     func answer(_ request: PendingRequest, of entry: RaftEntry, shard: ClearingShard, decisions: ArraySlice<Decision>) {
         if request.reply.isNobody { return shard.isEndingOverdue = false }
         for decision in decisions
-        where decision.answerCode == SubmitStatus.needsDuplicateCheck.rawValue
+        where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
             || decision.outcomeCode == Outcome.dayClosed.rawValue
         {
             let comparison = Comparison(request, shard: shard, isQuery: false, decisions: Array(decisions))

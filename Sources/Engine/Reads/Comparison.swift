@@ -37,14 +37,14 @@ final class Comparison {
     func takeRecords(of entry: RaftEntry) {
         self.entry = entry.index
         for (position, decision) in decisions.enumerated() {
-            guard decision.answer == .needsDuplicateCheck || decision.outcome == .dayClosed else { continue }
+            guard decision.status == .needsDuplicateCheck || decision.outcome == .dayClosed else { continue }
             let offset = EntryHeader.recordOffset(Int(decision.slot))
             let record = entry.payload.bytes.loadUnaligned(fromByteOffset: offset, as: Instruction.self)
-            if decision.outcome == .dayClosed, decision.answer == .decided {
+            if decision.outcome == .dayClosed, decision.status == .decided {
                 late.insert(position)
                 resolveClosedDay(record.id, &decisions[position])
             }
-            if decisions[position].answer == .needsDuplicateCheck { open.append((position, record)) }
+            if decisions[position].status == .needsDuplicateCheck { open.append((position, record)) }
         }
     }
 
@@ -54,10 +54,10 @@ final class Comparison {
     private func resolveClosedDay(_ id: TransactionID, _ decision: inout Decision) {
         if let hit = shard.ledger.lookup(id) {
             decision.outcomeCode = hit.outcome.rawValue
-            decision.answerCode = SubmitStatus.needsDuplicateCheck.rawValue
+            decision.statusCode = SubmitStatus.needsDuplicateCheck.rawValue
             decision.index = hit.ordinal.rawValue
         } else if shard.ledger.isExpired(id.day) {
-            decision.answerCode = SubmitStatus.expired.rawValue
+            decision.statusCode = SubmitStatus.expired.rawValue
         }
     }
 
@@ -77,10 +77,10 @@ final class Comparison {
         var decision = decisions[slot]
         if answer == .chooseAnotherSequence {
             // Another id has the same fingerprint. The requested id itself was never decided.
-            decision.answerCode = (isQuery ? .notFound : answer).rawValue
+            decision.statusCode = (isQuery ? .notFound : answer).rawValue
             (decision.outcomeCode, decision.index) = (Outcome.unsupported.rawValue, entry.rawValue)
         } else if sender?.maySee(original.instruction) == true {
-            decision.answerCode = (isQuery ? .decided : answer).rawValue
+            decision.statusCode = (isQuery ? .decided : answer).rawValue
             decision.index = original.index.rawValue
             decision.slot = UInt16(original.slot)
             decision.ledgerTime = original.ledgerTime
@@ -88,7 +88,7 @@ final class Comparison {
         } else {
             RareEvent.strangerAnswered.happened()
             let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved
-            decision.answerCode = SubmitStatus.decided.rawValue
+            decision.statusCode = SubmitStatus.decided.rawValue
             (decision.outcomeCode, decision.index) = (outcome.rawValue, entry.rawValue)
         }
         decisions[slot] = decision

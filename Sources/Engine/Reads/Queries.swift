@@ -137,7 +137,7 @@ final class Queries {
             let missing = shard.ledger.isExpired(id.day) ? SubmitStatus.expired : .notFound
             comparison.decisions.append(
                 Decision(
-                    outcome: hit?.outcome ?? .unsupported, answer: hit == nil ? missing : .needsDuplicateCheck, slot: 0,
+                    outcome: hit?.outcome ?? .unsupported, status: hit == nil ? missing : .needsDuplicateCheck, slot: 0,
                     window: shard.ledger.windowState.open, index: LogIndex(hit?.ordinal.rawValue ?? 0),
                     shard: shard.shard, ledgerTime: .zero))
         }

@@ -204,7 +204,7 @@ extension Subscriptions {
                 continue
             }
             let decision = Decision(
-                outcome: hit.outcome, answer: .decided, slot: UInt16(slot), window: header.windows.open,
+                outcome: hit.outcome, status: .decided, slot: UInt16(slot), window: header.windows.open,
                 index: entry.index, shard: shard.shard, ledgerTime: header.ledgerTime)
             tell(FeedLine(decision, payment), ordinal, feeds, in: engine)
         }

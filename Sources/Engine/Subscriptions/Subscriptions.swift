@@ -267,5 +267,5 @@ extension FeedLine {
 
 extension Decision {
     /// Whether this record has given its id an outcome that the ledger keeps. `reserved` is one too.
-    fileprivate var isNews: Bool { answerCode == SubmitStatus.decided.rawValue && outcome?.isKept == true }
+    fileprivate var isNews: Bool { statusCode == SubmitStatus.decided.rawValue && outcome?.isKept == true }
 }

@@ -34,7 +34,7 @@ extension ShardLedger {
     func applyRecords(_ view: EntryView, decisions: inout [Decision]) {
         let count = view.header.recordCount
         let template = Decision(
-            outcome: .accepted, answer: .decided, slot: 0, window: view.header.windows.open, index: appliedIndex,
+            outcome: .accepted, status: .decided, slot: 0, window: view.header.windows.open, index: appliedIndex,
             shard: shard, ledgerTime: view.header.ledgerTime)
         if decisions.count > count { decisions.removeLast(decisions.count - count) }
         while decisions.count < count { decisions.append(template) }
@@ -121,7 +121,7 @@ extension ShardLedger {
                     hearAnswer(record.loadUnaligned(as: Instruction.self), ordinal)
                 }
                 decision.pointee.outcomeCode = found.outcomeCode
-                decision.pointee.answerCode = SubmitStatus.needsDuplicateCheck.rawValue
+                decision.pointee.statusCode = SubmitStatus.needsDuplicateCheck.rawValue
                 decision.pointee.index = found.ordinal.rawValue
                 hash = Self.mixed(hash, found.ordinal.rawValue | 255 << 40)
             }

@@ -132,7 +132,7 @@ extension SimulatedClient {
             (try? Decisions.decode(raw)).flatMap { $0.count == 1 ? $0[0] : nil }
         }
         guard let decision else { return world.fail("ReplyIsWellFormed", "a reply can be read", "query of \(id)") }
-        let isFound = decision.answer != .notFound
+        let isFound = decision.status != .notFound
         world.heard?(Heard(answer: .query(id, isFound: isFound), sentAt: wish.at, at: world.now))
         world.checker.queried(id, decision, sentAt: MonotonicTime(rawValue: wish.at * 1_000))
         if isFound, decision.outcome != .reserved { workload.settled(id) }

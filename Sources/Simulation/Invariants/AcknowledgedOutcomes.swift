@@ -14,14 +14,14 @@ struct AcknowledgedOutcomes: Invariant {
         _ instruction: Instruction, _ decision: Decision, _ shard: ShardID, committed: LogIndex, _ replay: LiveReplay
     ) -> String? {
         tally.checks += 1
-        if decision.answer == .decided { decided += 1 }
+        if decision.status == .decided { decided += 1 }
         return Self.fault(instruction, decision, shard, committed, replay).map {
             "\(instruction.id) was answered \(Self.text(decision)), and \($0)"
         }
     }
 
     private static func text(_ decision: Decision) -> String {
-        "\(decision.answer.map { "\($0)" } ?? "answer \(decision.answerCode)"), "
+        "\(decision.status.map { "\($0)" } ?? "answer \(decision.statusCode)"), "
             + "\(decision.outcome?.name ?? "outcome \(decision.outcomeCode)"), entry \(decision.index), slot "
             + "\(decision.slot) of shard \(decision.shard)"
     }
@@ -30,7 +30,7 @@ struct AcknowledgedOutcomes: Invariant {
         _ instruction: Instruction, _ decision: Decision, _ shard: ShardID, _ committed: LogIndex, _ replay: LiveReplay
     ) -> String? {
         guard decision.shard == shard else { return "shard \(shard) decides this id" }
-        guard let outcome = decision.outcome, let answer = decision.answer else { return "a code is not known" }
+        guard let outcome = decision.outcome, let answer = decision.status else { return "a code is not known" }
         let stored = { replay.instruction(of: shard, at: LogIndex(decision.index), slot: Int(decision.slot)) }
         switch answer {
         case .decided:
@@ -114,7 +114,7 @@ struct AcknowledgedOutcomes: Invariant {
     ) -> String? {
         tally.checks += 1
         let fault: String? =
-            switch decision.answer {
+            switch decision.status {
             case .expired: Self.expired(id, shard, replay)
             case .decided, .duplicate: Self.difference(id, decision, shard, committed, replay)
             default: "that answers no query"

@@ -40,8 +40,8 @@ extension Checker {
         report(
             AcknowledgedOutcomes.self,
             acknowledgedOutcomes.answered(instruction, decision, shard, committed: committed, replay))
-        let isOwn = decision.answer == .decided
-        guard violation == nil, isOwn || decision.answer == .duplicate || decision.answer == .idConflict else { return }
+        let isOwn = decision.status == .decided
+        guard violation == nil, isOwn || decision.status == .duplicate || decision.status == .idConflict else { return }
         report(RealTimeOrder.self, realTimeOrder.told(instruction.id, decision, shard, isOwn: isOwn, at: now))
     }
 
@@ -49,13 +49,13 @@ extension Checker {
     public func queried(_ id: TransactionID, _ decision: Decision?, sentAt: MonotonicTime) {
         guard violation == nil else { return }
         let shard = topology.slots.route(id)
-        guard let decision, decision.answer != .notFound else {
+        guard let decision, decision.status != .notFound else {
             return report(RealTimeOrder.self, realTimeOrder.found(nil, of: id, shard, sentAt: sentAt))
         }
         let committed = references[shard.position].committed
         report(
             AcknowledgedOutcomes.self, acknowledgedOutcomes.queried(id, decision, shard, committed: committed, replay))
-        guard violation == nil, decision.answer != .expired else { return }
+        guard violation == nil, decision.status != .expired else { return }
         if decision.outcome == .reserved {
             report(RealTimeOrder.self, realTimeOrder.found(.reserved, of: id, shard, sentAt: sentAt))
         }

@@ -77,7 +77,7 @@ struct NotifiedPayments: Invariant {
     }
 
     private static func isSame(_ told: Decision, _ decided: ReplayedDecision) -> Bool {
-        told.answer == .decided && told.outcome == decided.outcome && told.index == decided.index.rawValue
+        told.status == .decided && told.outcome == decided.outcome && told.index == decided.index.rawValue
             && Int(told.slot) == decided.slot
     }
 }

@@ -23,7 +23,7 @@ struct OnlyPartiesLearn: Invariant {
         guard !client.maySee(sent.id) else { return nil }
         tally.checks += 1
         let named = replay.instruction(of: decision.shard, at: LogIndex(decision.index), slot: Int(decision.slot))
-        if decision.answer == .decided ? named == sent : Self.isCreditor(client, named) { return nil }
+        if decision.status == .decided ? named == sent : Self.isCreditor(client, named) { return nil }
         return "\(client.participants) answered \(sent.id), and learned of entry \(decision.index), slot "
             + "\(decision.slot) of shard \(decision.shard)"
     }

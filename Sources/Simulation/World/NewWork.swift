@@ -14,7 +14,7 @@ public struct NewWork {
 
     /// A request from this phase was answered.
     public mutating func answered(_ decision: Decision) {
-        if decision.answer == .decided, decision.outcome == .accepted { accepted[Int(decision.shard.rawValue)] += 1 }
+        if decision.status == .decided, decision.outcome == .accepted { accepted[Int(decision.shard.rawValue)] += 1 }
     }
 
     /// The shards that accepted none of their new payments. Empty if everything works.

@@ -35,7 +35,7 @@ struct PendingAuthorisations {
 
     /// Returns whether the payment has ended.
     private mutating func count(_ decision: Decision) -> Bool {
-        switch (decision.answer, decision.outcome) {
+        switch (decision.status, decision.outcome) {
         case (.notFound, _): undecided += 1
         case (.expired, _), (_, .reserved): return false
         case (_, .accepted): accepted += 1

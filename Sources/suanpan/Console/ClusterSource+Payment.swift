@@ -17,7 +17,7 @@ extension ClusterSource {
         var story = PaymentStory(
             headline: PaymentText.describe(id, result, isRepeated: true, in: directory), mark: .doubt,
             advice: advice.isEmpty ? nil : advice, facts: [])
-        guard case .decided(let decision) = result, decision.answer != .notFound else { return story }
+        guard case .decided(let decision) = result, decision.status != .notFound else { return story }
         let reason = decision.outcome?.isoReason.map { " (\($0))" } ?? ""
         story.headline = PaymentText.name(decision) + reason
         switch PaymentText.exitStatus(result, isRepeated: true) {

@@ -89,8 +89,8 @@ struct RefundCommand: ParsableCommand {
         let client = try Access.asRegulator(directory, timeoutSeconds: timeout)
         defer { client.close() }
         let decision = try directory.ask { try client.query([id])[0] }
-        if decision.answer == .expired { return try forgotten(id, client, in: directory) }
-        guard decision.answer == .decided, decision.outcome == .accepted else {
+        if decision.status == .expired { return try forgotten(id, client, in: directory) }
+        guard decision.status == .decided, decision.outcome == .accepted else {
             if let other = try client.payment(insteadOf: id, in: directory) {
                 throw LaunchError.failed(
                     "\(id) has failed, and \(other) has paid instead: 'suanpan payment refund \(other)\(directory.flag)' gives "

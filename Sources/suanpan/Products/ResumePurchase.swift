@@ -55,10 +55,10 @@ struct Purchase {
         // Another program may be sending this payment now, or its bank has not answered yet.
         if id != first { _ = client.outcome(of: id, within: timeout) }
         var result = try client.result(of: id)
-        if id != first, case .decided(let decision) = result, decision.answer == .notFound {
+        if id != first, case .decided(let decision) = result, decision.status == .notFound {
             result = try client.submit([.queryOrVoid(id)])[0].result
         }
-        guard case .decided(let decision) = result, decision.answer != .notFound else { return result }
+        guard case .decided(let decision) = result, decision.status != .notFound else { return result }
         return switch decision.outcome {
         case .accepted, .reserved, .dayNotOpen, nil: result
         default: nil
@@ -81,6 +81,6 @@ extension SuanpanClient {
 
     private func isDecided(_ id: TransactionID, as outcome: Outcome) throws -> Bool {
         let decision = try query([id])[0]
-        return decision.answer == .decided && decision.outcome == outcome
+        return decision.status == .decided && decision.outcome == outcome
     }
 }

@@ -29,7 +29,7 @@ struct StatisticsCommand: ParsableCommand {
         ) { recoveries, lines in recoveries.hear(lines) }
         if past.isExpired { Terminal.note("only the business days count that the cluster still keeps") }
         let last = past.collected.lastPayments
-        let accepted = zip(last, try client.query(last)).filter { $1.answer == .decided && $1.outcome == .accepted }
+        let accepted = zip(last, try client.query(last)).filter { $1.status == .decided && $1.outcome == .accepted }
         let rows = past.collected.rows(accepted: Set(accepted.map { $0.0 }))
         let sums = (
             failed: rows.reduce(0) { $0 + $1.failed }, resumed: rows.reduce(0) { $0 + $1.resumed },

@@ -61,7 +61,7 @@ struct OrdinalLimitTests {
         for (payment, decision) in paid {
             // A record that is known takes an ordinal as well: it is asked for, not sent again.
             #expect(scenario.refusal(payment) == .notSupported)
-            #expect(decision.answer == .decided)
+            #expect(decision.status == .decided)
         }
     }
 }

@@ -58,22 +58,22 @@ struct AuthorisationTests {
         let listeners = listenAll()
         let question = debit(1)
         let reserved = try #require(scenario.decide(question))
-        #expect(reserved.outcome == .reserved && reserved.answer == .decided)
+        #expect(reserved.outcome == .reserved && reserved.status == .decided)
         let again = try #require(scenario.decide(question))
-        #expect(again.outcome == .reserved && again.answer == .duplicate && again.index == reserved.index)
+        #expect(again.outcome == .reserved && again.status == .duplicate && again.index == reserved.index)
         cluster.run(milliseconds: 20)
         let asked = FeedLine(reserved, question)
         #expect(listeners.map(\.lines) == [[asked], [], []])
 
         let accepted = try #require(try send(question.accepting, as: payer).decision)
-        #expect(accepted.outcome == .accepted && accepted.answer == .decided)
+        #expect(accepted.outcome == .accepted && accepted.status == .decided)
         let paid = FeedLine(accepted, question.accepting)
         #expect(listeners.map(\.lines) == [[asked, paid], [paid], [paid]])
         #expect(scenario.postedCredits(of: payee) == 100)
 
         for record in [question, question.accepting, question.rejecting(.debitDeclined)] {
             let late = try #require(scenario.decide(record))
-            #expect(late.outcome == .accepted && late.answer == .duplicate && late.index == accepted.index)
+            #expect(late.outcome == .accepted && late.status == .duplicate && late.index == accepted.index)
         }
         // Who comes later hears only how it ended.
         let late = Listener(scenario, [.participant(payer)], from: .zero)
@@ -124,7 +124,7 @@ struct AuthorisationTests {
         var answer = question.accepting
         answer.amount += 1
         let decision = try #require(try send(answer, as: payer).decision)
-        #expect(decision.outcome == .reserved && decision.answer == .idConflict)
+        #expect(decision.outcome == .reserved && decision.status == .idConflict)
         #expect(try send(question.accepting, as: payer).decision?.outcome == .accepted)
     }
 
@@ -185,6 +185,6 @@ struct AuthorisationTests {
         #expect(scenario.decide(question(1).accepting)?.outcome == .accepted)
         cluster.expect(cluster.daysAre { $0 == today...today })
         let again = scenario.decide(question(1))
-        #expect(again?.outcome == .accepted && again?.answer == .duplicate)
+        #expect(again?.outcome == .accepted && again?.status == .duplicate)
     }
 }

@@ -94,13 +94,13 @@ struct HostileTests {
         }
         for record in [unknown, accepted, rejected, reserved, voided] {
             let reply = try decide(guess(record.id, by: hostile), as: hostile)
-            #expect(reply.answer == .decided && reply.outcome == (isDayClosed ? .dayClosed : .notReserved))
+            #expect(reply.status == .decided && reply.outcome == (isDayClosed ? .dayClosed : .notReserved))
             // The place is that of its own record.
             #expect(reply.index > newest.index && reply.ledgerTime > newest.ledgerTime && reply.slot == 0)
             newest = reply
         }
         let toPayee = try decide(guess(accepted.id, by: payee), as: payee)
-        #expect(toPayee.answer == .idConflict && toPayee.outcome == .accepted)
+        #expect(toPayee.status == .idConflict && toPayee.outcome == .accepted)
     }
 
     @Test("stays in default whatever row is imported, until an operator ends the default")

@@ -44,7 +44,7 @@ struct DuplicateCheckTests {
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
         let isSame = decisions.elementsEqual(originals) { new, original in
-            new.answer == answer && new.outcome == .accepted && new.index == original.index && new.slot == original.slot
+            new.status == answer && new.outcome == .accepted && new.index == original.index && new.slot == original.slot
         }
         #expect(isSame, sourceLocation: sourceLocation)
     }
@@ -163,6 +163,6 @@ struct DuplicateCheckTests {
         cluster.releaseDisk(leader)
         cluster.settle()
         for request in requests { expect(.duplicate, try #require(scenario.client.decisions[request]), like: first) }
-        #expect(scenario.decide(own)?.answer == .decided)
+        #expect(scenario.decide(own)?.status == .decided)
     }
 }

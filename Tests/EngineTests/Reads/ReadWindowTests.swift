@@ -56,7 +56,7 @@ struct ReadWindowTests {
         cluster.settle()
         #expect(client.decisions.count == taken)
         let isTold = client.decisions.values.allSatisfy { decisions in
-            decisions.count == ids.count && decisions.allSatisfy { $0.answer == .decided && $0.outcome == .accepted }
+            decisions.count == ids.count && decisions.allSatisfy { $0.status == .decided && $0.outcome == .accepted }
         }
         #expect(isTold)
         found = engine.inspectResources()

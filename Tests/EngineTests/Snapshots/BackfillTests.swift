@@ -49,7 +49,7 @@ struct BackfillTests {
             try cluster.require(cluster.leader(of: ShardID(1)) == node)
             for (payment, decision) in kept {
                 let again = try #require(scenario.decide(payment))
-                #expect(again.answer == .duplicate && again.index == decision.index && again.slot == decision.slot)
+                #expect(again.status == .duplicate && again.index == decision.index && again.slot == decision.slot)
                 #expect(again.outcome == decision.outcome && again.ledgerTime == decision.ledgerTime)
             }
         }

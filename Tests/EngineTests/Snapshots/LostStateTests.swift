@@ -50,7 +50,7 @@ struct LostStateTests {
         cluster.expect(cluster.leader(of: ShardID(1)) == victim)
         for (payment, decision) in kept.suffix(5) + missed.suffix(5) + more.suffix(5) {
             let answer = scenario.decide(payment)
-            #expect(answer?.answer == .duplicate && answer?.index == decision.index)
+            #expect(answer?.status == .duplicate && answer?.index == decision.index)
         }
     }
 

@@ -94,11 +94,11 @@ struct SnapshotTests {
         cluster.expect(cluster.leader(of: ShardID(1)) == dead)
         for (payment, decision) in kept.prefix(20) {
             let again = try #require(scenario.decide(payment))
-            #expect(again.answer == .duplicate && again.outcome == decision.outcome && again.index == decision.index)
+            #expect(again.status == .duplicate && again.outcome == decision.outcome && again.index == decision.index)
             #expect(again.slot == decision.slot && again.ledgerTime == decision.ledgerTime)
             var altered = payment
             altered.amount += 1
-            #expect(scenario.decide(altered)?.answer == .idConflict)
+            #expect(scenario.decide(altered)?.status == .idConflict)
         }
         #expect(try #require(cluster.machine(dead).engine).metrics.recordsFetched > 0)
     }

@@ -18,14 +18,14 @@ struct SubscriptionTests {
         for number in UInt64(1)...60 {
             let payment = scenario.payment(number, from: Int(number % 4), to: Int(1 + number % 5), amount: number % 7)
             decided.append(FeedLine(try #require(scenario.decide(payment)), payment))
-            if number % 5 == 0 { #expect(scenario.decide(payment)?.answer == .duplicate) }
+            if number % 5 == 0 { #expect(scenario.decide(payment)?.status == .duplicate) }
             guard number % 9 == 0 else { continue }
             var altered = payment
             altered.amount += 1
-            #expect(scenario.decide(altered)?.answer == .idConflict)
+            #expect(scenario.decide(altered)?.status == .idConflict)
             let void = Instruction.queryOrVoid(scenario.payment(1_000 + number, from: 1, to: 2).id)
             decided.append(FeedLine(try #require(scenario.decide(void)), void))
-            #expect(scenario.decide(.queryOrVoid(payment.id))?.answer == .duplicate)
+            #expect(scenario.decide(.queryOrVoid(payment.id))?.status == .duplicate)
         }
         #expect(Set(decided.map(\.decision.outcomeCode)).count > 3)
         return decided

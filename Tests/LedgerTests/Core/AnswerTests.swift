@@ -135,7 +135,7 @@ struct AnswerTests {
     func unknown() {
         for answer in [question.accepting, question.rejecting(.debitDeclined), question.expiring] {
             let decision = driver.decide(answer)
-            #expect(decision.outcome == .notReserved && decision.answer == .decided)
+            #expect(decision.outcome == .notReserved && decision.status == .decided)
             #expect(driver.ledger.lookup(question.id) == nil)
         }
         #expect(driver.money(1) == [1_000, 0] && driver.ledger.reservationCount == 0)

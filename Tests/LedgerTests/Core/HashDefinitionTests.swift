@@ -77,7 +77,7 @@ struct HashDefinitionTests {
                 hash = Self.step(hash, report.hash)
             }
             for (slot, decision) in decisions.enumerated() {
-                if decision.answer == .needsDuplicateCheck {
+                if decision.status == .needsDuplicateCheck {
                     hash = Self.step(hash, decision.index | 255 << 40)
                 } else {
                     hash = Self.step(

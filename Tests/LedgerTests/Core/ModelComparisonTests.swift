@@ -125,7 +125,7 @@ struct RandomWorld {
             let found = decisions[slot]
             reached.insert(wanted.outcome)
             #expect(found.outcome == wanted.outcome, "record \(slot): \(record)")
-            #expect(found.answer == (wanted.isNew ? .decided : .needsDuplicateCheck))
+            #expect(found.status == (wanted.isNew ? .decided : .needsDuplicateCheck))
             #expect(found.index == (wanted.isNew ? driver.index.rawValue : wanted.ordinal))
             #expect(found.slot == UInt16(slot))
             if !wanted.isNew { comparisons += 1 } else if wanted.outcome == .reserved { questions.append(record) }

@@ -41,7 +41,7 @@ struct OutcomeTableTests {
         for (number, record) in row.before.enumerated() { driver.decide(record, at: later(UInt64(number) * 10_000)) }
         let decision = driver.decide(row.record, at: noon)
         #expect(decision.outcome == row.outcome)
-        #expect(decision.answer == .decided)
+        #expect(decision.status == .decided)
         #expect(row.outcome.isoReason == row.isoReason)
         #expect(row.outcome.row.disposition == row.disposition)
         // The id keeps this outcome, whatever comes under it later. Nothing is stored for a day that is not open, or
@@ -52,7 +52,7 @@ struct OutcomeTableTests {
             row.record.id.debtor.rawValue, 2, 1, sequence: row.record.id.sequence,
             instructing: row.record.id.instructing.rawValue, day: row.record.id.day)
         let again = driver.decide(good)
-        #expect(again.answer == (row.outcome.isKept ? .needsDuplicateCheck : .decided))
+        #expect(again.status == (row.outcome.isKept ? .needsDuplicateCheck : .decided))
         let next: Outcome =
             switch row.outcome {
             case .notReserved: .accepted
@@ -61,7 +61,7 @@ struct OutcomeTableTests {
             default: row.outcome
             }
         #expect(again.outcome == next)
-        if again.answer == .needsDuplicateCheck { #expect(again.index == hit?.ordinal.rawValue) }
+        if again.status == .needsDuplicateCheck { #expect(again.index == hit?.ordinal.rawValue) }
     }
 
     @Test("the table has a row for every outcome")

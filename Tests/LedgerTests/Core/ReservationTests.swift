@@ -34,13 +34,13 @@ struct ReservationTests {
     @Test("is paid after a yes")
     func yes() {
         let reserved = driver.decide(question, at: noon)
-        #expect(reserved.outcome == .reserved && reserved.answer == .decided)
+        #expect(reserved.outcome == .reserved && reserved.status == .decided)
         #expect(driver.ledger.reservationCount == 1)
         #expect(driver.money(1) == [700, 300] && driver.money(2) == [1_000, 0])
         driver.expectKnown(question, .reserved)
 
         let end = driver.decide(question.accepting, at: later(500))
-        #expect(end.outcome == .accepted && end.answer == .decided && end.index == driver.index.rawValue)
+        #expect(end.outcome == .accepted && end.status == .decided && end.index == driver.index.rawValue)
         #expect(driver.ledger.reservationCount == 0)
         #expect(driver.money(1) == [700, 0] && driver.money(2) == [1_300, 0])
         // The index names the answer now, which has the bytes of the payment.

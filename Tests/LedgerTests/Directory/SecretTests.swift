@@ -48,7 +48,7 @@ struct SecretTests {
             after: cursor, through: cursor, newest: cursor, calendar: ClearingCalendar(), secret: other,
             participants: [], permissions: [])
         driver.entry { _ = $0.add(page) }
-        #expect(driver.ledger.secret == testSecret && driver.decide(paid).answer == .needsDuplicateCheck)
+        #expect(driver.ledger.secret == testSecret && driver.decide(paid).status == .needsDuplicateCheck)
 
         let content = driver.ledger.encodeCheckpoint()
         let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)

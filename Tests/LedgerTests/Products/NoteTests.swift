@@ -27,7 +27,7 @@ struct NoteTests {
         let notes = successors.map { note(failed, $0) }
         let decisions = driver.entry { builder in for note in notes + notes { builder.append(note) } }
         #expect(decisions.map(\.outcome) == [.noted, .noted, .noted, .noted])
-        #expect(decisions.map(\.answer) == [.decided, .needsDuplicateCheck, .needsDuplicateCheck, .needsDuplicateCheck])
+        #expect(decisions.map(\.status) == [.decided, .needsDuplicateCheck, .needsDuplicateCheck, .needsDuplicateCheck])
         #expect(ShardLedger.compare(new: notes[0], stored: notes[0]) == .duplicate)
         #expect(ShardLedger.compare(new: notes[1], stored: notes[0]) == .idConflict)
         driver.expectKnown(failed, .insufficientFunds)

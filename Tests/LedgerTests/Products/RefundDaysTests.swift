@@ -53,7 +53,7 @@ private struct RefundWorld {
         }
         for (refund, decision) in zip(refunds, decisions) {
             let outcome = take(refund)
-            #expect(decision.outcome == outcome && decision.answer == .decided, "\(refund)")
+            #expect(decision.outcome == outcome && decision.status == .decided, "\(refund)")
         }
     }
 
@@ -94,7 +94,7 @@ private struct RefundWorld {
             if random.chance(50) { record = refund.expiring }
         }
         let decision = driver.decide(record, at: WallTime(clock))
-        #expect(decision.outcome == outcome && decision.answer == .decided, "\(record)")
+        #expect(decision.outcome == outcome && decision.status == .decided, "\(record)")
         if outcome != .accepted { refunded[refund.relatedID, default: 0] -= refund.amount }
         reached.insert(outcome)
     }

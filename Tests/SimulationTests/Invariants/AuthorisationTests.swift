@@ -19,10 +19,10 @@ struct AuthorisationTests {
         for number in UInt64(1)...20 {
             let payment = question(payments, number)
             #expect(payments.decide(payment)?.outcome == .reserved)
-            #expect(payments.decide(payment)?.answer == .duplicate)
+            #expect(payments.decide(payment)?.status == .duplicate)
             var mistake = payment.accepting
             mistake.amount += 1
-            #expect(payments.decide(mistake)?.answer == .idConflict)
+            #expect(payments.decide(mistake)?.status == .idConflict)
             let ends: [(record: Instruction, outcome: Outcome)] = [
                 (payment.accepting, .accepted), (payment.rejecting(.accountBlocked), .accountBlocked),
                 (.queryOrVoid(payment.id), .voided),

@@ -52,7 +52,7 @@ struct ClientViolationTests {
     func otherAnswer() throws {
         for (text, answerGiven) in [("same body", SubmitStatus.idConflict), ("answers no instruction", .notFound)] {
             var (history, payment, decision) = try paid()
-            decision.answerCode = answerGiven.rawValue
+            decision.statusCode = answerGiven.rawValue
             history.checker.decided(payment, decision)
             history.expect("AcknowledgedOutcomes", text)
         }
@@ -66,7 +66,7 @@ struct ClientViolationTests {
     @Test("an id of an open day that is called expired")
     func expiredToday() throws {
         var (history, payment, decision) = try paid()
-        decision.answerCode = SubmitStatus.expired.rawValue
+        decision.statusCode = SubmitStatus.expired.rawValue
         history.checker.decided(payment, decision)
         history.expect("AcknowledgedOutcomes", "its day is open")
         let (other, same, _) = try paid()
@@ -133,7 +133,7 @@ struct ClientViolationTests {
     @Test("an original that does not exist")
     func unknownOriginal() throws {
         var (history, _, decision) = try paid()
-        decision.answerCode = SubmitStatus.duplicate.rawValue
+        decision.statusCode = SubmitStatus.duplicate.rawValue
         history.checker.decided(history.payments.payment(999, from: 1, to: 2), decision)
         history.expect("AcknowledgedOutcomes", "nothing decided it before")
     }

@@ -30,12 +30,12 @@ struct GoodHistoryTests {
             let payment = payments.payment(number, from: Int(number % 5), to: Int(5 + number % 7), amount: 40 + number)
             _ = try #require(payments.decide(payment))
             if number % 7 == 0 {
-                #expect(payments.decide(payment)?.answer == .duplicate)
+                #expect(payments.decide(payment)?.status == .duplicate)
                 var altered = payment
                 altered.amount += 1
-                #expect(payments.decide(altered)?.answer == .idConflict)
-                #expect(payments.query(payment.id)?.answer == .decided)
-                #expect(payments.query(payments.payment(1_000 + number, from: 1, to: 2).id)?.answer == .notFound)
+                #expect(payments.decide(altered)?.status == .idConflict)
+                #expect(payments.query(payment.id)?.status == .decided)
+                #expect(payments.query(payments.payment(1_000 + number, from: 1, to: 2).id)?.status == .notFound)
             }
             if number == 30 {
                 payments.scenario.change([.participant(bank(payments.participants[1].rawValue, netDebitCap: 10))])
@@ -108,7 +108,7 @@ struct GoodHistoryTests {
         var others = 0
         for number in UInt64(1)...60 {
             let decision = payments.decide(payments.payment(number, from: Int(number % 4), to: 7, amount: 1))
-            if decision?.answer == .chooseAnotherSequence { others += 1 }
+            if decision?.status == .chooseAnotherSequence { others += 1 }
         }
         #expect(others > 0)
         payments.cluster.run(milliseconds: 1_000)

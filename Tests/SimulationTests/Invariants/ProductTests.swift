@@ -25,8 +25,8 @@ struct ProductTests {
         #expect(payments.decide(.note(failed.id, resumedBy: next.id))?.outcome == .notFailed)
         #expect(payments.decide(failed)?.outcome == .amountZero)
         #expect(payments.decide(.note(failed.id, resumedBy: next.id))?.outcome == .noted)
-        #expect(payments.decide(.note(failed.id, resumedBy: next.id))?.answer == .duplicate)
-        #expect(payments.decide(.note(failed.id, resumedBy: other.id))?.answer == .idConflict)
+        #expect(payments.decide(.note(failed.id, resumedBy: next.id))?.status == .duplicate)
+        #expect(payments.decide(.note(failed.id, resumedBy: other.id))?.status == .idConflict)
         #expect(payments.decide(next)?.outcome == .accepted)
         payments.cluster.run(milliseconds: 500)
         payments.checker.finished()
@@ -43,9 +43,9 @@ struct ProductTests {
             maximumAmount: 0, validUntil: .none, timeout: 50)
         #expect(payments.decide(signing)?.outcome == .reserved)
         let yes = signing.accepting(agreement: 77)
-        #expect(payments.decide(yes)?.answer == .decided && payments.decide(yes)?.answer == .duplicate)
+        #expect(payments.decide(yes)?.status == .decided && payments.decide(yes)?.status == .duplicate)
         let other = payments.decide(signing.accepting(agreement: 78))
-        #expect(other?.outcome == .accepted && other?.answer == .idConflict)
+        #expect(other?.outcome == .accepted && other?.status == .idConflict)
         #expect(payments.checker.violation == nil, "\(payments.checker.violation!)")
     }
 
