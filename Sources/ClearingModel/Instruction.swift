@@ -176,7 +176,7 @@ extension Instruction {
     ///
     /// Business rules (amounts, dates, participants) are not checked here. Only apply decides them.
     @inlinable
-    public var fault: RecordError? {
+    public var error: RecordError? {
         guard let kind, let act, flags <= Self.creditorAuthorises else { return .notSupported }
         guard kind.isPlain else { return faultOfOthers(kind, act) }
         guard relatedID == .none, !id.isNote else { return .notSupported }

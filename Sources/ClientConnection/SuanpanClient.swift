@@ -205,7 +205,7 @@ public final class SuanpanClient: Sendable {
             let reply: DirectoryChangeReply = try call(
                 DirectoryChangeRequest(changes: Array(part)), to: .leader(.directory))
             all.version = reply.version
-            all.failures += reply.failures.map { .init(change: $0.change + start, fault: $0.fault) }
+            all.failures += reply.failures.map { .init(change: $0.change + start, error: $0.error) }
         }
         return all
     }

@@ -94,16 +94,16 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
     public struct Failure: WireStruct, Hashable {
         /// Position of the change in the request, counted from 0.
         public var change: Int
-        public var fault: DirectoryError
-        public init(change: Int, fault: DirectoryError) {
+        public var error: DirectoryError
+        public init(change: Int, error: DirectoryError) {
             self.change = change
-            self.fault = fault
+            self.error = error
         }
 
-        public static let blank = Failure(change: 0, fault: .invalidID)
+        public static let blank = Failure(change: 0, error: .invalidID)
         public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
             try coder.count(&change, "failed change", atMost: DirectoryChangeRequest.maximumChanges - 1)
-            try coder.field(&fault, "directory fault")
+            try coder.field(&error, "directory fault")
         }
     }
 

@@ -29,6 +29,6 @@ enum DirectoryImport {
         guard let failure = reply.failures.first else { return reply.version }
         throw LaunchError.failed(
             "\(reply.failures.count) of \(changes.count) changes were not taken; the first is number "
-                + "\(failure.change + 1): \(failure.fault.message)")
+                + "\(failure.change + 1): \(failure.error.message)")
     }
 }

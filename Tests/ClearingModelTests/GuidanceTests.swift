@@ -33,7 +33,7 @@ struct GuidanceTests {
         let next = payment.rejecting(.accountInsufficientFunds).resumed(as: Self.id(104, 2))
         var wanted = payment
         (wanted.id, wanted.acceptBy, wanted.timeoutOrReason) = (Self.id(104, 2), 0, 1)
-        #expect(next == wanted && next.fault == nil)
+        #expect(next == wanted && next.error == nil)
         // Another bank does not know the agreement.
         wanted.id = Self.id(105, 3)
         wanted.agreement = 0
@@ -52,6 +52,6 @@ struct GuidanceTests {
             Self.id(104, 1), paying: 100, currency: 156, to: ParticipantID(9), maximumAmount: 500, validUntil: .none,
             timeout: 30)
         let next = signing.accepting(agreement: 77).resumed(as: Self.id(104, 2))
-        #expect(next.agreement == 0 && next.maximumAmount == 500 && next.fault == nil)
+        #expect(next.agreement == 0 && next.maximumAmount == 500 && next.error == nil)
     }
 }

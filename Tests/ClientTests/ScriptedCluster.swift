@@ -177,7 +177,7 @@ final class ScriptedCluster {
         if leader != node {
             return Refusal(.notLeader, shard: submit.shard, leader: leader.map { topology.nodes[$0].id })
         }
-        for index in 0..<submit.count where submit[index].fault != nil {
+        for index in 0..<submit.count where submit[index].error != nil {
             return Refusal(.malformed, shard: submit.shard, record: index)
         }
         return nil

@@ -57,7 +57,7 @@ struct ClockTests {
         let cluster = scenario.cluster
         let (today, next) = (scenario.day, scenario.day.next)
         let far = try Self.order(.calendar(CalendarOverrides(openedThrough: next.next)), in: scenario)
-        #expect(far.failures.map(\.fault) == [.dayOutOfReach])
+        #expect(far.failures.map(\.error) == [.dayOutOfReach])
         let reply = try Self.order(.calendar(CalendarOverrides(openedThrough: next)), in: scenario)
         #expect(reply.failures.isEmpty)
         cluster.expect(cluster.daysAre { $0 == today...next })

@@ -74,7 +74,7 @@ struct CentralBankTests {
         try bank.end(tooMuch.number, isAccepted: false)
         #expect(money(bank, 104) == 300)
         let record = withdrawal.record
-        #expect(record.fault == nil && record.kind == .withdrawal && record.id.sequence == withdrawal.number)
+        #expect(record.error == nil && record.kind == .withdrawal && record.id.sequence == withdrawal.number)
         #expect(record.id.debtor == owner.id && record.id.instructing == Self.agent)
         bank.behaviour.short = [104]
         #expect(throws: CentralBank.Refusal.self) { try open(1, isWithdrawal: false) }

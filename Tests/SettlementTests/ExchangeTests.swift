@@ -28,7 +28,7 @@ struct ExchangeTests {
     }
 
     @Test func aPriceSaysWhatIsDelivered() {
-        #expect(price.fault == nil && delivery.fault == nil && delivery.accepting.priceID == price.id)
+        #expect(price.error == nil && delivery.error == nil && delivery.accepting.priceID == price.id)
         #expect(delivery.id.debtor == ParticipantID(31) && delivery.creditor == ParticipantID(33))
         #expect(delivery.amount == 8_000 && delivery.currency == 978)
         // The money for the payee must be there until the price is paid.

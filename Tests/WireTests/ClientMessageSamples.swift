@@ -110,7 +110,7 @@ enum Samples {
             DirectoryChangeRequest(changes: changes),
             DirectoryChangeReply(
                 version: DirectoryVersion(4),
-                failures: [DirectoryChangeReply.Failure(change: 2, fault: .unknownDebtor)]),
+                failures: [DirectoryChangeReply.Failure(change: 2, error: .unknownDebtor)]),
             DirectoryListRequest(.permissions, cursor: 77, maximumItems: 100),
             DirectoryListReply(version: DirectoryVersion(4), next: 78, items: changes),
             OperateReply(.notNow, message: "not before the own term has committed"), subscribe,

@@ -69,19 +69,19 @@ struct ProtocolDocumentTests {
         let deposit = Instruction(
             id: try #require(TransactionID("104-900-20261123-31")), kind: .deposit, amount: 500_000, currency: 156,
             creditor: .none)
-        #expect(deposit.fault == nil)
+        #expect(deposit.error == nil)
         let refund = Instruction.refund(1_000, of: payment, id: try #require(TransactionID("7-7-20261124-1")))
-        #expect(refund.fault == nil)
+        #expect(refund.error == nil)
         #expect(try example("refund") == frame { Submit.encode(request: 11, shard: ShardID(3), refund, into: &$0) })
         let signing = Instruction.sign(
             try #require(TransactionID("104-7-20261123-44")), paying: 0, currency: 156, to: ParticipantID(7),
             maximumAmount: 50_000, validUntil: .none, timeout: 30)
         let yes = signing.accepting(agreement: 78)
-        #expect(signing.fault == nil && yes.fault == nil)
+        #expect(signing.error == nil && yes.error == nil)
         #expect(try example("sign") == frame { Submit.encode(request: 13, shard: ShardID(3), yes, into: &$0) })
         let successor = try #require(TransactionID("105-7-20261123-43"))
         let note = Instruction.note(payment.id, resumedBy: successor)
-        #expect(note.fault == nil)
+        #expect(note.error == nil)
         #expect(try example("note") == frame { Submit.encode(request: 12, shard: ShardID(3), note, into: &$0) })
         #expect(try example("deposit") == frame { Submit.encode(request: 10, shard: ShardID(3), deposit, into: &$0) })
     }

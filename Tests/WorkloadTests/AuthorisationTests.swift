@@ -26,7 +26,7 @@ struct AuthorisationTests {
                     case .none: false
                     }
                 #expect(payment.authoriser == (isAsked ? payment.id.debtor : nil))
-                #expect(payment.timeoutOrReason == (isAsked ? 7 : 0) && payment.fault == nil)
+                #expect(payment.timeoutOrReason == (isAsked ? 7 : 0) && payment.error == nil)
                 if isAsked { asked += 1 }
             }
             #expect(generator.banksAuthorise == (asked > 0))

@@ -42,7 +42,7 @@ struct GeneratorTests {
         for n in 0..<count {
             _ = generator.next()
             let payment = generator.instruction
-            #expect(payment.fault == nil && payment.amount > 0 && payment.id.sequence == UInt64(5 + n))
+            #expect(payment.error == nil && payment.amount > 0 && payment.id.sequence == UInt64(5 + n))
             #expect(payment.id.debtor != payment.creditor && payment.creditor != .none)
             instructing[payment.id.instructing, default: 0] += 1
             credits[payment.creditor, default: 0] += 1
@@ -99,7 +99,7 @@ struct GeneratorTests {
                 let payment = generator.instruction
                 let isInside = slots.route(payment.id) == slots.home(of: payment.creditor)
                 #expect(isInside == (credits == .inside) && payment.creditor != payment.id.debtor)
-                #expect(payment.fault == nil && payment.id.sequence == UInt64(5 + n))
+                #expect(payment.error == nil && payment.id.sequence == UInt64(5 + n))
                 creditors.insert(payment.creditor)
                 debtors[credits, default: []].insert(payment.id.debtor)
             }
@@ -134,7 +134,7 @@ struct GeneratorTests {
             let payment = generator.instruction
             payments += 1
             kinds[payment.kind!, default: 0] += 1
-            if payment.fault != nil { wrong += 1 }
+            if payment.error != nil { wrong += 1 }
             if payment.kind == .refund {
                 // The payee itself gives the money back.
                 let original = paid[payment.relatedID]

@@ -86,7 +86,7 @@ struct PayerTests {
             let other = generator.resume(failed, changesBank: true)
             #expect(same.id.debtor == failed.id.debtor && same.id != other.id)
             for payment in [same, other] {
-                #expect(payment.fault == nil && payment.amount == failed.amount && payment.creditor == failed.creditor)
+                #expect(payment.error == nil && payment.amount == failed.amount && payment.creditor == failed.creditor)
             }
             banks.insert(other.id.debtor)
         }

@@ -57,7 +57,7 @@ extension Engine {
         let slots = configuration.topology.slots
         for slot in 0..<submit.count {
             let instruction = submit[slot]
-            switch instruction.fault {
+            switch instruction.error {
             case .notSupported: return (.notSupported, slot, instruction.unsupportedPart)
             case .malformed: return (.malformed, slot, instruction.wrongPart)
             case nil where instruction.act == .expire:

@@ -225,7 +225,7 @@ extension ShardLedger {
         _ record: UnsafeRawPointer, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int?, _ context: RecordContext
     ) -> Outcome {
         let instruction = record.loadUnaligned(as: Instruction.self)
-        if instruction.fault != nil || !routesHere(record) { return .unsupported }
+        if instruction.error != nil || !routesHere(record) { return .unsupported }
         guard let day else { return instruction.id.day <= newestDay ? .dayClosed : .dayNotOpen }
         if instruction.act?.isEnd == true { return .notReserved }
         // Without a fault, no plain payment is left.

@@ -48,16 +48,16 @@ extension DirectoryLedger {
     }
 
     /// The faults that a command would have in the current state. Changes nothing.
-    public func faults(in changes: [DirectoryChange]) -> [DirectoryChangeReply.Failure] {
+    public func errors(in changes: [DirectoryChange]) -> [DirectoryChangeReply.Failure] {
         var new = Additions()
         return changes.enumerated().compactMap { position, change in
-            fault(in: change, &new).map { DirectoryChangeReply.Failure(change: position, fault: $0) }
+            error(in: change, &new).map { DirectoryChangeReply.Failure(change: position, error: $0) }
         }
     }
 
     private func apply(_ changes: [DirectoryChange]) -> DirectoryChangeReply {
         commandCount += 1
-        let failures = faults(in: changes)
+        let failures = errors(in: changes)
         guard failures.isEmpty else { return DirectoryChangeReply(version: version, failures: failures) }
         var changedMerchants: [Merchant] = []
         for change in changes {
@@ -136,14 +136,14 @@ extension DirectoryLedger {
         var merchants: Set<MerchantID> = []
     }
 
-    private func fault(in change: DirectoryChange, _ new: inout Additions) -> DirectoryError? {
+    private func error(in change: DirectoryChange, _ new: inout Additions) -> DirectoryError? {
         switch change {
         case .participant(let participant):
-            if let fault = fault(in: participant, new) { return fault }
+            if let error = error(in: participant, new) { return error }
             if known(participant.id, new) == nil { new.participantCount += 1 }
             new.participants[participant.id] = participant
         case .permission(let permission):
-            if let fault = fault(in: permission, new) { return fault }
+            if let error = error(in: permission, new) { return error }
             let key = PermissionKey(permission)
             if permissionPositions[key] == nil { new.permissions.insert(key) }
         case .calendar(let orders):
@@ -152,7 +152,7 @@ extension DirectoryLedger {
             let farthest = calendar.usualDays(at: lastLedgerTime).upperBound.next
             if max(orders.heldFrom, orders.openedThrough) > farthest { return .dayOutOfReach }
         case .merchant(let merchant):
-            if let fault = fault(in: merchant, new) { return fault }
+            if let error = error(in: merchant, new) { return error }
             if !merchants.contains(merchant.id) { new.merchants.insert(merchant.id) }
         case .defaulted(let id, _): if known(id, new) == nil { return .unknownDebtor }
         }
@@ -163,7 +163,7 @@ extension DirectoryLedger {
         new.participants[id] ?? participant(id)?.record
     }
 
-    private func fault(in participant: Participant, _ new: Additions) -> DirectoryError? {
+    private func error(in participant: Participant, _ new: Additions) -> DirectoryError? {
         let sponsor = participant.id.sponsor
         if participant.id == .none || (sponsor != nil) != (participant.kind == .indirect) { return .invalidID }
         if CurrencyCode(number: participant.currency) == nil { return .invalidCurrency }
@@ -178,7 +178,7 @@ extension DirectoryLedger {
         return nil
     }
 
-    private func fault(in permission: Permission, _ new: Additions) -> DirectoryError? {
+    private func error(in permission: Permission, _ new: Additions) -> DirectoryError? {
         guard known(permission.instructing, new) != nil else { return .unknownInstructing }
         switch permission.debtors {
         case .one(let debtor):
@@ -197,7 +197,7 @@ extension DirectoryLedger {
         return nil
     }
 
-    private func fault(in merchant: Merchant, _ new: Additions) -> DirectoryError? {
+    private func error(in merchant: Merchant, _ new: Additions) -> DirectoryError? {
         guard merchant.id != .zero, merchant.category <= 9_999,
             Merchant.isReadable(merchant.name, atMost: Limits.merchantName),
             Merchant.isReadable(merchant.city, atMost: Limits.merchantCity)

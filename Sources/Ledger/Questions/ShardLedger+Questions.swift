@@ -76,7 +76,7 @@ extension ShardLedger {
     func end(
         _ record: Instruction, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int, _ context: RecordContext
     ) -> Outcome? {
-        guard record.fault == nil, let number = reservations.find(record.id, fingerprint) else { return nil }
+        guard record.error == nil, let number = reservations.find(record.id, fingerprint) else { return nil }
         let reservation = reservations[number]
         guard var outcome = reservation.outcome(of: record, at: context.ledgerTime) else { return nil }
         if outcome.isAccepted { outcome = reservation.checkRights(context) }
@@ -167,7 +167,7 @@ extension ShardLedger {
     /// gets in a second, and cancel it at once.
     @inline(never)
     func hearAnswer(_ record: Instruction, _ ordinal: UInt64) {
-        guard record.fault == nil, record.act == .accept || record.act == .reject,
+        guard record.error == nil, record.act == .accept || record.act == .reject,
             let party = record.authoriser.flatMap({ accounts.slot(of: $0) })
         else { return }
         (accounts.parties.base[party].lastAnswer, accounts.parties.base[party].nextQuestion) = (ordinal, 0)

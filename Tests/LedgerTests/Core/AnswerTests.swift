@@ -13,12 +13,12 @@ struct AnswerTests {
     // MARK: - Questions
 
     @Test("a question that asks both sides, or gives no time or too much, is unsupported")
-    func faults() {
-        let faults = [
+    func errors() {
+        let errors = [
             question.asking(3), question.asking(timeout: 0), question.asking(timeout: 6_001),
             payment(1, 2, 300, sequence: 1).accepting,
         ]
-        for fault in faults {
+        for fault in errors {
             let driver = ReservationTests.driver()
             #expect(driver.decide(fault).outcome == .unsupported)
             driver.expectKnown(question, .unsupported)

@@ -103,7 +103,7 @@ struct FrozenMoneyTests {
         driver.expectKnown(debit.accepting, .voided)
         // Nobody can take an id before its payment comes.
         #expect(driver.decide(self.debit(1, 4).cancelling).outcome == .notReserved)
-        #expect(self.debit(1, 5, asking: 1).cancelling.fault == .malformed)
+        #expect(self.debit(1, 5, asking: 1).cancelling.error == .malformed)
     }
 
     @Test("learns nothing about a debtor without a permission")

@@ -50,7 +50,7 @@ extension ModelLedger {
 
     /// Ends the reservation of the record's id, and gives the final outcome. `nil` = the record does not end it.
     mutating func end(_ record: Instruction, _ ordinal: UInt64, _ time: WallTime) -> Outcome? {
-        guard record.fault == nil, let position = reservations.firstIndex(where: { $0.record.id == record.id }),
+        guard record.error == nil, let position = reservations.firstIndex(where: { $0.record.id == record.id }),
             let party = reservations[position].record.authoriser
         else { return nil }
         let reservation = reservations[position]
@@ -80,7 +80,7 @@ extension ModelLedger {
 
     /// A bank that answers a cancelled payment is not silent.
     mutating func hearAnswer(_ record: Instruction, _ ordinal: UInt64) {
-        guard record.fault == nil, record.act == .accept || record.act == .reject, let party = record.authoriser,
+        guard record.error == nil, record.act == .accept || record.act == .reject, let party = record.authoriser,
             participants[party] != nil
         else { return }
         parties[party] = Party(lastAnswer: ordinal, nextQuestion: 0)

@@ -153,7 +153,7 @@ struct ModelLedger {
     }
 
     private mutating func judge(_ record: Instruction, _ ordinal: UInt64, _ time: WallTime) -> Outcome {
-        if record.fault != nil { return .unsupported }
+        if record.error != nil { return .unsupported }
         if slots.route(record.id) != shard { return .unsupported }
         if !openDays.contains(record.id.day) { return record.id.day <= newestDay ? .dayClosed : .dayNotOpen }
         if record.act?.isEnd == true { return .notReserved }

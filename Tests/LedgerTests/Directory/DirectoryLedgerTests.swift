@@ -68,7 +68,7 @@ struct DirectoryLedgerTests {
     }
 
     @Test("every fault, and nothing of a faulty command applied")
-    func faults() {
+    func errors() {
         let bad: [(DirectoryChange, DirectoryError)] = [
             (.participant(bank(0)), .invalidID), (.participant(bank(1 << 20)), .invalidID),
             (.participant(bank(1 << 20 | 1)), .invalidID),
@@ -101,7 +101,7 @@ struct DirectoryLedgerTests {
             (.merchant(merchant(5, name: String(repeating: "算", count: 21))), .invalidMerchant),
             (.merchant(merchant(5, of: 9)), .unknownAcquirer),
         ]
-        for (change, fault) in bad {
+        for (change, error) in bad {
             let driver = DirectoryDriver()
             let start = driver.apply([
                 .participant(bank(1)), .participant(bank(2)), .participant(sponsored(1, by: 1)),
@@ -109,10 +109,10 @@ struct DirectoryLedgerTests {
             #expect(start == DirectoryChangeReply(version: DirectoryVersion(3)))
             let state = driver.ledger.participantList
             let reply = driver.apply([.participant(bank(4)), change, .participant(bank(5))])
-            #expect(reply.failures == [.init(change: 1, fault: fault)], "\(change)")
+            #expect(reply.failures == [.init(change: 1, error: error)], "\(change)")
             #expect(reply.version == DirectoryVersion(3) && driver.ledger.version == DirectoryVersion(3))
             #expect(driver.ledger.participantList == state)
-            #expect(driver.ledger.faults(in: [change]).map(\.fault) == [fault])
+            #expect(driver.ledger.errors(in: [change]).map(\.error) == [error])
         }
         let reached = Set(bad.map(\.1))
         let rest = Set(DirectoryError.allCases).subtracting(reached)
@@ -128,7 +128,7 @@ struct DirectoryLedgerTests {
             [.participant(bank(2, netDebitCap: 7))],
         ])
         #expect(replies.map(\.version.rawValue) == [0, 3, 4])
-        #expect(replies[0].failures == [.init(change: 1, fault: .unknownDebtor)])
+        #expect(replies[0].failures == [.init(change: 1, error: .unknownDebtor)])
         #expect(driver.ledger.participant(ParticipantID(2))?.version == DirectoryVersion(4))
         #expect(driver.ledger.participant(ParticipantID(2))?.record.netDebitCap == 7)
         let changes = driver.ledger.update(after: .zero, maxBytes: 1_000)
@@ -151,7 +151,7 @@ struct DirectoryLedgerTests {
             next = end
         }
         #expect(driver.ledger.participantList.count == Limits.maximumParticipants)
-        #expect(driver.apply([.participant(bank(next))]).failures.map(\.fault) == [.tooManyParticipants])
+        #expect(driver.apply([.participant(bank(next))]).failures.map(\.error) == [.tooManyParticipants])
         // A change of one that is there is no addition.
         #expect(driver.apply([.participant(bank(5, netDebitCap: 3)), .participant(bank(6))]).failures.isEmpty)
         var made = 0
@@ -160,17 +160,17 @@ struct DirectoryLedgerTests {
             made += driver.apply(changes).failures.isEmpty ? 1_000 : 0
         }
         #expect(made == Limits.maximumPermissions && driver.ledger.permissionList.count == made)
-        #expect(driver.apply([permission(300, .every(.bank))]).failures.map(\.fault) == [.tooManyPermissions])
+        #expect(driver.apply([permission(300, .every(.bank))]).failures.map(\.error) == [.tooManyPermissions])
     }
 
     @Test("a cluster with many shards on a node has room for fewer participants, also after a restart")
     func roomOfTheNodes() throws {
         let driver = DirectoryDriver(maximumParticipants: 2)
-        #expect(driver.apply((1...3).map { .participant(bank($0)) }).failures.map(\.fault) == [.tooManyParticipants])
+        #expect(driver.apply((1...3).map { .participant(bank($0)) }).failures.map(\.error) == [.tooManyParticipants])
         #expect(driver.apply((1...2).map { .participant(bank($0)) }).failures.isEmpty)
         driver.ledger = try DirectoryLedger(
             restoring: driver.ledger.encodeState(), cluster: testCluster, maximumParticipants: 2)
-        #expect(driver.apply([.participant(bank(3))]).failures.map(\.fault) == [.tooManyParticipants])
+        #expect(driver.apply([.participant(bank(3))]).failures.map(\.error) == [.tooManyParticipants])
         #expect(driver.apply([.participant(bank(2, netDebitCap: 7))]).failures.isEmpty)
     }
 

@@ -66,7 +66,7 @@ struct MerchantTests {
             #expect(driver.apply(changes).failures.isEmpty)
         }
         let next = UInt64(Limits.maximumMerchants) + 1
-        #expect(driver.apply([.merchant(merchant(next))]).failures.map(\.fault) == [.tooManyMerchants])
+        #expect(driver.apply([.merchant(merchant(next))]).failures.map(\.error) == [.tooManyMerchants])
         // A change of a known merchant is no addition.
         #expect(driver.apply([.merchant(merchant(5, status: .suspended))]).failures.isEmpty)
     }

@@ -75,11 +75,11 @@ struct NoteTests {
     @Test("only notes have the highest bit, and a note has nothing but two ids")
     func fields() {
         let good = note(failed, successors[0])
-        #expect(good.fault == nil && good.id.isNote && good.id.payment == failed.id && good.id != failed.id)
+        #expect(good.error == nil && good.id.isNote && good.id.payment == failed.id && good.id != failed.id)
         var payment = failed
         payment.id = failed.id.note
-        #expect(payment.fault == .notSupported && driver.decide(payment).outcome == .unsupported)
-        #expect(Instruction.queryOrVoid(failed.id.note).fault == .notSupported)
+        #expect(payment.error == .notSupported && driver.decide(payment).outcome == .unsupported)
+        #expect(Instruction.queryOrVoid(failed.id.note).error == .notSupported)
         let changes: [(inout Instruction) -> Void] = [
             { $0.id = failed.id }, { $0.relatedID = .none }, { $0.relatedID = failed.id },
             { $0.relatedID = successors[0].id.note }, { $0.amount = 1 }, { $0.flags = 1 }, { $0.reference = 1 },
@@ -87,7 +87,7 @@ struct NoteTests {
         for change in changes {
             var note = good
             change(&note)
-            #expect(note.fault == .malformed, "\(note)")
+            #expect(note.error == .malformed, "\(note)")
         }
     }
 }

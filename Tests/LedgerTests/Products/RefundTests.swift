@@ -110,30 +110,30 @@ struct RefundTests {
         small.amount = 1
         var stranger = refund(1, 2, of: small)
         stranger.id.instructing = ParticipantID(3)
-        #expect(stranger.fault == .malformed && stranger.wrongOwnField != nil)
+        #expect(stranger.error == .malformed && stranger.wrongOwnField != nil)
         #expect(driver.decide(stranger).outcome == .unsupported)
         #expect(driver.decide(refund(100, 3)).outcome == .accepted)
         // A sponsored participant refunds what it was paid itself, and its sponsor cannot do it in its own name.
         let indirect = sponsored(1, by: 1).id
         var own = refund(5, 4, of: payment(2, indirect.rawValue, 100, sequence: 2), by: indirect.rawValue)
-        #expect(own.fault == nil && driver.decide(own).outcome == .accepted)
+        #expect(own.error == nil && driver.decide(own).outcome == .accepted)
         own.id.instructing = ParticipantID(1)
-        #expect(own.fault == .malformed)
+        #expect(own.error == .malformed)
     }
 
     @Test("a refund goes to who has paid, and names the payment")
     func fields() {
         let good = refund(5, 1)
-        #expect(good.fault == nil && good.asking().fault == nil && good.asking().accepting.fault == nil)
+        #expect(good.error == nil && good.asking().error == nil && good.asking().accepting.error == nil)
         var bad = good
         bad.creditor = ParticipantID(3)
-        #expect(bad.fault == .malformed && bad.wrongOwnField != nil)
+        #expect(bad.error == .malformed && bad.wrongOwnField != nil)
         bad = good
         bad.relatedID = .none
-        #expect(bad.fault == .malformed)
+        #expect(bad.error == .malformed)
         bad = paid
         bad.relatedID = good.relatedID
-        #expect(bad.fault == .notSupported)
+        #expect(bad.error == .notSupported)
         #expect(driver().decide(bad).outcome == .unsupported)
     }
 }

@@ -61,9 +61,9 @@ struct SigningTests {
     @Test("a signing always asks the debtor's bank, and only the bank's yes has an agreement number")
     func fields() {
         let good = signing(5)
-        #expect(good.fault == nil && good.maximumAmount == 1 << 40 | 5 && good.validUntil == testDay.next)
-        #expect(good.accepting(agreement: 1).fault == nil && good.rejecting(.debitDeclined).fault == nil)
-        #expect(good.expiring.fault == nil && good.accepting.fault == .malformed)
+        #expect(good.error == nil && good.maximumAmount == 1 << 40 | 5 && good.validUntil == testDay.next)
+        #expect(good.accepting(agreement: 1).error == nil && good.rejecting(.debitDeclined).error == nil)
+        #expect(good.expiring.error == nil && good.accepting.error == .malformed)
         let bytes = good.withBytes { Array($0[16..<32]) }
         #expect(bytes[0..<8].elementsEqual([5, 0, 0, 0, 0, 1, 0, 0]))
         #expect(bytes[8..<16].elementsEqual([0x2D, 0x51, 0, 0, 0, 0, 0, 0]))
@@ -73,7 +73,7 @@ struct SigningTests {
         for change in changes {
             var signing = good
             change(&signing)
-            #expect(signing.fault == .malformed && signing.wrongOwnField != nil, "\(signing)")
+            #expect(signing.error == .malformed && signing.wrongOwnField != nil, "\(signing)")
         }
     }
 }
