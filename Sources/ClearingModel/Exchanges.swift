@@ -24,16 +24,16 @@ extension Instruction {
     /// - Parameters:
     ///   - receiver: the provider's participant that gets the price.
     ///   - timeout: how long the provider may take, in units of 100 ms.
-    public static func price(
+    public static func sourceLeg(
         _ id: TransactionID, paying amount: UInt64, currency: UInt16, to receiver: ParticipantID,
         for order: ExchangeOrder, timeout: UInt16
     ) -> Instruction {
-        var price = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: currency, creditor: receiver)
-        price.flags = creditorAuthorises
-        price.timeoutOrReason = timeout
-        price.merchant = UInt64(order.payee.rawValue) | UInt64(order.provider.rawValue) << 32
-        price.reference = order.amount
-        return price
+        var sourceLeg = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: currency, creditor: receiver)
+        sourceLeg.flags = creditorAuthorises
+        sourceLeg.timeoutOrReason = timeout
+        sourceLeg.merchant = UInt64(order.payee.rawValue) | UInt64(order.provider.rawValue) << 32
+        sourceLeg.reference = order.amount
+        return sourceLeg
     }
 
     /// What this payment orders. `nil` = it is no price.
@@ -52,34 +52,34 @@ extension Instruction {
     /// forgotten everything sends the same payment again, and pays once. `nil` = this payment is no price.
     ///
     /// - Parameter currency: that of the provider's participant.
-    public func delivery(in currency: UInt16) -> Instruction? {
+    public func destinationLeg(in currency: UInt16) -> Instruction? {
         guard let order else { return nil }
-        var delivery = Instruction(
-            id: id.delivery(by: order.provider), kind: .payout, amount: order.amount, currency: currency,
+        var destinationLeg = Instruction(
+            id: id.destinationLeg(by: order.provider), kind: .payout, amount: order.amount, currency: currency,
             creditor: order.payee)
-        delivery.flags = Self.debtorAuthorises
-        delivery.timeoutOrReason =
+        destinationLeg.flags = Self.debtorAuthorises
+        destinationLeg.timeoutOrReason =
             min(timeoutOrReason, Limits.longestTimeout - Self.deliveryReserve) + Self.deliveryReserve
-        delivery.debtorAccount = id.parties
-        delivery.creditorAccount = creditorAccount
-        delivery.reference = id.dayAndSequence
-        delivery.digest = digest
-        return delivery
+        destinationLeg.debtorAccount = id.parties
+        destinationLeg.creditorAccount = creditorAccount
+        destinationLeg.reference = id.dayAndSequence
+        destinationLeg.digest = digest
+        return destinationLeg
     }
 
     /// The price for which an FX provider makes this payment. `nil` = it is no delivery.
     public var priceID: TransactionID? {
         guard kind == .payout, flags == Self.debtorAuthorises else { return nil }
-        var price = TransactionID.none
-        price.parties = debtorAccount
-        price.dayAndSequence = reference
-        return id == price.delivery(by: id.debtor) ? price : nil
+        var sourceLeg = TransactionID.none
+        sourceLeg.parties = debtorAccount
+        sourceLeg.dayAndSequence = reference
+        return id == sourceLeg.destinationLeg(by: id.debtor) ? sourceLeg : nil
     }
 }
 
 extension TransactionID {
     /// The id of the delivery for the price with this id. Its highest bit is 0.
-    public func delivery(by provider: ParticipantID) -> TransactionID {
+    public func destinationLeg(by provider: ParticipantID) -> TransactionID {
         let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
         let mixed = ((parties &* factor) ^ dayAndSequence) &* factor
         return TransactionID(debtor: provider, instructing: provider, day: day, sequence: mixed >> 17)
@@ -98,17 +98,17 @@ public struct ExchangeDebt: Hashable, Sendable, CustomStringConvertible {
     /// - Parameters:
     ///   - paid: how much of the price the provider has, without what it has given back.
     ///   - delivered: how much the payee has, in the same way.
-    public init?(price: Instruction, paid: UInt64, delivered: UInt64) {
-        guard let order = price.order else { return nil }
+    public init?(sourceLeg: Instruction, paid: UInt64, delivered: UInt64) {
+        guard let order = sourceLeg.order else { return nil }
         // For a part of the amount, the provider gets the same part of the price.
         let part = UInt128(min(delivered, order.amount))
-        let due = UInt64(UInt128(price.amount) * part / UInt128(order.amount))
+        let due = UInt64(UInt128(sourceLeg.amount) * part / UInt128(order.amount))
         guard paid != due else { return nil }
         let isProviders = paid > due
-        debtor = isProviders ? price.creditor : price.id.debtor
-        creditor = isProviders ? price.id.debtor : price.creditor
+        debtor = isProviders ? sourceLeg.creditor : sourceLeg.id.debtor
+        creditor = isProviders ? sourceLeg.id.debtor : sourceLeg.creditor
         amount = isProviders ? paid - due : due - paid
-        currency = price.currency
+        currency = sourceLeg.currency
     }
 
     public var description: String {

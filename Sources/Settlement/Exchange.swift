@@ -53,7 +53,7 @@ public struct Exchange: Sendable {
 
     /// Who owes whom. `nil` = nobody owes anything.
     public var debt: ExchangeDebt? {
-        price.flatMap { ExchangeDebt(price: $0.payment, paid: $0.rest, delivered: delivery?.rest ?? 0) }
+        price.flatMap { ExchangeDebt(sourceLeg: $0.payment, paid: $0.rest, delivered: delivery?.rest ?? 0) }
     }
 
     public var state: State {
@@ -90,7 +90,7 @@ public struct Exchange: Sendable {
             guard price.outcome == .reserved || price.outcome == .accepted, let order = price.payment.order,
                 let currency = currencies[order.provider]
             else { return nil }
-            return price.payment.delivery(in: currency).map { ExchangeBook.Step.send($0) }
+            return price.payment.destinationLeg(in: currency).map { ExchangeBook.Step.send($0) }
         }
         switch (price.outcome, delivery.outcome) {
         case (.reserved, .reserved), (.reserved, .accepted): return .send(price.payment.accepting)

@@ -34,20 +34,20 @@ struct ExchangeTests {
 
     @Test func theAuditNamesWhoOwes() throws {
         let payer = cluster.population.banks[0].participant
-        let price = Instruction.price(
+        let sourceLeg = Instruction.sourceLeg(
             id(payer), paying: 7_750, currency: Population.currency, to: ParticipantID(902),
             for: ExchangeOrder(amount: 1_000, payee: ParticipantID(903), provider: ParticipantID(901)),
             timeout: Limits.longestTimeout)
-        let delivery = try #require(price.delivery(in: 978))
-        #expect(decide(price) == .reserved && debts() == [])
-        #expect(decide(price.accepting) == .accepted)
+        let destinationLeg = try #require(sourceLeg.destinationLeg(in: 978))
+        #expect(decide(sourceLeg) == .reserved && debts() == [])
+        #expect(decide(sourceLeg.accepting) == .accepted)
         #expect(debts() == ["participant 902 owes 7750 in currency 156 to participant \(payer)"])
-        #expect([delivery, delivery.accepting].map(decide) == [.reserved, .accepted] && debts() == [])
+        #expect([destinationLeg, destinationLeg.accepting].map(decide) == [.reserved, .accepted] && debts() == [])
 
         // The shop gives back a quarter, and then the provider gives back everything.
-        #expect(decide(.refund(250, of: delivery, id: id(delivery.creditor))) == .accepted)
+        #expect(decide(.refund(250, of: destinationLeg, id: id(destinationLeg.creditor))) == .accepted)
         #expect(debts() == ["participant 902 owes 1938 in currency 156 to participant \(payer)"])
-        #expect(decide(.refund(7_750, of: price, id: id(price.creditor))) == .accepted)
+        #expect(decide(.refund(7_750, of: sourceLeg, id: id(sourceLeg.creditor))) == .accepted)
         #expect(debts() == ["participant \(payer) owes 5812 in currency 156 to participant 902"])
     }
 }

@@ -44,7 +44,7 @@ private struct Trial {
     enum Result { case bothArePaid, nobodyIsPaid, onlyOneIsPaid }
 
     private static let price = ExchangeTests.price()
-    private static let delivery = ExchangeTests.price().delivery(in: 978)!
+    private static let delivery = ExchangeTests.price().destinationLeg(in: 978)!
 
     private var ledger = ModelLedger()
     private var book = ExchangeBook(providers: ExchangeTests.providers)

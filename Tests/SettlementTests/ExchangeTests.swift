@@ -15,11 +15,11 @@ struct ExchangeTests {
         let payer = ParticipantID(17)
         let id = TransactionID(debtor: payer, instructing: payer, day: BusinessDay(20_780), sequence: sequence)
         let order = ExchangeOrder(amount: 8_000, payee: ParticipantID(33), provider: ParticipantID(31))
-        return .price(id, paying: 62_000, currency: 156, to: ParticipantID(32), for: order, timeout: 100)
+        return .sourceLeg(id, paying: 62_000, currency: 156, to: ParticipantID(32), for: order, timeout: 100)
     }
 
     private let price = ExchangeTests.price()
-    private let delivery = ExchangeTests.price().delivery(in: 978)!
+    private let delivery = ExchangeTests.price().destinationLeg(in: 978)!
 
     private func refund(_ amount: UInt64, of payment: Instruction, _ sequence: UInt64 = 1) -> Instruction {
         let id = TransactionID(
@@ -36,9 +36,9 @@ struct ExchangeTests {
         // The highest time-outs also fit.
         var patient = price
         patient.timeoutOrReason = Limits.longestTimeout
-        #expect(patient.delivery(in: 978)?.timeoutOrReason == Limits.longestTimeout)
+        #expect(patient.destinationLeg(in: 978)?.timeoutOrReason == Limits.longestTimeout)
 
-        let ids = Set((1...1_000).compactMap { Self.price($0).delivery(in: 978)?.id })
+        let ids = Set((1...1_000).compactMap { Self.price($0).destinationLeg(in: 978)?.id })
         #expect(ids.count == 1_000 && ids.allSatisfy { !$0.isNote })
         var other = delivery
         other.id.dayAndSequence += 1 << 16

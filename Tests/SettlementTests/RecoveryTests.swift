@@ -44,9 +44,9 @@ struct RecoveryTests {
     /// The money of an FX provider or of a shop may not be enough. Nobody has bought anything from them then.
     @Test func deliveriesAndRefundsAreNoPurchases() throws {
         let order = ExchangeOrder(amount: 1_000, payee: ParticipantID(33), provider: ParticipantID(31))
-        let price = Instruction.price(
+        let price = Instruction.sourceLeg(
             Self.id(17, 1), paying: 7_750, currency: 156, to: ParticipantID(32), for: order, timeout: 100)
-        let payment = try #require(price.delivery(in: 978))
+        let payment = try #require(price.destinationLeg(in: 978))
         var delivery = Self.failure(payment.id, .insufficientFunds)
         delivery.payment = payment
         var recoveries = Recoveries()

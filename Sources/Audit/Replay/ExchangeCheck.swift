@@ -10,20 +10,20 @@ struct ExchangeCheck {
         // On a busy cluster, the second payment may be in an entry that the replay has not reached.
         guard replay.shards.allSatisfy({ $0.isComplete && $0.index >= $0.log.through }) else { return }
         for model in replay.shards.compactMap(\.model) {
-            for price in model.prices {
-                let isProvider = model.accounts[model.row(price.creditor)].kind == ParticipantKind.fxProvider.rawValue
+            for sourceLeg in model.sourceLegs {
+                let isProvider = model.accounts[model.row(sourceLeg.creditor)].kind == ParticipantKind.fxProvider.rawValue
                 // Later, nobody knows any more what was given back.
-                let isRecent = Int(price.id.day.rawValue) + Limits.refundDays > Int(model.newestDay)
-                if isProvider, isRecent { check(price) }
+                let isRecent = Int(sourceLeg.id.day.rawValue) + Limits.refundDays > Int(model.newestDay)
+                if isProvider, isRecent { check(sourceLeg) }
             }
         }
     }
 
-    private func check(_ price: Instruction) {
-        guard let delivery = price.delivery(in: 0),
-            let debt = ExchangeDebt(price: price, paid: rest(of: price), delivered: rest(of: delivery))
+    private func check(_ sourceLeg: Instruction) {
+        guard let destinationLeg = sourceLeg.destinationLeg(in: 0),
+            let debt = ExchangeDebt(sourceLeg: sourceLeg, paid: rest(of: sourceLeg), delivered: rest(of: destinationLeg))
         else { return }
-        findings.note("\(debt), after an exchange with the price \(price.id)")
+        findings.note("\(debt), after an exchange with the price \(sourceLeg.id)")
     }
 
     /// How much of a payment the creditor has: 0 if it was not accepted.

@@ -110,7 +110,7 @@ extension ShardModel {
         if outcome == .accepted {
             // A signing may have no first payment.
             if payment.amount > 0 { post(payment.amount, from: row(payment.id.debtor), to: row(payment.creditor)) }
-            if payment.order != nil { prices.append(payment) }
+            if payment.order != nil { sourceLegs.append(payment) }
         } else if let key = capKey(of: reservation), let sum = capSums[key] {
             capSums[key] = sum - min(sum, payment.amount)
         }

@@ -184,7 +184,7 @@ final class ShardModel {
     /// What has changed the money at the central bank, by currency.
     var cash: [AuditReport.Cash] = []
     /// Accepted payments that order another currency.
-    var prices: [Instruction] = []
+    var sourceLegs: [Instruction] = []
     /// Deposits and withdrawals among the accepted records.
     var acceptedCash: UInt64 = 0
     var accepted: UInt64 = 0

@@ -48,7 +48,7 @@ struct ExchangePay: ParsableCommand {
         let institution = ParticipantID(instructing)
         let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout)
         defer { client.close() }
-        let payment = Instruction.price(
+        let payment = Instruction.sourceLeg(
             try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: price,
             currency: receiver.currency, to: receiver.id, for: order, timeout: time)
         // When the time is over, the shard may need a moment to end the payment.
@@ -71,7 +71,7 @@ struct ExchangePay: ParsableCommand {
         }
         try PaymentText.tell(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
 
-        let delivery = payment.id.delivery(by: order.provider)
+        let delivery = payment.id.destinationLeg(by: order.provider)
         let end = reader.outcome(of: delivery, within: maximumWait)
         if end?.outcome != .accepted {
             Terminal.note(
