@@ -103,16 +103,16 @@ public struct ClearingCalendar: Hashable, Sendable {
     public var nextDayOpens: UInt16
     public var previousDayCloses: UInt16
     /// Orders of operators that change the usual hours.
-    public var orders: CalendarOverrides
+    public var overrides: CalendarOverrides
 
     public init(
         zoneOffsetMinutes: Int32 = 480, nextDayOpens: UInt16 = 23 * 60, previousDayCloses: UInt16 = 2 * 60,
-        orders: CalendarOverrides = CalendarOverrides()
+        overrides: CalendarOverrides = CalendarOverrides()
     ) {
         self.zoneOffsetMinutes = zoneOffsetMinutes
         self.nextDayOpens = nextDayOpens
         self.previousDayCloses = previousDayCloses
-        self.orders = orders
+        self.overrides = overrides
     }
 
     /// The day that contains `time`.
@@ -127,8 +127,8 @@ public struct ClearingCalendar: Hashable, Sendable {
     /// opened early. There are never more than three, so a day that is kept open closes when a fourth day opens.
     public func openDays(at time: WallTime) -> ClosedRange<BusinessDay> {
         let usual = usualDays(at: time)
-        let last = max(usual.upperBound, orders.openedThrough)
-        let first = orders.heldFrom == .none ? usual.lowerBound : min(usual.lowerBound, orders.heldFrom)
+        let last = max(usual.upperBound, overrides.openedThrough)
+        let first = overrides.heldFrom == .none ? usual.lowerBound : min(usual.lowerBound, overrides.heldFrom)
         return max(first, last.before(UInt16(Limits.maximumOpenDays) - 1))...last
     }
 

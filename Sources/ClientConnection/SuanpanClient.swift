@@ -120,8 +120,8 @@ public final class SuanpanClient: Sendable {
 
     /// Gives an order about the settlement windows. Without an order, only asks how they stand. An order may be
     /// repeated: the answer is `done` again.
-    public func windows(_ order: WindowOperation? = nil) throws -> WindowReply {
-        try call(WindowRequest(order), to: .leader(.directory))
+    public func windows(_ operation: WindowOperation? = nil) throws -> WindowReply {
+        try call(WindowRequest(operation), to: .leader(.directory))
     }
 
     /// A shard's report of a window, with all rows that the certificate may see. Window 0 only asks where the shard

@@ -47,17 +47,17 @@ extension WindowOperation: WireValue {
 public struct WindowRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.window
 
-    public var order: WindowOperation?
-    public init(_ order: WindowOperation? = nil) { self.order = order }
+    public var operation: WindowOperation?
+    public init(_ operation: WindowOperation? = nil) { self.operation = operation }
 
     public static let blank = WindowRequest()
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        var hasOrder = order != nil
-        try coder.field(&hasOrder, "window order")
-        guard hasOrder else { return order = nil }
-        var value = order ?? .schedule(seconds: 0)
+        var hasOperation = operation != nil
+        try coder.field(&hasOperation, "window order")
+        guard hasOperation else { return operation = nil }
+        var value = operation ?? .schedule(seconds: 0)
         try coder.field(&value)
-        order = value
+        operation = value
     }
 }
 

@@ -81,7 +81,7 @@ extension ClearingCalendar: WireStruct {
         try coder.check(
             (-840...840).contains(zoneOffsetMinutes) && nextDayOpens < 1_440 && previousDayCloses < nextDayOpens,
             "calendar", nextDayOpens)
-        try coder.field(&orders)
+        try coder.field(&overrides)
     }
 }
 
@@ -114,9 +114,9 @@ extension DirectoryChange: WireValue {
         case .permission(let permission):
             writer.u8(2)
             permission.encode(into: &writer)
-        case .calendar(let orders):
+        case .calendar(let overrides):
             writer.u8(3)
-            orders.encode(into: &writer)
+            overrides.encode(into: &writer)
         case .merchant(let merchant):
             writer.u8(4)
             merchant.encode(into: &writer)

@@ -24,7 +24,7 @@ struct CalendarCommand: ParsableCommand {
         client.close()
         let now = Clocks.wall()
         var changed = calendar
-        change(&changed.orders, calendar.usualDays(at: now))
+        change(&changed.overrides, calendar.usualDays(at: now))
         let (first, next) = (calendar.openDays(at: now).lowerBound, changed.openDays(at: now).lowerBound)
         guard mayClose || next <= first else {
             throw LaunchError.failed(
@@ -32,7 +32,7 @@ struct CalendarCommand: ParsableCommand {
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
                     + "'suanpan calendar hold --release\(directory.flag)' first")
         }
-        try Launcher.local(directory).apply([.calendar(changed.orders)])
+        try Launcher.local(directory).apply([.calendar(changed.overrides)])
     }
 }
 
@@ -47,9 +47,9 @@ struct CalendarShow: ParsableCommand {
         defer { client.close() }
         let calendar = try client.cluster().topology.calendar
         let today = calendar.day(at: Clocks.wall())
-        let orders = calendar.orders
-        let heldFrom: String? = orders.heldFrom == .none ? nil : orders.heldFrom.compactText
-        let openedThrough: String? = orders.openedThrough >= today ? orders.openedThrough.compactText : nil
+        let overrides = calendar.overrides
+        let heldFrom: String? = overrides.heldFrom == .none ? nil : overrides.heldFrom.compactText
+        let openedThrough: String? = overrides.openedThrough >= today ? overrides.openedThrough.compactText : nil
         let shards = client.topology.placements.map(\.shard).filter { !$0.isDirectory }
         let open = try shards.map { shard in (shard: shard, days: Self.days(try client.openDays(of: shard))) }
         let (opens, closes) = (hoursAndMinutes(calendar.nextDayOpens), hoursAndMinutes(calendar.previousDayCloses))
@@ -93,10 +93,10 @@ struct CalendarHold: ParsableCommand {
     @Flag(help: "Let days close at their usual hours again.") var release = false
 
     func run() throws {
-        try CalendarCommand.order(in: location.directory, mayClose: release) { orders, usual in
+        try CalendarCommand.order(in: location.directory, mayClose: release) { overrides, usual in
             // If days are already held open, they stay open.
-            let held = orders.heldFrom == .none ? usual.lowerBound : min(orders.heldFrom, usual.lowerBound)
-            orders.heldFrom = release ? .none : held
+            let held = overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
+            overrides.heldFrom = release ? .none : held
         }
         Terminal.out(
             release
@@ -112,8 +112,8 @@ struct CalendarOpenNext: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
-        try CalendarCommand.order(in: location.directory) { orders, usual in
-            orders.openedThrough = usual.upperBound.next
+        try CalendarCommand.order(in: location.directory) { overrides, usual in
+            overrides.openedThrough = usual.upperBound.next
         }
         Terminal.out(
             "every shard opens the next day with its next entry; "

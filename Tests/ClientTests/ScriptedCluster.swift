@@ -127,7 +127,7 @@ final class ScriptedCluster {
             guard let request = try? WindowRequest.decode(body) else { preconditionFailure("window") }
             reply(connection, at: node) {
                 WindowReply(
-                    request.order == nil ? .done : .notNext, windows: .first, digest: 0, scheduleSeconds: 0,
+                    request.operation == nil ? .done : .notNext, windows: .first, digest: 0, scheduleSeconds: 0,
                     cutOffAt: .zero
                 ).encode(request: header.request, into: &$0)
             }

@@ -63,7 +63,7 @@ struct TopologyDigestTests {
         topology.nodes[0] = TopologyNode(
             id: NodeID(1), city: "Xian", dataCentre: "new", address: "node1.example.com", port: 1, adminPort: 2)
         topology.distances = [CityDistance(from: "Xian", to: "city2", milliseconds: 9)]
-        topology.calendar.orders.heldFrom = testDay
+        topology.calendar.overrides.heldFrom = testDay
         #expect(TopologyDigest(topology).difference(from: before) == nil)
     }
 }

@@ -31,8 +31,8 @@ struct ClientMessageTests {
         #expect(try Self.decode(WindowReply.self, Self.body(Samples.windowReply)) == Samples.windowReply)
         #expect(try Self.decode(ReportRequest.self, Self.body(Samples.reportRequest)) == Samples.reportRequest)
         #expect(try Self.decode(ReportReply.self, Self.body(Samples.reportReply)) == Samples.reportReply)
-        for order in Samples.windowOperations {
-            #expect(try Self.decode(WindowRequest.self, Self.body(WindowRequest(order))).order == order)
+        for operation in Samples.windowOperations {
+            #expect(try Self.decode(WindowRequest.self, Self.body(WindowRequest(operation))).operation == operation)
         }
         for operation in Samples.operations {
             #expect(try Self.decode(OperateRequest.self, Self.body(OperateRequest(operation))).operation == operation)

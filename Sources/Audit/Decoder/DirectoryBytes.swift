@@ -111,7 +111,7 @@ extension ByteReader {
             throw DecodeError("a calendar out of bounds")
         }
         return ClearingCalendar(
-            zoneOffsetMinutes: zone, nextDayOpens: opens, previousDayCloses: closes, orders: try calendarOverrides())
+            zoneOffsetMinutes: zone, nextDayOpens: opens, previousDayCloses: closes, overrides: try calendarOverrides())
     }
 
     /// Reads 16 bytes.

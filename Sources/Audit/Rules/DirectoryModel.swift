@@ -99,9 +99,9 @@ final class DirectoryModel {
         for item in items {
             if case .merchant = item { continue }
             version += 1
-            if case .calendar(let orders) = item {
+            if case .calendar(let overrides) = item {
                 var next = calendar
-                next.orders = orders
+                next.overrides = overrides
                 calendars.append((version, next))
                 continue
             }
@@ -131,8 +131,8 @@ final class DirectoryModel {
     ) -> Bool {
         switch item {
         case .defaulted(let id, _): return participant(id, pending) != nil
-        case .calendar(let orders):
-            return max(orders.heldFrom, orders.openedThrough) <= calendar.usualDays(at: time).upperBound.next
+        case .calendar(let overrides):
+            return max(overrides.heldFrom, overrides.openedThrough) <= calendar.usualDays(at: time).upperBound.next
         case .participant(let one):
             guard one.id != .none, CurrencyCode(number: one.currency) != nil, one.netDebitCap <= 1 << 60,
                 one.responseTimeout <= 6_000

@@ -27,14 +27,14 @@ extension Engine {
     func answer(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
         let (ledger, authority) = (directory.ledger, connection.authority)
-        if let order = request.order, !authority.mayOrder(order, in: ledger) {
+        if let order = request.operation, !authority.mayOrder(order, in: ledger) {
             return refuse(
                 reply, shard: .directory, .unauthorised,
                 message: "only an operator gives this order, and a settlement agent may say what is settled; this is "
                     + authority.summary)
         }
-        let result = ledger.reply(to: request.order)
-        guard let order = request.order, result == .done else {
+        let result = ledger.reply(to: request.operation)
+        guard let order = request.operation, result == .done else {
             let state = WindowReply(
                 result, windows: ledger.windows, digest: ledger.windowDigest, scheduleSeconds: ledger.scheduleSeconds,
                 cutOffAt: ledger.cutOffAt)

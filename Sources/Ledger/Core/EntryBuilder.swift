@@ -48,7 +48,7 @@ public struct EntryBuilder: ~Copyable {
     }
 
     public mutating func add(_ marker: Marker) -> Bool { add(marker.type) { marker.encode(into: &$0) } }
-    public mutating func add(_ order: WindowOperation) -> Bool { add(.windowOperation) { order.encode(into: &$0) } }
+    public mutating func add(_ operation: WindowOperation) -> Bool { add(.windowOperation) { operation.encode(into: &$0) } }
 
     public mutating func add(_ command: DirectoryChangeRequest) -> Bool {
         add(.directoryChange) { command.encode(into: &$0) }

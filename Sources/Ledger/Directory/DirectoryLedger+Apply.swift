@@ -31,8 +31,8 @@ extension DirectoryLedger {
         for section in view.sections(key: hashKey) {
             switch section {
             case .directoryChange(let changes): replies.append(.change(apply(changes)))
-            case .windowOperation(let order):
-                let result = book.apply(order, at: lastLedgerTime)
+            case .windowOperation(let operation):
+                let result = book.apply(operation, at: lastLedgerTime)
                 replies.append(.window(book.reply(result)))
             case .secret(let secret): apply(secret)
             default: preconditionFailure("a clearing shard's section in the directory's log")
@@ -106,7 +106,7 @@ extension DirectoryLedger {
             permissionPositions[PermissionKey(permission)] = position
             history.append(Change(version: version, isPermission: true, position: position))
         // Every page of changes contains the calendar, so the history does not need it.
-        case .calendar(let orders): calendar.orders = orders
+        case .calendar(let overrides): calendar.overrides = overrides
         case .merchant, .defaulted: preconditionFailure("this change is no record with a version")
         }
     }
@@ -146,11 +146,11 @@ extension DirectoryLedger {
             if let error = error(in: permission, new) { return error }
             let key = PermissionKey(permission)
             if permissionPositions[key] == nil { new.permissions.insert(key) }
-        case .calendar(let orders):
+        case .calendar(let overrides):
             // Before the first entry there is no ledger time. `apply` sets it before it checks a command.
             guard lastLedgerTime > .zero else { return nil }
             let farthest = calendar.usualDays(at: lastLedgerTime).upperBound.next
-            if max(orders.heldFrom, orders.openedThrough) > farthest { return .dayOutOfReach }
+            if max(overrides.heldFrom, overrides.openedThrough) > farthest { return .dayOutOfReach }
         case .merchant(let merchant):
             if let error = error(in: merchant, new) { return error }
             if !merchants.contains(merchant.id) { new.merchants.insert(merchant.id) }

@@ -25,8 +25,8 @@ struct WindowBook: WireStruct {
     }
 
     /// What an order would bring now.
-    func result(of order: WindowOperation) -> WindowReply.Result {
-        switch order {
+    func result(of operation: WindowOperation) -> WindowReply.Result {
+        switch operation {
         case .cutOff(let window):
             if window <= windows.open { return .done }
             guard window == windows.open.next else { return .notNext }
@@ -40,10 +40,10 @@ struct WindowBook: WireStruct {
     }
 
     /// Carries out an order, if it is the next step.
-    mutating func apply(_ order: WindowOperation, at time: WallTime) -> WindowReply.Result {
-        let result = result(of: order)
+    mutating func apply(_ operation: WindowOperation, at time: WallTime) -> WindowReply.Result {
+        let result = result(of: operation)
         guard result == .done else { return result }
-        switch order {
+        switch operation {
         case .cutOff(let window) where window > windows.open: (windows.open, cutOffAt) = (window, time)
         case .settled(let window, let new) where window > windows.settled: (windows.settled, digest) = (window, new)
         case .schedule(let seconds): scheduleSeconds = seconds
@@ -61,8 +61,8 @@ struct WindowBook: WireStruct {
         guard scheduleSeconds > 0 else { return nil }
         let sinceMidnight = wall.rawValue - calendar.start(of: calendar.day(at: wall)).rawValue
         let sinceDue = sinceMidnight % (UInt64(scheduleSeconds) * 1_000_000)
-        let order = WindowOperation.cutOff(windows.open.next)
-        return cutOffAt.rawValue < wall.rawValue - sinceDue && result(of: order) == .done ? order : nil
+        let operation = WindowOperation.cutOff(windows.open.next)
+        return cutOffAt.rawValue < wall.rawValue - sinceDue && result(of: operation) == .done ? operation : nil
     }
 }
 
@@ -76,7 +76,7 @@ extension DirectoryLedger {
     public var cutOffAt: WallTime { book.cutOffAt }
 
     /// What an order would bring now. Changes nothing.
-    public func reply(to order: WindowOperation?) -> WindowReply.Result { order.map { book.result(of: $0) } ?? .done }
+    public func reply(to operation: WindowOperation?) -> WindowReply.Result { operation.map { book.result(of: $0) } ?? .done }
 
     /// The cut-off that the schedule wants at this time; `nil` = none is due, or the backlog is full.
     public func dueCutOff(at wall: WallTime) -> WindowOperation? { book.dueCutOff(at: wall, calendar) }

@@ -50,11 +50,11 @@ struct CalendarTests {
     func orders() {
         var calendar = ClearingCalendar()
         let (d0, d1, d2) = (testDay, testDay.next, testDay.next.next)
-        calendar.orders.openedThrough = d1
+        calendar.overrides.openedThrough = d1
         #expect(calendar.openDays(at: at(d0, hours: 12)) == d0...d1)
         // An order of the past changes nothing any more.
         #expect(calendar.openDays(at: at(d2, hours: 12)) == d2...d2)
-        calendar.orders = CalendarOverrides(heldFrom: d0)
+        calendar.overrides = CalendarOverrides(heldFrom: d0)
         #expect(calendar.openDays(at: at(d0, hours: 12)) == d0...d0)
         #expect(calendar.openDays(at: at(d1, hours: 12)) == d0...d1)
         #expect(calendar.openDays(at: at(d2, hours: 12)) == d0...d2)
