@@ -50,7 +50,7 @@ struct WindowTests {
             let difference = withExtendedLifetime(state) { replay.fault(inState: state.bytes, of: id) }
             #expect(difference == nil)
             #expect(replay.windows(of: id) == ledger.windowState)
-            #expect(replay.foldedThrough(of: id) == ledger.foldedThrough)
+            #expect(replay.settledThrough(of: id) == ledger.settledThrough)
             #expect(replay.hasClosed(ledger.closedThrough, in: id))
             #expect(!replay.hasClosed(ledger.closedThrough.next, in: id))
             for window in (1...ledger.closedThrough.rawValue).map({ WindowID($0) }) {

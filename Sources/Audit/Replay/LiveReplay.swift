@@ -217,7 +217,7 @@ public final class LiveReplay {
     public func hasClosed(_ window: WindowID, in shard: ShardID) -> Bool { model(shard).closedThrough >= window }
 
     /// The last window that a shard has added to the money of its participants; 0 = none.
-    public func foldedThrough(of shard: ShardID) -> WindowID { model(shard).foldedThrough }
+    public func settledThrough(of shard: ShardID) -> WindowID { model(shard).settledThrough }
 
     /// The report of a closed window; `nil` if the shard has not closed it, or has forgotten it.
     public func report(of shard: ShardID, window: WindowID) -> ReplayedReport? {

@@ -78,7 +78,7 @@ extension ShardModel {
     }
 
     private var directoryPlace: [UInt64] { [directoryCursor, directoryVersion, newestVersion] }
-    private var windowPlace: [WindowID] { [windows.open, windows.settled, closedThrough, foldedThrough] }
+    private var windowPlace: [WindowID] { [windows.open, windows.settled, closedThrough, settledThrough] }
 
     private func differenceOfReservations(_ other: ShardModel) -> String? {
         if other.reservations.count != reservations.count {

@@ -99,12 +99,12 @@ extension ShardModel {
     private func restoreWindows(_ reader: inout ByteReader) throws(DecodeError) {
         windows = WindowState(open: try reader.window(), settled: try reader.window())
         let closed = try reader.window()
-        foldedThrough = try reader.window()
-        guard windows.isPossible, foldedThrough <= closed, closed < windows.open else {
-            throw DecodeError("windows \(windows.open), \(windows.settled), \(closed) and \(foldedThrough)")
+        settledThrough = try reader.window()
+        guard windows.isPossible, settledThrough <= closed, closed < windows.open else {
+            throw DecodeError("windows \(windows.open), \(windows.settled), \(closed) and \(settledThrough)")
         }
         let count = try reader.count("reports", atMost: Limits.keptReports)
-        guard closed.rawValue - foldedThrough.rawValue <= count, count <= closed.rawValue else {
+        guard closed.rawValue - settledThrough.rawValue <= count, count <= closed.rawValue else {
             throw DecodeError("\(count) reports of windows up to \(closed)")
         }
         closedThrough = WindowID(closed.rawValue - UInt32(count))
@@ -114,7 +114,7 @@ extension ShardModel {
             guard report.window == closedThrough.next else { throw DecodeError("a report is missing") }
             for line in report.rows {
                 let row = try known(line.participant.rawValue)
-                if report.window > foldedThrough { accounts[row].net += line.totals.net }
+                if report.window > settledThrough { accounts[row].net += line.totals.net }
             }
             keep(report)
         }

@@ -32,7 +32,7 @@ extension ShardModel {
     }
 
     /// The reports of the windows that are closed and not folded, oldest first.
-    var unfolded: ArraySlice<ReplayedReport> { reports.drop { $0.window <= foldedThrough } }
+    var unfolded: ArraySlice<ReplayedReport> { reports.drop { $0.window <= settledThrough } }
 
     // MARK: - Closing and folding
 
@@ -43,7 +43,7 @@ extension ShardModel {
         {
             close(closedThrough.next)
         }
-        while foldedThrough < min(closedThrough, windows.settled), let next = unfolded.first { fold(next) }
+        while settledThrough < min(closedThrough, windows.settled), let next = unfolded.first { fold(next) }
     }
 
     private func close(_ window: WindowID) {
@@ -93,7 +93,7 @@ extension ShardModel {
             accounts[row].net -= line.totals.net
             tally(line.currency) { $0.collected += line.due }
         }
-        foldedThrough = report.window
+        settledThrough = report.window
         directory.windows.fold(report)
     }
 

@@ -158,7 +158,7 @@ final class ShardModel {
     /// From the headers of the entries.
     var windows = WindowState.first
     var closedThrough = WindowID.zero
-    var foldedThrough = WindowID.zero
+    var settledThrough = WindowID.zero
     /// Of the last closed windows, oldest first.
     var reports: [ReplayedReport] = []
     /// What participants have paid and received in earlier windows that are not closed.

@@ -21,8 +21,8 @@ final class WindowBook {
         /// Σ credits − Σ debits by currency.
         var net: [UInt16: Int128] = [:]
         /// The same, only of the shards that have folded the window.
-        var foldedNet: [UInt16: Int128] = [:]
-        var foldedShards = 0
+        var settledNet: [UInt16: Int128] = [:]
+        var settledShards = 0
     }
 
     /// As the directory has decided.
@@ -127,11 +127,11 @@ final class WindowBook {
     /// A shard has added the positions of a settled window to the money of its participants.
     func fold(_ report: ReplayedReport) {
         let window = change(report.window) {
-            for row in report.rows { $0.foldedNet[row.currency, default: 0] += row.totals.net }
-            $0.foldedShards += 1
+            for row in report.rows { $0.settledNet[row.currency, default: 0] += row.totals.net }
+            $0.settledShards += 1
         }
         let isEven = !uneven.contains { $0.key.window == report.window }
-        if window.foldedShards == shardCount, isEven { windows[report.window] = nil }
+        if window.settledShards == shardCount, isEven { windows[report.window] = nil }
     }
 
     // MARK: - Money
@@ -151,8 +151,8 @@ final class WindowBook {
         }
         // The positions of a window sum to 0 only after all shards have folded it, and never if it is uneven.
         for window in windows.sorted(by: { $0.key < $1.key }).map(\.value) {
-            for currency in window.foldedNet.keys.sorted() {
-                found[currency]?.held -= window.foldedNet[currency] ?? 0
+            for currency in window.settledNet.keys.sorted() {
+                found[currency]?.held -= window.settledNet[currency] ?? 0
             }
         }
         return found.sorted { $0.key < $1.key }.map(\.value).filter { $0 != AuditReport.Cash(currency: $0.currency) }

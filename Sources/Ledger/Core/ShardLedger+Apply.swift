@@ -29,7 +29,7 @@ extension ShardLedger {
         if header.timeShift != 0 { shiftTimeouts(by: header.timeShift) }
         enter(header.windows)
         for section in view.sections(key: hashKey) { apply(section) }
-        closeAndFold()
+        closeAndSettle()
         applyRecords(view, decisions: &decisions)
         if header.isFlush { closeBatches() }
 

@@ -94,7 +94,7 @@ public final class ShardLedger {
     /// The last closed window; 0 = none.
     public internal(set) var closedThrough = WindowID.zero
     /// The last window whose amounts are part of what is settled; 0 = none.
-    public internal(set) var foldedThrough = WindowID.zero
+    public internal(set) var settledThrough = WindowID.zero
     /// The positions in the open window. The row number is the account slot.
     let positions = Storage(repeating: Position(), count: 0)
     /// All windows between the last folded one and the open one, ascending.

@@ -7,7 +7,7 @@ extension ShardLedger {
         writer.id(windowState.open)
         writer.id(windowState.settled)
         writer.id(closedThrough)
-        writer.id(foldedThrough)
+        writer.id(settledThrough)
         writer.u32(UInt32(reports.count))
         for report in reports { writer.raw(report.bytes.bytes) }
         let unclosed = ended.filter { $0.id > closedThrough } + [openPositions()]
@@ -27,9 +27,9 @@ extension ShardLedger {
     func restoreWindows(_ reader: inout WireReader) throws(WireError) {
         windowState = WindowState(open: try reader.id(), settled: try reader.id())
         closedThrough = try reader.id()
-        foldedThrough = try reader.id()
+        settledThrough = try reader.id()
         guard windowState.isPossible, closedThrough < windowState.open,
-            foldedThrough == min(closedThrough, windowState.settled)
+            settledThrough == min(closedThrough, windowState.settled)
         else { throw .invalid(field: "closed window", value: UInt64(closedThrough.rawValue)) }
         try restoreReports(&reader)
 
@@ -60,7 +60,7 @@ extension ShardLedger {
                 throw .invalid(field: "window of a report", value: UInt64(report.window.rawValue))
             }
             reports.append(KeptReport(report, key: hashKey))
-            if report.window > foldedThrough { ended.append(try restoreEnded(report)) }
+            if report.window > settledThrough { ended.append(try restoreEnded(report)) }
         }
     }
 

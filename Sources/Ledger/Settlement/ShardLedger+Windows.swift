@@ -69,12 +69,12 @@ extension ShardLedger {
     }
 
     /// The place of a window in `ended`.
-    private func place(of window: WindowID) -> Int { Int(window.rawValue - foldedThrough.rawValue) - 1 }
+    private func place(of window: WindowID) -> Int { Int(window.rawValue - settledThrough.rawValue) - 1 }
 
     /// Closes and folds every window that is ready for it.
-    func closeAndFold() {
+    func closeAndSettle() {
         while closedThrough.next < windowState.open, isNextComplete { closeNext() }
-        while foldedThrough < min(closedThrough, windowState.settled) { foldNext() }
+        while settledThrough < min(closedThrough, windowState.settled) { settleNext() }
     }
 
     /// Whether all credits of the next window to close have arrived.
@@ -115,7 +115,7 @@ extension ShardLedger {
             creditCount: position.creditCount, due: window.gain(of: slot).due)
     }
 
-    private func foldNext() {
+    private func settleNext() {
         let window = ended.removeFirst()
         for (slot, amount) in window.money { accounts.expect(-amount, of: slot) }
         for slot in window.slots {
@@ -123,6 +123,6 @@ extension ShardLedger {
             accounts.settle(row.net + Int128(row.due), of: slot)
             post(Int128(row.due), to: slot)
         }
-        foldedThrough = window.id
+        settledThrough = window.id
     }
 }

@@ -82,7 +82,7 @@ extension Checker {
             return sum + (position.map { $0.prefunded + $0.settled } ?? 0)
         }
         // The shard may not have heard yet that the last windows are settled.
-        var window = replay.foldedThrough(of: shard)
+        var window = replay.settledThrough(of: shard)
         while window < settled {
             window = window.next
             for row in reports.find(window, of: shard)?.rows ?? [] where group.contains(row.participant) {

@@ -170,7 +170,7 @@ struct RandomWorld {
         #expect(driver.ledger.imbalances().allSatisfy { $0.amount == 0 })
         for balance in driver.ledger.balances() {
             let people = model.participants.values.filter { $0.currency == balance.currency }
-            let unsettled = people.flatMap { model.postings[$0.id] ?? [] }.filter { $0.window > model.foldedThrough }
+            let unsettled = people.flatMap { model.postings[$0.id] ?? [] }.filter { $0.window > model.settledThrough }
             let credits = unsettled.reduce(Int128(0)) { $0 + max($1.amount, 0) }
             let debits = unsettled.reduce(Int128(0)) { $0 - min($1.amount, 0) }
             #expect(balance.postedCredits == UInt128(credits))

@@ -5,7 +5,7 @@ import Wire
 /// Windows that close, and money at the settlement agent.
 extension ModelLedger {
     /// The last window that the central bank has booked, among those that are closed.
-    var foldedThrough: UInt32 { min(closedThrough, windows.settled.rawValue) }
+    var settledThrough: UInt32 { min(closedThrough, windows.settled.rawValue) }
 
     /// What a participant has paid and received in a window.
     func row(_ id: ParticipantID, _ window: UInt32) -> SettlementRow {
@@ -31,7 +31,7 @@ extension ModelLedger {
             money += prefunded[id, default: 0]
             for posting in postings[id] ?? [] where posting.window <= window { money += posting.amount }
         }
-        return money + collected(group, in: 0...foldedThrough)
+        return money + collected(group, in: 0...settledThrough)
     }
 
     /// The dues of these participants in some closed windows.
@@ -57,7 +57,7 @@ extension ModelLedger {
             let window = closedThrough + 1
             for id in participants.keys where id.sponsor == nil {
                 let group = group(id)
-                let uncollected = collected(group, in: 0...window) - collected(group, in: 0...foldedThrough)
+                let uncollected = collected(group, in: 0...window) - collected(group, in: 0...settledThrough)
                 let money = money(group, through: window) + uncollected
                 if money < 0 { dues[id, default: []].append(Posting(window: window, amount: -money)) }
             }
@@ -93,7 +93,7 @@ extension ModelLedger {
     /// After each settlement that is still to come, the money must not be negative.
     private func withdrawable(_ owner: Participant) -> Int128 {
         let group = group(owner.id)
-        let settlements = (foldedThrough...windows.open.rawValue).map { money(group, through: $0) }
+        let settlements = (settledThrough...windows.open.rawValue).map { money(group, through: $0) }
         return min(settlements.min() ?? 0, available(owner.id) - Int128(owner.netDebitCap))
     }
 }

@@ -61,7 +61,7 @@ extension RandomWorld {
         let ledger = driver.ledger
         #expect(ledger.windowState == model.windows)
         #expect(ledger.closedThrough.rawValue == model.closedThrough)
-        #expect(ledger.foldedThrough.rawValue == model.foldedThrough)
+        #expect(ledger.settledThrough.rawValue == model.settledThrough)
         let isCutOff = model.closedThrough + 1 < model.windows.open.rawValue
         let missing = model.complete.filter { isCutOff && $0.value <= model.closedThrough }.keys.sorted()
         #expect(ledger.awaitedShards == missing)

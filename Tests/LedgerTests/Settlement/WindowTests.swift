@@ -45,11 +45,11 @@ struct WindowTests {
         driver.decide(payment(1, 2, 130, sequence: 1))
         driver.hear(open: 3)
         driver.entry()
-        #expect(driver.ledger.closedThrough == WindowID(2) && driver.ledger.foldedThrough == .zero)
+        #expect(driver.ledger.closedThrough == WindowID(2) && driver.ledger.settledThrough == .zero)
         #expect(driver.money(1) == [970, 0] && driver.money(2) == [1_130, 0])
         driver.hear(open: 3, settled: 1)
         driver.entry()
-        #expect(driver.ledger.foldedThrough == WindowID(1))
+        #expect(driver.ledger.settledThrough == WindowID(1))
         #expect(driver.money(1) == [1_000, 0] && driver.money(2) == [1_130, 0])
         let position = driver.ledger.position(of: ParticipantID(1))
         #expect(position.prefunded == 100 && position.settled == -100)
@@ -63,10 +63,10 @@ struct WindowTests {
         let driver = world.shards[0]
         driver.hear(open: 5, settled: 4)
         driver.entry()
-        #expect(driver.ledger.closedThrough == .zero && driver.ledger.foldedThrough == .zero)
+        #expect(driver.ledger.closedThrough == .zero && driver.ledger.settledThrough == .zero)
         world.shards[1].hear(open: 5, settled: 4)
         for _ in 0..<3 { world.shards.exchangeCredits() }
-        #expect(driver.ledger.closedThrough == WindowID(4) && driver.ledger.foldedThrough == WindowID(4))
+        #expect(driver.ledger.closedThrough == WindowID(4) && driver.ledger.settledThrough == WindowID(4))
     }
 
     @Test("a sponsor pays what it and its participants lack, and pays nothing twice")
@@ -98,7 +98,7 @@ struct WindowTests {
         driver.decide(payment(2, 1, 20, sequence: 2))
         driver.hear(open: 3)
         driver.entry()
-        #expect(driver.ledger.closedThrough == WindowID(2) && driver.ledger.foldedThrough == .zero)
+        #expect(driver.ledger.closedThrough == WindowID(2) && driver.ledger.settledThrough == .zero)
         #expect(driver.ledger.report(of: WindowID(1))?.rows.map(\.due) == [50, 0, 0])
 
         let content = driver.ledger.encodeCheckpoint()
@@ -109,7 +109,7 @@ struct WindowTests {
             driver.decide(payment(1, 2, 25, sequence: 3))
             driver.hear(open: 4, settled: 1)
             driver.entry()
-            #expect(driver.ledger.foldedThrough == WindowID(1))
+            #expect(driver.ledger.settledThrough == WindowID(1))
             #expect(driver.ledger.report(of: WindowID(3))?.rows.map(\.due) == [5, 0])
         }
         #expect(restored.ledger.stateHash == driver.ledger.stateHash)
@@ -146,7 +146,7 @@ struct WindowTests {
         let restored = try CheckpointTests.restored(world.driver, state: content.state, deltas: content.index)
         #expect(ledger.closedThrough > WindowID(2))
         #expect(restored.sequence == ledger.sequence && restored.awaitedShards == ledger.awaitedShards)
-        #expect(restored.closedThrough == ledger.closedThrough && restored.foldedThrough == ledger.foldedThrough)
+        #expect(restored.closedThrough == ledger.closedThrough && restored.settledThrough == ledger.settledThrough)
         for window in 1...ledger.closedThrough.rawValue {
             let (old, new) = (ledger.report(of: WindowID(window)), restored.report(of: WindowID(window)))
             #expect(old != nil && old?.rows == new?.rows && old?.hash == new?.hash)
