@@ -46,7 +46,7 @@ extension Instruction {
     }
 
     /// So much longer than its price, a delivery stays reserved: 60 s, in units of 100 ms.
-    private static let deliveryReserve: UInt16 = 600
+    private static let destinationLegMargin: UInt16 = 600
 
     /// The payment to the payee that this price orders. It follows from the price alone. So a provider that has
     /// forgotten everything sends the same payment again, and pays once. `nil` = this payment is no price.
@@ -59,7 +59,7 @@ extension Instruction {
             creditor: order.payee)
         destinationLeg.flags = Self.debtorAuthorises
         destinationLeg.timeoutOrReason =
-            min(timeoutOrReason, Limits.longestTimeout - Self.deliveryReserve) + Self.deliveryReserve
+            min(timeoutOrReason, Limits.longestTimeout - Self.destinationLegMargin) + Self.destinationLegMargin
         destinationLeg.debtorAccount = id.parties
         destinationLeg.creditorAccount = creditorAccount
         destinationLeg.reference = id.dayAndSequence
@@ -68,7 +68,7 @@ extension Instruction {
     }
 
     /// The price for which an FX provider makes this payment. `nil` = it is no delivery.
-    public var priceID: TransactionID? {
+    public var sourceLegID: TransactionID? {
         guard kind == .payout, flags == Self.debtorAuthorises else { return nil }
         var sourceLeg = TransactionID.none
         sourceLeg.parties = debtorAccount

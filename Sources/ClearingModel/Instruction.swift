@@ -178,15 +178,15 @@ extension Instruction {
     @inlinable
     public var error: RecordError? {
         guard let kind, let act, flags <= Self.creditorAuthorises else { return .notSupported }
-        guard kind.isPlain else { return faultOfOthers(kind, act) }
+        guard kind.isPlain else { return productError(kind, act) }
         guard relatedID == .none, !id.isNote else { return .notSupported }
         if id.debtor == .none || id.instructing == .none { return .malformed }
-        return faultOfQuestion(act)
+        return authorisationError(act)
     }
 
     /// Checks whom a payment asks, or what an answer to it says.
     @inlinable
-    func faultOfQuestion(_ act: Act) -> RecordError? {
+    func authorisationError(_ act: Act) -> RecordError? {
         switch act {
         case .payment:
             if flags == 0 { return timeoutOrReason == 0 ? nil : .malformed }

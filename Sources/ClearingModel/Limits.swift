@@ -18,7 +18,7 @@ public enum Limits {
     public static let clientMemoryBytes = 256 << 20
     /// Bytes of cluster descriptions and directory pages that one connection gets in a turn. Such answers are large,
     /// and their questions small. Further questions get `overloaded`.
-    public static let largeAnswerBytes = 64 << 10
+    public static let largeReplyBytes = 64 << 10
     /// A client's frame must arrive whole within this time.
     public static let frameTime = MonotonicTime.Span.seconds(30)
     /// Connections that only operators may use on a node.
@@ -100,7 +100,7 @@ public enum Limits {
     /// Largest amount of one payment, in minor units: 10 billion units of a currency with two decimals.
     public static let maximumAmount: UInt64 = 1_000_000_000_000
     /// Largest limit of one participant, in minor units.
-    public static let maximumParticipantLimit: UInt64 = 1 << 60
+    public static let maximumNetDebitCap: UInt64 = 1 << 60
 
     // Raft
     public static let heartbeatInterval = MonotonicTime.Span.milliseconds(50)

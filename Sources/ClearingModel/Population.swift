@@ -95,7 +95,7 @@ public struct Population: Hashable, Sendable {
     /// always enough for ten of the largest single amounts.
     private static func netDebitCap(share: Double) -> UInt64 {
         let anHour = 1e6 * 3_600 * 52_000 * 4
-        return min(max(UInt64(share * anHour), 10 * Limits.maximumAmount), Limits.maximumParticipantLimit)
+        return min(max(UInt64(share * anHour), 10 * Limits.maximumAmount), Limits.maximumNetDebitCap)
     }
 
     /// Gives the first ids the shares in `largest`. The other ids divide the rest by Zipf's law with exponent 1.

@@ -95,12 +95,12 @@ extension Instruction {
 
     /// The faults of records that are no plain payments.
     @usableFromInline
-    func faultOfOthers(_ kind: InstructionKind, _ act: Act) -> RecordError? {
+    func productError(_ kind: InstructionKind, _ act: Act) -> RecordError? {
         if id.debtor == .none || id.instructing == .none { return .malformed }
         if kind == .note { return wrongOwnField == nil ? nil : .malformed }
         if id.isNote || relatedID != .none && !(kind == .refund || kind == .sign) { return .notSupported }
         switch kind {
-        case .refund, .sign: return wrongOwnField == nil ? faultOfQuestion(act) : .malformed
+        case .refund, .sign: return wrongOwnField == nil ? authorisationError(act) : .malformed
         case .deposit, .withdrawal:
             let isPlain = flags == 0 && timeoutOrReason == 0 && acceptBy == 0 && creditor == .none
             return act == .payment && isPlain ? nil : .malformed

@@ -72,7 +72,7 @@ struct RowReader {
         if let currency, CurrencyCode(number: UInt16(currency)) == nil {
             fault("currency", DirectoryError.invalidCurrency.message)
         }
-        let limit = number("limit", atLeast: 0, atMost: Limits.maximumParticipantLimit)
+        let limit = number("limit", atLeast: 0, atMost: Limits.maximumNetDebitCap)
         let responseTimeout = responseTimeout()
         if let id, let kind, (id.sponsor != nil) != (kind == .indirect) {
             fault("id", DirectoryError.invalidID.message)
@@ -99,10 +99,10 @@ struct RowReader {
         let kinds = kinds()
         let maximumAmount = number("maximumAmount", atLeast: 1, atMost: Limits.maximumAmount)
         let floorLimit = optional("floorLimit", atMost: Limits.maximumAmount)
-        let dailyCap = optional("dailyCap", atMost: Limits.maximumParticipantLimit)
+        let dailyCap = optional("dailyCap", atMost: Limits.maximumNetDebitCap)
         let reservedCap =
             field("reservedCap") == nil
-            ? nil : number("reservedCap", atLeast: 0, atMost: Limits.maximumParticipantLimit)
+            ? nil : number("reservedCap", atLeast: 0, atMost: Limits.maximumNetDebitCap)
         let status: PermissionStatus? = field("status") == nil ? .active : name("status")
         guard faults.isEmpty, let instructing, let debtors, let maximumAmount, let floorLimit, let dailyCap, let status
         else { return nil }

@@ -71,7 +71,7 @@ public struct ExchangeBook: Sendable {
             guard let outcome = line.decision.outcome, outcome != .dayNotOpen else { continue }
             if let order = payment.order, currencies[payment.creditor] != nil, currencies[order.provider] != nil {
                 hear(line, outcome, of: payment.id, as: \.price)
-            } else if let price = payment.priceID, currencies[payment.id.debtor] != nil {
+            } else if let price = payment.sourceLegID, currencies[payment.id.debtor] != nil {
                 hear(line, outcome, of: price, as: \.delivery)
             } else if outcome == .reserved, let asked = payment.authoriser, currencies[asked] != nil {
                 // A provider that leaves a question unanswered counts as silent.
@@ -85,7 +85,7 @@ public struct ExchangeBook: Sendable {
     /// A record has decided nothing, because its shard no longer keeps the business day. Nobody can find out how this
     /// exchange has ended, so the provider leaves it as it is.
     public mutating func hearExpired(_ record: Instruction) {
-        if let place = places[record.priceID ?? record.id] { open.remove(place) }
+        if let place = places[record.sourceLegID ?? record.id] { open.remove(place) }
     }
 
     /// - Parameters:

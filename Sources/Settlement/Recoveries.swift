@@ -83,5 +83,5 @@ public struct Recoveries: Sendable {
 extension Instruction {
     /// Whether somebody pays for something. A refund gives money back, and with a delivery an FX provider does its part
     /// of an exchange.
-    fileprivate var isPurchase: Bool { kind?.isPayment == true && kind != .refund && priceID == nil }
+    fileprivate var isPurchase: Bool { kind?.isPayment == true && kind != .refund && sourceLegID == nil }
 }

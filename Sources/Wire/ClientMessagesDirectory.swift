@@ -22,7 +22,7 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     /// No currency of ISO 4217 has this number.
     case invalidCurrency = 2
     /// The participant's limit, or a cap of the permission, is larger than
-    /// `Limits.maximumParticipantLimit`. Or another amount of the permission is larger than `Limits.maximumAmount`.
+    /// `Limits.maximumNetDebitCap`. Or another amount of the permission is larger than `Limits.maximumAmount`.
     case amountTooLarge = 3
     /// The directory does not have the sponsor, or the sponsor has another currency.
     case unknownSponsor = 4

@@ -178,8 +178,8 @@ struct ParticipantsSet: ParsableCommand {
             }
             changed.status = known
         }
-        if let limit, limit > Limits.maximumParticipantLimit {
-            throw FlagError("--limit \(limit): at most \(Limits.maximumParticipantLimit)")
+        if let limit, limit > Limits.maximumNetDebitCap {
+            throw FlagError("--limit \(limit): at most \(Limits.maximumNetDebitCap)")
         }
         if certificate {
             try directory.certificates.issue(participant: id, cluster: try directory.topology().cluster)

@@ -48,7 +48,7 @@ struct PopulationTests {
     func limits() {
         for participant in Population.generate().participants where participant.kind != .settlementAgent {
             #expect(participant.limit >= 10 * Limits.maximumAmount)
-            #expect(participant.limit <= Limits.maximumParticipantLimit)
+            #expect(participant.limit <= Limits.maximumNetDebitCap)
         }
     }
 }

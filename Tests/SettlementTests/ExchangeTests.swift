@@ -28,7 +28,7 @@ struct ExchangeTests {
     }
 
     @Test func aPriceSaysWhatIsDelivered() {
-        #expect(price.error == nil && delivery.error == nil && delivery.accepting.priceID == price.id)
+        #expect(price.error == nil && delivery.error == nil && delivery.accepting.sourceLegID == price.id)
         #expect(delivery.id.debtor == ParticipantID(31) && delivery.creditor == ParticipantID(33))
         #expect(delivery.amount == 8_000 && delivery.currency == 978)
         // The money for the payee must be there until the price is paid.
@@ -42,7 +42,7 @@ struct ExchangeTests {
         #expect(ids.count == 1_000 && ids.allSatisfy { !$0.isNote })
         var other = delivery
         other.id.dayAndSequence += 1 << 16
-        #expect(other.priceID == nil && price.priceID == nil && delivery.order == nil)
+        #expect(other.sourceLegID == nil && price.sourceLegID == nil && delivery.order == nil)
         var unasked = price
         (unasked.flags, unasked.timeoutOrReason) = (0, 0)
         #expect(unasked.order == nil)

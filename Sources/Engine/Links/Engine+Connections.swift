@@ -176,7 +176,7 @@ extension Engine {
         let isLargeAnswer = header.type == .cluster || header.type == .directoryList || header.type == .report
         if isLargeAnswer {
             if connection.largeAnswers.turn != turn { connection.largeAnswers = (turn, 0) }
-            guard connection.largeAnswers.bytes < Limits.largeAnswerBytes else {
+            guard connection.largeAnswers.bytes < Limits.largeReplyBytes else {
                 return refuse(reply, shard: .directory, .overloaded)
             }
         }

@@ -122,7 +122,7 @@ extension ShardLedger {
                 }
                 let debtor = try known(try reader.id())
                 let used = try reader.u64()
-                guard used <= Limits.maximumParticipantLimit, day.caps.used(holder: permission, debtor: debtor) == 0
+                guard used <= Limits.maximumNetDebitCap, day.caps.used(holder: permission, debtor: debtor) == 0
                 else { throw .invalid(field: "daily sum", value: used) }
                 day.caps.add(used, holder: permission, debtor: debtor)
             }

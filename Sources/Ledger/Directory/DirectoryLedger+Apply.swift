@@ -167,7 +167,7 @@ extension DirectoryLedger {
         let sponsor = participant.id.sponsor
         if participant.id == .none || (sponsor != nil) != (participant.kind == .indirect) { return .invalidID }
         if CurrencyCode(number: participant.currency) == nil { return .invalidCurrency }
-        if participant.netDebitCap > Limits.maximumParticipantLimit { return .amountTooLarge }
+        if participant.netDebitCap > Limits.maximumNetDebitCap { return .amountTooLarge }
         if let before = known(participant.id, new) {
             // The participant's position is in this currency, and permissions may be for all participants of this kind.
             if before.kind != participant.kind || before.currency != participant.currency { return .immutableField }
@@ -189,7 +189,7 @@ extension DirectoryLedger {
         }
         if permission.kinds.isEmpty || !permission.kinds.isSubset(of: .payments) { return .unknownKinds }
         if max(permission.maximumAmount, permission.floorLimit) > Limits.maximumAmount { return .amountTooLarge }
-        if max(permission.dailyCap, permission.reservedCap) > Limits.maximumParticipantLimit { return .amountTooLarge }
+        if max(permission.dailyCap, permission.reservedCap) > Limits.maximumNetDebitCap { return .amountTooLarge }
         let key = PermissionKey(permission)
         if permissionPositions[key] == nil, !new.permissions.contains(key) {
             if permissions.count + new.permissions.count >= Limits.maximumPermissions { return .tooManyPermissions }

@@ -76,7 +76,7 @@ struct DirectoryLedgerTests {
             (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 0, netDebitCap: 1)), .invalidCurrency),
             (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 157, netDebitCap: 1)), .invalidCurrency),
             (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 1_000, netDebitCap: 1)), .invalidCurrency),
-            (.participant(bank(9, netDebitCap: Limits.maximumParticipantLimit + 1)), .amountTooLarge),
+            (.participant(bank(9, netDebitCap: Limits.maximumNetDebitCap + 1)), .amountTooLarge),
             (
                 .participant(Participant(id: ParticipantID(1), kind: .acquirer, currency: 156, netDebitCap: 1)),
                 .immutableField
@@ -93,7 +93,7 @@ struct DirectoryLedgerTests {
             (permission(1, .every(.bank), kinds: InstructionKinds(.queryOrVoid)), .unknownKinds),
             (permission(1, .every(.bank), amount: Limits.maximumAmount + 1), .amountTooLarge),
             (permission(1, .every(.bank), unasked: Limits.maximumAmount + 1), .amountTooLarge),
-            (permission(1, .every(.bank), cap: Limits.maximumParticipantLimit + 1), .amountTooLarge),
+            (permission(1, .every(.bank), cap: Limits.maximumNetDebitCap + 1), .amountTooLarge),
             (.calendar(CalendarOverrides(openedThrough: BusinessDay(60_000))), .dayOutOfReach),
             (.calendar(CalendarOverrides(heldFrom: BusinessDay(60_000))), .dayOutOfReach),
             (.merchant(merchant(0)), .invalidMerchant), (.merchant(merchant(5, name: "")), .invalidMerchant),
