@@ -81,7 +81,7 @@ public struct Authority: Hashable, Sendable {
     /// Whether this holder may learn what became of a record: if it may see the id, or as the creditor.
     public func maySee(_ record: Instruction) -> Bool {
         #if SUANPAN_MUTATIONS
-            if Mutation.active == .tellStrangers { return true }
+            if Mutation.active == .leakOutcomes { return true }
         #endif
         return maySee(record.id) || mayInstruct(record.creditor)
     }

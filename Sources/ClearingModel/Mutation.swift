@@ -25,7 +25,7 @@
         /// Ledger time follows a wall clock that jumped.
         case followClockLeaps
         /// A subscriber that catches up hears of records that only repeated a payment.
-        case tellRepeats
+        case notifyDuplicates
         /// A bank's yes is accepted after the deadline.
         case acceptLate
         /// A checkpoint may have two outcomes of a payment that asked a bank: `reserved`, and the final one. A restored
@@ -47,7 +47,7 @@
         /// A yes is accepted although a party was suspended or the permission blocked. The audit's model agrees.
         case acceptBlocked
         /// The reply to an answer has the outcome of the stored record, whoever has sent the answer.
-        case tellStrangers
+        case leakOutcomes
         /// A permission does not bound what its holder keeps reserved.
         case reserveWithoutCap
         /// A change that replaces a participant ends its default.

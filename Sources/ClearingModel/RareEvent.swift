@@ -78,19 +78,19 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// Nobody answered a question in time, so the shard ended the payment.
     case reservationExpired
     /// An answer came after the deadline, and the shard had not ended the payment yet.
-    case answeredTooLate
+    case lateResponse
     /// A payment was rejected because the asked party had left a question unanswered.
     case partyOffline
     /// The instructing participant cancelled a payment that waited for an answer.
     case cancelledWhileReserved
     /// An answer did not fit the payment that waits, for example because it names another amount.
-    case answerConflicts
+    case conflictingResponse
     /// The debtor or an operator cancelled a payment that waited for the creditor's side.
     case cancelledByDebtor
     /// A yes came in time, but a party was suspended or the permission blocked before.
-    case yesWithoutRights
+    case approvedWhileBlocked
     /// Somebody answered a payment of which it is no party.
-    case strangerAnswered
+    case thirdPartyResponse
     // Windows
     /// A window could not be cut off, because too many wait for their settlement.
     case settlementBacklog

@@ -86,7 +86,7 @@ final class Comparison {
             decision.ledgerTime = original.ledgerTime
             decision.window = original.window
         } else {
-            RareEvent.strangerAnswered.happened()
+            RareEvent.thirdPartyResponse.happened()
             let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved
             decision.statusCode = SubmitStatus.decided.rawValue
             (decision.outcomeCode, decision.index) = (outcome.rawValue, entry.rawValue)

@@ -214,7 +214,7 @@ extension Subscriptions {
     /// or its day was not open.
     private func isTold(_ ordinal: Ordinal, _ hit: IndexHit) -> Bool {
         #if SUANPAN_MUTATIONS
-            if Mutation.active == .tellRepeats { return true }
+            if Mutation.active == .notifyDuplicates { return true }
         #endif
         return hit.ordinal == ordinal
     }

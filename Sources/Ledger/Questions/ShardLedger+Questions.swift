@@ -204,7 +204,7 @@ extension Reservation {
         var permission = -1
         let outcome = context.checkRights(
             debtor: debtor, creditor: creditor, instructing: instructing, kind: record.kindCode, &permission)
-        if outcome != .accepted { RareEvent.yesWithoutRights.happened() }
+        if outcome != .accepted { RareEvent.approvedWhileBlocked.happened() }
         #if SUANPAN_MUTATIONS
             if Mutation.active == .acceptBlocked { return .accepted }
         #endif
@@ -221,7 +221,7 @@ extension Reservation {
             return isLate ? timeout : .voided
         case .accept, .cancel, .reject, .expire:
             guard record.hasSameBody(as: self.record) else {
-                RareEvent.answerConflicts.happened()
+                RareEvent.conflictingResponse.happened()
                 return nil
             }
             #if SUANPAN_MUTATIONS
@@ -232,7 +232,7 @@ extension Reservation {
                 RareEvent.cancelledByDebtor.happened()
                 return isLate ? timeout : .voided
             }
-            if isLate { RareEvent.answeredTooLate.happened() }
+            if isLate { RareEvent.lateResponse.happened() }
             return isLate ? timeout : record.act == .accept ? .accepted : record.reason
         default: return nil
         }
