@@ -10,7 +10,7 @@ struct AuthorisationTests {
     /// A cluster with daily caps, low limits and an indirect participant, and the banks that answer its questions.
     private func world(seed: UInt64, rounds: Int) -> (AuditedCluster, Banks) {
         let cluster = AuditedCluster(seed: seed, participants: 40, rounds: 0)
-        for bank in 20..<30 { cluster.people[bank].limit = 300_000 }
+        for bank in 20..<30 { cluster.people[bank].netDebitCap = 300_000 }
         cluster.people.append(sponsored(1, by: cluster.people[25].id.rawValue, netDebitCap: 200_000))
         cluster.commitDirectory(cluster.people[20...].map { .participant($0) })
         cluster.commitDirectory(

@@ -231,10 +231,10 @@ struct InvalidTests {
     @Test func aLimitThatTheDirectoryNeverSet() {
         let cluster = cluster()
         var one = cluster.population.participants[20]
-        one.limit += 1
+        one.netDebitCap += 1
         cluster.commitDirectory([.participant(one)])
         var page = cluster.directoryLedger.update(after: cluster.ledger(1).directoryCursor, maxBytes: 10_000)!
-        page.participants[0].record.limit += 5
+        page.participants[0].record.netDebitCap += 5
         cluster.forge(1) { $0.add(page) }
         expectInvalid(cluster.audit(), "the directory page", "is not what the directory decided")
     }
@@ -263,7 +263,7 @@ struct InvalidTests {
     @Test func aChangeThatWasLeftOut() {
         let cluster = cluster()
         var one = cluster.population.participants[20]
-        one.limit += 1
+        one.netDebitCap += 1
         cluster.commitDirectory([.participant(one)])
         var page = cluster.directoryLedger.update(after: cluster.ledger(1).directoryCursor, maxBytes: 10_000)!
         page.participants = []

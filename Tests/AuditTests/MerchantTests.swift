@@ -9,7 +9,7 @@ struct MerchantTests {
     private func change(_ cluster: AuditedCluster) {
         var person = cluster.population.participants[20]
         for shop in [merchant(7), merchant(8, name: ""), merchant(9, of: 99_999), merchant(7, status: .suspended)] {
-            person.limit += 1
+            person.netDebitCap += 1
             cluster.commitDirectory([.participant(person), .merchant(shop)])
             for shard in 1...cluster.shardCount { cluster.sendDirectory(shard) }
         }

@@ -30,12 +30,12 @@ struct LedgerRuleTests {
             case 0:
                 // Small limits, other states, an indirect participant and its sponsor.
                 let at = Int(random.below(UInt64(people.count)))
-                people[at].limit = random.below(200_000)
+                people[at].netDebitCap = random.below(200_000)
                 people[at].status = ParticipantStatus(rawValue: UInt8(1 + random.below(5)))!
                 if random.below(2) == 0 { people[at].status = .active }
                 // Its sponsor may owe little, so that the two together reach a limit.
                 let sponsor = 20 + Int(random.below(10))
-                people[sponsor].limit = 100_000
+                people[sponsor].netDebitCap = 100_000
                 people[sponsor].status = .active
                 let indirect = sponsored(1 + UInt32(turn), by: people[sponsor].id.rawValue, netDebitCap: 500_000)
                 cluster.commitDirectory([.participant(people[sponsor])])

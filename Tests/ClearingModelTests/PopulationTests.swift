@@ -47,8 +47,8 @@ struct PopulationTests {
     @Test("limits last")
     func limits() {
         for participant in Population.generate().participants where participant.kind != .settlementAgent {
-            #expect(participant.limit >= 10 * Limits.maximumAmount)
-            #expect(participant.limit <= Limits.maximumNetDebitCap)
+            #expect(participant.netDebitCap >= 10 * Limits.maximumAmount)
+            #expect(participant.netDebitCap <= Limits.maximumNetDebitCap)
         }
     }
 }

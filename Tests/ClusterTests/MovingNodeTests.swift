@@ -182,7 +182,7 @@ extension LocalCluster {
     /// Adds the generated participants. For nodes on this machine, `cluster up` does it.
     fileprivate func importGenerated(count: Int) throws {
         let population = Population.generate(count: count)
-        let participants = population.participants.map { "\($0.id),\($0.kind),\($0.currency),\($0.limit)\n" }
+        let participants = population.participants.map { "\($0.id),\($0.kind),\($0.currency),\($0.netDebitCap)\n" }
         let permissions = population.permissions.map {
             "\($0.instructing),every bank,payments,\($0.maximumAmount),\($0.maximumAmount)\n"
         }

@@ -30,7 +30,7 @@ struct SimulatedOperator {
         random = SeededRandom(seed: seed)
         for number in 1...UInt32(parameters.participants) {
             var participant = usual(number)
-            if random.below(100) < parameters.poorParticipants { netDebitCap(&participant, to: 200_000) }
+            if random.below(100) < parameters.poorParticipants { lowerCap(&participant, to: 200_000) }
             changes.append(.participant(participant))
         }
         if parameters.hasSettlement {
@@ -105,7 +105,7 @@ struct SimulatedOperator {
         if random.oneIn(8) { return merchant() }
         var participant = anyone()
         switch random.below(4) {
-        case 0: netDebitCap(&participant, to: 1_000_000)
+        case 0: lowerCap(&participant, to: 1_000_000)
         case 1: participant.status = random.pick([.suspended, .sendSuspended, .closing])
         default: break
         }
@@ -133,7 +133,7 @@ struct SimulatedOperator {
     }
 
     /// Gives a participant a random limit, unless it may owe nothing.
-    private mutating func netDebitCap(_ participant: inout Participant, to most: UInt64) {
+    private mutating func lowerCap(_ participant: inout Participant, to most: UInt64) {
         let netDebitCap = random.within(0...most)
         if !parameters.isPrefunded { participant.netDebitCap = netDebitCap }
     }

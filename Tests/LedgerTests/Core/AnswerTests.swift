@@ -18,9 +18,9 @@ struct AnswerTests {
             question.asking(3), question.asking(timeout: 0), question.asking(timeout: 6_001),
             payment(1, 2, 300, sequence: 1).accepting,
         ]
-        for fault in errors {
+        for error in errors {
             let driver = ReservationTests.driver()
-            #expect(driver.decide(fault).outcome == .unsupported)
+            #expect(driver.decide(error).outcome == .unsupported)
             driver.expectKnown(question, .unsupported)
         }
         #expect(driver.decide(question.asking(timeout: 6_000)).outcome == .reserved)
