@@ -13,53 +13,53 @@ extension Engine {
 
     /// Why this node's replica of a shard does not count: the others cannot rely on it for their majority. `nil` = it
     /// counts, or this node has no replica of the shard.
-    public func out(_ shard: ShardID) -> NodeStatus.Out? {
+    public func out(_ shard: ShardID) -> NodeStatus.NotVoting? {
         guard let group = groups[shard] else { return nil }
         let fence = group.raft.fence
         let anew = Self.newDisk(for: me.node)
         if group.raft.halted != nil {
-            return NodeStatus.Out(NodeStatus.Out.contradiction, do: "suanpan audit; then \(anew)")
+            return NodeStatus.NotVoting(NodeStatus.NotVoting.contradiction, do: "suanpan audit; then \(anew)")
         }
         if fence.contains(.quarantined) {
-            return NodeStatus.Out("its disk has lost entries that it had confirmed", do: anew)
+            return NodeStatus.NotVoting("its disk has lost entries that it had confirmed", do: anew)
         }
         if peers.count(where: \.hasOtherTopology) * 2 > peers.count {
-            return NodeStatus.Out(
+            return NodeStatus.NotVoting(
                 "most nodes have another topology; its log names the key", do: "correct topology.yaml; then \(anew)")
         }
         let awaited = group.raft.awaitedForBeginning
         if !awaited.isEmpty {
             let nodes = Set(awaited.map(\.node)).sorted().map(\.description).joined(separator: ", ")
-            return NodeStatus.Out(
+            return NodeStatus.NotVoting(
                 "its disk is new, and the shard begins only with node \(nodes)",
                 do: "start it; if there was data, and its disks are lost: suanpan cluster recover")
         }
         if !group.raft.membership.contains(me) {
-            return NodeStatus.Out(
+            return NodeStatus.NotVoting(
                 "its disk is new, and no leader has taken it in",
                 do: "suanpan cluster rejoin \(me.node) --incarnation \(me.incarnation)")
         }
         if group.lacksState {
-            return NodeStatus.Out("its checkpoints are damaged", do: "wait until the leader has sent its state")
+            return NodeStatus.NotVoting("its checkpoints are damaged", do: "wait until the leader has sent its state")
         }
         let damaged = damagedEntries(group)
         if damaged > 0 {
-            return NodeStatus.Out(
+            return NodeStatus.NotVoting(
                 "\(damaged) entries of its log are damaged", do: "wait until other nodes have sent them")
         }
         if group.part == .learner {
-            return NodeStatus.Out("it is new, and still copies the log", do: "wait until it has all entries")
+            return NodeStatus.NotVoting("it is new, and still copies the log", do: "wait until it has all entries")
         }
-        if isDiskFull { return NodeStatus.Out("its disk is full", do: "free space on node \(me.node)", stores: true) }
+        if isDiskFull { return NodeStatus.NotVoting("its disk is full", do: "free space on node \(me.node)", stores: true) }
         if group.stuckSince != nil {
-            return NodeStatus.Out("it cannot read its log back", do: "check the disk of node \(me.node)", stores: true)
+            return NodeStatus.NotVoting("it cannot read its log back", do: "check the disk of node \(me.node)", stores: true)
         }
         // `leaderlessSince` is up to a second old: the shard may have a leader since then.
         if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionWait {
-            return NodeStatus.Out("it hears no leader", do: "start the other nodes, or mend the network")
+            return NodeStatus.NotVoting("it hears no leader", do: "start the other nodes, or mend the network")
         }
         if fence.contains(.noVote) {
-            return NodeStatus.Out("the end of its log may be lost", do: "wait until a leader has compared it")
+            return NodeStatus.NotVoting("the end of its log may be lost", do: "wait until a leader has compared it")
         }
         return nil
     }

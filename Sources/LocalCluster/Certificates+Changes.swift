@@ -46,12 +46,12 @@ extension Certificates {
     }
 
     /// Why the other nodes refuse a node's certificate, and the command that makes a new one. `nil` = they accept it.
-    func fault(of node: NodeID) -> NodeStatus.Out? {
+    func fault(of node: NodeID) -> NodeStatus.NotVoting? {
         let name = Self.name(of: node)
         guard let trust = try? Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()),
             let stored = try? trust.look(at: FileStore.bytes(certificate(name))), stored.standing != .valid
         else { return nil }
-        return NodeStatus.Out(
+        return NodeStatus.NotVoting(
             "its certificate is \(stored.standing.rawValue)", do: "suanpan cluster certificates --renew \(name)")
     }
 

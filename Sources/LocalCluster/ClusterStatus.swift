@@ -25,7 +25,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var admin: String
         /// The shards in which this node does not count, and why. Empty for a node that does not answer: it counts in
         /// no shard.
-        public var out: [Out]
+        public var out: [NotVoting]
         /// Payments that this node has accepted since it started. `nil` for a node that does not answer.
         @OrNull public var accepted: UInt64?
         /// How many entries the node's slowest replica lacks, as the leaders know it; `nil` = some leader does not know
@@ -34,19 +34,19 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         @OrNull public var freeBytes: UInt64?
         /// Why a stopped node cannot start with what is on its disk, and the command that brings it back. `nil` = it
         /// can start.
-        @OrNull public var disk: NodeStatus.Out?
+        @OrNull public var disk: NodeStatus.NotVoting?
         /// What faults for tests have done; `nil` if the node takes none.
         public var faults: NodeFaultReport?
         /// `nil` for a node that does not answer.
         public var speed: NodeStatus.Speed?
         /// Why the other nodes refuse this node's certificate, and the command that makes a new one. `nil` = they
         /// accept it, or the node counts in all its shards.
-        public var certificate: NodeStatus.Out?
+        public var certificate: NodeStatus.NotVoting?
     }
 
-    public struct Out: Codable, Hashable, Sendable {
+    public struct NotVoting: Codable, Hashable, Sendable {
         public var shard: UInt16
-        public var reason: NodeStatus.Out
+        public var reason: NodeStatus.NotVoting
     }
 
     public struct Group: Codable, Hashable, Sendable {
@@ -141,7 +141,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
             return Node(
                 id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.admin)",
-                out: report?.shards.compactMap { shard in shard.out.map { Out(shard: shard.id, reason: $0) } } ?? [],
+                out: report?.shards.compactMap { shard in shard.out.map { NotVoting(shard: shard.id, reason: $0) } } ?? [],
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
                 speed: report?.speed)
         }

@@ -39,7 +39,7 @@ extension Workspace {
     }
 
     /// Why a node cannot start with what is on its disk, and the command that brings it back. `nil` = it can start.
-    private func diskFault(of node: ClusterState.Node) -> NodeStatus.Out? {
+    private func diskFault(of node: ClusterState.Node) -> NodeStatus.NotVoting? {
         if node.rejoin == nil, hasIdentity(node.nodeID) { return nil }
         let isReturning = isReturning(node)
         let why =
@@ -51,7 +51,7 @@ extension Workspace {
                 "its disk was lost"
             }
         let wipe = isReturning || !hasData(node.nodeID) ? "" : " --wipe"
-        return NodeStatus.Out(why, do: "suanpan cluster rejoin \(node.id)\(wipe)")
+        return NodeStatus.NotVoting(why, do: "suanpan cluster rejoin \(node.id)\(wipe)")
     }
 
     /// Whether `cluster rejoin` was interrupted after it had given up the old data. The same command continues.

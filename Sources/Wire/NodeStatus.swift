@@ -20,7 +20,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         /// The replicas of the group. Only the leader knows `match` for the other replicas.
         public var replicas: [Replica]
         /// Set if this replica does not count: the others cannot rely on it for their majority.
-        public var out: Out?
+        public var out: NotVoting?
         /// `nil` for the directory.
         public var windows: Windows?
         /// For a leader: how long the shard stood still when this node became its leader. It counts from the last
@@ -96,7 +96,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     }
 
     /// Why a replica does not count, and what to do about it. A command in `advice` ends at a semicolon, or at the end.
-    public struct Out: Codable, Hashable, Sendable {
+    public struct NotVoting: Codable, Hashable, Sendable {
         /// The reason of a replica whose books may be wrong.
         public static let contradiction = "its log contradicts what was committed"
 

@@ -4,9 +4,9 @@ import Wire
 
 /// What `cluster status --json` prints.
 struct ClusterStatus: Decodable {
-    struct Out: Decodable {
+    struct NotVoting: Decodable {
         var shard: Int
-        var reason: NodeStatus.Out
+        var reason: NodeStatus.NotVoting
     }
 
     struct Node: Decodable {
@@ -17,7 +17,7 @@ struct ClusterStatus: Decodable {
         var dataCentre: String
         var address: String
         var admin: String
-        var out: [Out]
+        var out: [NotVoting]
         var accepted: Int?
 
         /// Whether its process is awake, but has not answered.

@@ -181,8 +181,8 @@ struct PageTests {
         look.status.stoppedCredits = ["credits from shard 1 to shard 2"]
         #expect(sections(look)["health"]?.contains("perhaps") == true)
         look.status.stoppedCredits = nil
-        let wrong = #"{"shard":1,"reason":{"why":"\#(NodeStatus.Out.contradiction)","advice":"","stores":false}}"#
-        look.status.nodes[2].out = [try JSONDecoder().decode(ClusterStatus.Out.self, from: Data(wrong.utf8))]
+        let wrong = #"{"shard":1,"reason":{"why":"\#(NodeStatus.NotVoting.contradiction)","advice":"","stores":false}}"#
+        look.status.nodes[2].out = [try JSONDecoder().decode(ClusterStatus.NotVoting.self, from: Data(wrong.utf8))]
         #expect(sections(look)["health"]?.contains("other books than the majority: node 3") == true)
         look.status.nodes[2].out = []
         for place in look.status.nodes.indices { look.status.nodes[place].accepted = nil }

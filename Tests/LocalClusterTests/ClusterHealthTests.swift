@@ -56,7 +56,7 @@ struct ClusterHealthTests {
         var status = try ClusterStatus.sample()
         for node in [2, 3] {
             status.stop(node)
-            status.nodes[node - 1].disk = NodeStatus.Out("its disk was lost", do: "suanpan cluster rejoin \(node)")
+            status.nodes[node - 1].disk = NodeStatus.NotVoting("its disk was lost", do: "suanpan cluster rejoin \(node)")
         }
         let rejoin = """
             degraded: node 2 is stopped, and its disk was lost: suanpan cluster rejoin 2
@@ -81,7 +81,7 @@ struct ClusterHealthTests {
         status.stop(3)
         try status.putOut(2, of: [1], why: "it hears no leader", advice: "start the other nodes")
         for node in [2, 3] {
-            status.nodes[node - 1].certificate = NodeStatus.Out(
+            status.nodes[node - 1].certificate = NodeStatus.NotVoting(
                 "its certificate is revoked", do: "suanpan cluster certificates --renew node-\(node)")
         }
         let text = """
