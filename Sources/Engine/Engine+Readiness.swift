@@ -7,7 +7,7 @@ extension Engine {
         guard isRunning else { return ["recovering or stopping"] }
         let replicas = groups.all.compactMap { group -> String? in
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
-            if let out = out(group.shard) { return "\(name): \(out.why); do: \(out.advice)" }
+            if let notVoting = notVoting(group.shard) { return "\(name): \(notVoting.why); do: \(notVoting.advice)" }
             if group.catchUp.isLevel(now: now) { return nil }
             return "\(name): \(group.raft.leaderIsLive ? "it still catches up" : "it hears no leader yet"); do: wait"
         }

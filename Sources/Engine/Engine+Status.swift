@@ -13,7 +13,7 @@ extension Engine {
 
     /// Why this node's replica of a shard does not count: the others cannot rely on it for their majority. `nil` = it
     /// counts, or this node has no replica of the shard.
-    public func out(_ shard: ShardID) -> NodeStatus.NotVoting? {
+    public func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
         guard let group = groups[shard] else { return nil }
         let fence = group.raft.fence
         let anew = Self.newDisk(for: me.node)

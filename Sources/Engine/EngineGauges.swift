@@ -24,7 +24,7 @@ public struct GroupGauges: Sendable {
     public var missingEntries = 0
     /// Number of entries in this node's log that cannot be read. The node fetches them from a peer.
     public var damagedEntries = 0
-    /// True if this replica does not count (`Engine.out`).
+    /// True if this replica does not count (`Engine.notVoting`).
     public var isNotVoting = false
     /// See `Engine.blockers`.
     public var blockers: [Blocker] = []
@@ -65,7 +65,7 @@ extension Engine {
             var gauges = GroupGauges(
                 shard: group.shard, isLeader: group.isLeader, term: group.raft.term, commit: group.commit,
                 applied: group.applied, lag: group.raft.followerStatus.map(\.lag).max() ?? 0,
-                damagedEntries: damagedEntries(group), isNotVoting: out(group.shard) != nil)
+                damagedEntries: damagedEntries(group), isNotVoting: notVoting(group.shard) != nil)
             gauges.blockers = blockers(of: group.shard)
             gauges.ledgerAheadMicros = ledgerAheadMicros(of: group)
             gauges.tableFills = group.ledger.tableFills

@@ -51,7 +51,7 @@ extension Workspace {
 extension ClusterStatus {
     /// The shards in which a node has a replica that does not count.
     private func lost(_ node: Node) -> [UInt16] {
-        if node.state == .running { return node.out.map(\.shard) }
+        if node.state == .running { return node.notVoting.map(\.shard) }
         return groups.filter { $0.replicas.contains(node.id) }.map(\.id)
     }
 
@@ -98,7 +98,7 @@ extension ClusterStatus {
         reasons += diskReasons
         reasons += dayReasons
         reasons += outReasons
-        reasons += line(("still catches up", "still catch up")) { $0.out.isEmpty && isBehind($0) }
+        reasons += line(("still catches up", "still catch up")) { $0.notVoting.isEmpty && isBehind($0) }
         reasons += creditReasons
         reasons += blockerReasons
         let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }
@@ -176,7 +176,7 @@ extension ClusterStatus {
 
     /// Two lines for each reason why replicas of running nodes do not count: where, and what to do.
     private var outReasons: [String] {
-        let outs = accepted.flatMap { node in node.out.map { (node: node.id, shard: $0.shard, reason: $0.reason) } }
+        let outs = accepted.flatMap { node in node.notVoting.map { (node: node.id, shard: $0.shard, reason: $0.reason) } }
         let same = Dictionary(grouping: outs) { $0.reason }.values
             .sorted { ($0[0].node, $0[0].shard) < ($1[0].node, $1[0].shard) }
         return same.flatMap { outs -> [String] in
@@ -214,7 +214,7 @@ extension ClusterStatus {
         let counting = nodes.filter { node in
             guard group.replicas.contains(node.id) else { return false }
             return !lost(node).contains(group.id)
-                || node.out.contains { $0.shard == group.id && $0.reason.stores }
+                || node.notVoting.contains { $0.shard == group.id && $0.reason.stores }
         }.map(\.id)
         return counting.filter { leader in counting.count { reaches(leader, $0) } > group.replicas.count / 2 }
     }

@@ -27,7 +27,7 @@ public struct ClusterScreen {
     private static func nodes(_ status: ClusterStatus, rates: [UInt32: UInt64]) -> [String] {
         var nodes = status.nodes
         if nodes.count > nodeRows {
-            let isFine = { (node: ClusterStatus.Node) in node.state == .running && node.out.isEmpty }
+            let isFine = { (node: ClusterStatus.Node) in node.state == .running && node.notVoting.isEmpty }
             nodes = Array((nodes.filter { !isFine($0) } + nodes.filter(isFine)).prefix(nodeRows))
         }
         func text(_ number: UInt64?) -> String { number.map { "\($0)" } ?? "-" }

@@ -25,7 +25,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var admin: String
         /// The shards in which this node does not count, and why. Empty for a node that does not answer: it counts in
         /// no shard.
-        public var out: [NotVoting]
+        public var notVoting: [NotVoting]
         /// Payments that this node has accepted since it started. `nil` for a node that does not answer.
         @OrNull public var accepted: UInt64?
         /// How many entries the node's slowest replica lacks, as the leaders know it; `nil` = some leader does not know
@@ -141,7 +141,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
             return Node(
                 id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.admin)",
-                out: report?.shards.compactMap { shard in shard.out.map { NotVoting(shard: shard.id, reason: $0) } } ?? [],
+                notVoting: report?.shards.compactMap { shard in shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) } } ?? [],
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
                 speed: report?.speed)
         }

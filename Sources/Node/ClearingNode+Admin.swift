@@ -42,7 +42,7 @@ extension ClearingNode {
         status.damagedRecords = engine.metrics.damagedRecords
         for place in status.shards.indices {
             let shard = ShardID(status.shards[place].id)
-            status.shards[place].out = engine.out(shard)
+            status.shards[place].notVoting = engine.notVoting(shard)
             status.shards[place].windows = engine.windowStatus(of: shard)
             status.shards[place].pauseMs = engine.pause(of: shard)?.milliseconds
             let blockers = engine.blockers(of: shard)

@@ -20,7 +20,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         /// The replicas of the group. Only the leader knows `match` for the other replicas.
         public var replicas: [Replica]
         /// Set if this replica does not count: the others cannot rely on it for their majority.
-        public var out: NotVoting?
+        public var notVoting: NotVoting?
         /// `nil` for the directory.
         public var windows: Windows?
         /// For a leader: how long the shard stood still when this node became its leader. It counts from the last

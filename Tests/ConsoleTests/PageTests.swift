@@ -182,9 +182,9 @@ struct PageTests {
         #expect(sections(look)["health"]?.contains("perhaps") == true)
         look.status.stoppedCredits = nil
         let wrong = #"{"shard":1,"reason":{"why":"\#(NodeStatus.NotVoting.contradiction)","advice":"","stores":false}}"#
-        look.status.nodes[2].out = [try JSONDecoder().decode(ClusterStatus.NotVoting.self, from: Data(wrong.utf8))]
+        look.status.nodes[2].notVoting = [try JSONDecoder().decode(ClusterStatus.NotVoting.self, from: Data(wrong.utf8))]
         #expect(sections(look)["health"]?.contains("other books than the majority: node 3") == true)
-        look.status.nodes[2].out = []
+        look.status.nodes[2].notVoting = []
         for place in look.status.nodes.indices { look.status.nodes[place].accepted = nil }
         #expect(sections(look)["health"]?.contains("no node answers") == true)
     }

@@ -144,11 +144,11 @@ struct FaultTests {
         cluster.run(milliseconds: 60_000)
         #expect(told() == [report, report])
         #expect(!machine.has(.leadersAreBack))
-        #expect(machine.engine?.out(ShardID(1))?.why == "it hears no leader")
+        #expect(machine.engine?.notVoting(ShardID(1))?.why == "it hears no leader")
         cluster.start(NodeID(2))
         try cluster.require(cluster.leader(of: ShardID(1)) != nil, within: 10_000)
         let leader = try #require(cluster.leader(of: ShardID(1)))
-        #expect(cluster.machine(leader).engine?.out(ShardID(1)) == nil, "a leader never says that there is none")
+        #expect(cluster.machine(leader).engine?.notVoting(ShardID(1)) == nil, "a leader never says that there is none")
         cluster.expect(machine.has(.leadersAreBack), within: 10_000)
     }
 

@@ -35,7 +35,7 @@ struct TopologyDigestTests {
         cluster.run(milliseconds: 200)
         for machine in cluster.machines {
             #expect(!machine.log.contains { $0.kind == .peerConnected && machine.node == misled })
-            let blamesItself = machine.engine?.out(.directory)?.why.contains("another topology") == true
+            let blamesItself = machine.engine?.notVoting(.directory)?.why.contains("another topology") == true
             #expect(blamesItself == (machine.node == misled))
             let texts = machine.log.flatMap { $0.fields.map(\.value) }
             #expect(texts.contains { $0.contains("node 2") && $0.contains("'\(key)'") }, "\(texts)")

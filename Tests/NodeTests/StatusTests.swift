@@ -18,7 +18,7 @@ struct StatusTests {
                 replicas: []),
         ]
         var status = NodeStatus(cluster: ClusterID(high: 1, low: 2), replica: replica, groups: groups)
-        status.shards[0].out = .init("its disk is full", do: "free space on node 2")
+        status.shards[0].notVoting = .init("its disk is full", do: "free space on node 2")
         status.shards[0].windows = .init(
             WindowState(open: WindowID(5), settled: WindowID(1)), closed: WindowID(3), waitsFor: [ShardID(2)],
             halted: [.init(from: ShardID(2), to: ShardID(1), why: "from batch 7 on (mismatch)")])

@@ -140,7 +140,7 @@ struct ClusterMap {
         if !faults.disk.isClear { return "bad disk" }
         if faults.areClientsCut { return "no clients" }
         if faults.clockMilliseconds != 0 { return "wrong clock" }
-        if !node.out.isEmpty { return "\(node.out.count) \(node.out.count == 1 ? "replica" : "replicas") out" }
+        if !node.notVoting.isEmpty { return "\(node.notVoting.count) \(node.notVoting.count == 1 ? "replica" : "replicas") out" }
         return look.status.isBehind(node) ? "catches up" : nil
     }
 

@@ -48,7 +48,7 @@ struct HealthPanel {
         if status.stoppedCredits != nil {
             signs.append("credits between shards have stopped, so some creditors lack money")
         }
-        let wrong = status.nodes.filter { node in node.out.contains { $0.reason.why == NodeStatus.NotVoting.contradiction } }
+        let wrong = status.nodes.filter { node in node.notVoting.contains { $0.reason.why == NodeStatus.NotVoting.contradiction } }
         if !wrong.isEmpty { signs.append("other books than the majority: \(wrong.map { NodeID($0.id) }.named)") }
         if !signs.isEmpty { return gauge(question, "perhaps", .bad, signs + [audit]) }
         if status.nodes.allSatisfy({ $0.accepted == nil }) {

@@ -37,8 +37,8 @@ struct ShardTable {
     private static func cell(_ node: ClusterStatus.Node, _ group: ClusterStatus.Group) -> Cell? {
         guard group.replicas.contains(node.id) else { return nil }
         guard node.state == .running else { return Cell(look: "away", word: node.state.rawValue, isFine: false) }
-        if let out = node.out.first(where: { $0.shard == group.id }) {
-            return Cell(look: "out", word: "does not count, because \(out.reason.why)", isFine: false)
+        if let notVoting = node.notVoting.first(where: { $0.shard == group.id }) {
+            return Cell(look: "out", word: "does not count, because \(notVoting.reason.why)", isFine: false)
         }
         let part = group.leader == node.id ? "leads" : "follows"
         return Cell(look: part, word: part, isFine: true)

@@ -7,7 +7,7 @@ extension ClusterStatus {
         let meant = self.nodes.filter { nodes.contains($0.id) }
         let shards = groups.filter { group in group.replicas.contains { nodes.contains($0) } }
         return shards.allSatisfy { $0.leader != nil }
-            && meant.allSatisfy { $0.state == .running && $0.out.isEmpty && !isBehind($0) }
+            && meant.allSatisfy { $0.state == .running && $0.notVoting.isEmpty && !isBehind($0) }
     }
 
     /// Names the shards that clear payments now, and would not during this fault. `nil` = there are none.
