@@ -21,7 +21,7 @@ struct HistoryTests {
             }
             let json = """
                 {"nodes":[{"id":1,"pid":4001,"state":"running","city":"Beijing","dataCentre":"Beijing-A","address":"",
-                "admin":"","out":[],"accepted":1000000,"lag":0,"freeBytes":1,"disk":null}],
+                "admin":"","notVoting":[],"accepted":1000000,"lag":0,"freeBytes":1,"disk":null}],
                 "directory":\(groups[0]),"shards":[\(groups[1]),\(groups[2])]}
                 """
             status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.utf8))

@@ -21,7 +21,7 @@ struct PageTests {
             let times = #"{"limits":[],"counts":[]}"#
             return """
                 {"id":\(id),"pid":1,"state":"running","city":"\(city)","dataCentre":"\(city)-\((id - 1) / 3 % 2)",
-                "address":"","admin":"","out":[],"accepted":\(accepted),"lag":0,"freeBytes":0,"disk":null,
+                "address":"","admin":"","notVoting":[],"accepted":\(accepted),"lag":0,"freeBytes":0,"disk":null,
                 "speed":{"commits":\(times),"syncs":\(times),"queued":0,"links":[\(links.joined(separator: ","))]}}
                 """
         }

@@ -34,7 +34,7 @@ final class ScriptedCluster: ConsoleSource {
         let nodes = (1...3).map { id in
             """
             {"id":\(id),"pid":1,"state":"running","city":"Beijing","dataCentre":"Beijing-A","address":"","admin":"",
-            "out":[],"accepted":0,"lag":0,"freeBytes":0,"disk":null}
+            "notVoting":[],"accepted":0,"lag":0,"freeBytes":0,"disk":null}
             """
         }
         let groups = (0...2).map { id in

@@ -10,7 +10,7 @@ extension ClusterStatus {
             let city = cities[(id - 1) % 3]
             return """
                 {"id":\(id),"pid":\(4_000 + id),"state":"running","city":"\(city)","dataCentre":"\(city)-A",
-                "address":"","admin":"http://127.0.0.1:\(7_410 + id)","out":[],"accepted":0,"lag":0,
+                "address":"","admin":"http://127.0.0.1:\(7_410 + id)","notVoting":[],"accepted":0,"lag":0,
                 "freeBytes":\(100 << 30),"disk":null}
                 """
         }
