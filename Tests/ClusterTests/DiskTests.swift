@@ -118,7 +118,7 @@ extension RealProcesses {
     private func awaitRepair(of node: Int, in cluster: LocalCluster) throws {
         try eventually("node \(node) to be repaired") {
             let entry = try cluster.node(node)
-            return entry.state == "running" && entry.out.isEmpty
+            return entry.state == "running" && entry.notVoting.isEmpty
         }
     }
 

@@ -17,7 +17,7 @@ struct ClusterStatus: Decodable {
         var dataCentre: String
         var address: String
         var admin: String
-        var out: [NotVoting]
+        var notVoting: [NotVoting]
         var accepted: Int?
 
         /// Whether its process is awake, but has not answered.
