@@ -56,7 +56,7 @@ extension ClusterStatus {
     }
 
     /// Whether a node counts in all its shards, and has caught up with them.
-    func counts(_ node: Node) -> Bool { lost(node).isEmpty && !isBehind(node) }
+    func isInSync(_ node: Node) -> Bool { lost(node).isEmpty && !isBehind(node) }
 
     /// The nodes whose certificates the others accept. Only they can follow the advice that is usual for their state.
     private var accepted: [Node] { nodes.filter { $0.certificate == nil } }

@@ -10,7 +10,7 @@ extension Workspace {
         for (place, node) in known.nodes.enumerated() where status.nodes[place].state == .stopped {
             status.nodes[place].disk = diskFault(of: node)
         }
-        for (place, node) in known.nodes.enumerated() where !status.counts(status.nodes[place]) {
+        for (place, node) in known.nodes.enumerated() where !status.isInSync(status.nodes[place]) {
             status.nodes[place].certificate = certificates.fault(of: node.nodeID)
         }
         if let settled = status.settledWindow, let refusal = settlementRefusal(after: settled) {
