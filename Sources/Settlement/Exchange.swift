@@ -16,7 +16,7 @@ public struct Exchange: Sendable {
     }
 
     /// One of the two payments.
-    public struct Side: Sendable {
+    public struct Leg: Sendable {
         /// The last record of the payment.
         public let payment: Instruction
         public let outcome: Outcome
@@ -37,9 +37,9 @@ public struct Exchange: Sendable {
     }
 
     /// `nil` = the provider has not heard of it. That is so if the payer has cancelled it.
-    public internal(set) var price: Side?
+    public internal(set) var sourceLeg: Leg?
     /// `nil` = the provider has not sent it.
-    public internal(set) var delivery: Side?
+    public internal(set) var destinationLeg: Leg?
     /// The next step comes no earlier.
     private(set) var nextStep = WallTime.zero
     /// The time until a step comes again, in microseconds.
@@ -53,14 +53,14 @@ public struct Exchange: Sendable {
 
     /// Who owes whom. `nil` = nobody owes anything.
     public var debt: ExchangeDebt? {
-        price.flatMap { ExchangeDebt(sourceLeg: $0.payment, paid: $0.rest, delivered: delivery?.rest ?? 0) }
+        sourceLeg.flatMap { ExchangeDebt(sourceLeg: $0.payment, paid: $0.rest, delivered: destinationLeg?.rest ?? 0) }
     }
 
     public var state: State {
-        let isDelivered = (delivery?.rest ?? 0) > 0
-        if let debt { return debt.debtor == price?.payment.creditor ? .owed : .unpaid }
-        if isDelivered { return price == nil ? .unpaid : .done }
-        return price?.outcome == .reserved || delivery?.outcome == .reserved ? .reserved : .failed
+        let isDelivered = (destinationLeg?.rest ?? 0) > 0
+        if let debt { return debt.debtor == sourceLeg?.payment.creditor ? .owed : .unpaid }
+        if isDelivered { return sourceLeg == nil ? .unpaid : .done }
+        return sourceLeg?.outcome == .reserved || destinationLeg?.outcome == .reserved ? .reserved : .failed
     }
 
     // MARK: - Steps of the provider
@@ -81,25 +81,25 @@ public struct Exchange: Sendable {
     ///
     /// - Parameter currencies: those of the provider's participants.
     func step(at time: WallTime, _ currencies: [ParticipantID: UInt16]) -> ExchangeBook.Step? {
-        guard let price else {
-            guard let delivery, delivery.isUrgent(at: time) else { return nil }
-            return .send(delivery.payment.rejecting(.debitDeclined))
+        guard let sourceLeg else {
+            guard let destinationLeg, destinationLeg.isUrgent(at: time) else { return nil }
+            return .send(destinationLeg.payment.rejecting(.debitDeclined))
         }
-        guard let delivery else {
-            if price.isUrgent(at: time) { return .send(price.payment.rejecting(.debitDeclined)) }
-            guard price.outcome == .reserved || price.outcome == .accepted, let order = price.payment.order,
+        guard let destinationLeg else {
+            if sourceLeg.isUrgent(at: time) { return .send(sourceLeg.payment.rejecting(.debitDeclined)) }
+            guard sourceLeg.outcome == .reserved || sourceLeg.outcome == .accepted, let order = sourceLeg.payment.order,
                 let currency = currencies[order.provider]
             else { return nil }
-            return price.payment.destinationLeg(in: currency).map { ExchangeBook.Step.send($0) }
+            return sourceLeg.payment.destinationLeg(in: currency).map { ExchangeBook.Step.send($0) }
         }
-        switch (price.outcome, delivery.outcome) {
-        case (.reserved, .reserved), (.reserved, .accepted): return .send(price.payment.accepting)
-        case (.reserved, _): return .send(price.payment.rejecting(.debitDeclined))
-        case (.accepted, .reserved): return .send(delivery.payment.accepting)
-        case (_, .reserved): return .send(delivery.payment.rejecting(.debitDeclined))
+        switch (sourceLeg.outcome, destinationLeg.outcome) {
+        case (.reserved, .reserved), (.reserved, .accepted): return .send(sourceLeg.payment.accepting)
+        case (.reserved, _): return .send(sourceLeg.payment.rejecting(.debitDeclined))
+        case (.accepted, .reserved): return .send(destinationLeg.payment.accepting)
+        case (_, .reserved): return .send(destinationLeg.payment.rejecting(.debitDeclined))
         // If the payee has kept a part, a person must decide what to give back: this program may have sent a refund
         // that is still on its way. Only the refund of everything can be sent twice.
-        default: return delivery.rest == 0 && price.rest > 0 ? .giveBack(price.rest, of: price.payment) : nil
+        default: return destinationLeg.rest == 0 && sourceLeg.rest > 0 ? .giveBack(sourceLeg.rest, of: sourceLeg.payment) : nil
         }
     }
 }

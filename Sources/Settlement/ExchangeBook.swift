@@ -52,7 +52,7 @@ public struct ExchangeBook: Sendable {
             if let step = exchanges[place].step(at: time, currencies) {
                 exchanges[place].tried(at: time)
                 steps.append(step)
-            } else if exchanges[place].delivery?.outcome != .reserved {
+            } else if exchanges[place].destinationLeg?.outcome != .reserved {
                 // Without news, there is never a step.
                 open.remove(place)
             }
@@ -70,9 +70,9 @@ public struct ExchangeBook: Sendable {
             // day may still open. `notReserved` is the reply to an answer if the sender has made the price void.
             guard let outcome = line.decision.outcome, outcome != .dayNotOpen else { continue }
             if let order = payment.order, currencies[payment.creditor] != nil, currencies[order.provider] != nil {
-                hear(line, outcome, of: payment.id, as: \.price)
-            } else if let price = payment.sourceLegID, currencies[payment.id.debtor] != nil {
-                hear(line, outcome, of: price, as: \.delivery)
+                hear(line, outcome, of: payment.id, as: \.sourceLeg)
+            } else if let sourceLeg = payment.sourceLegID, currencies[payment.id.debtor] != nil {
+                hear(line, outcome, of: sourceLeg, as: \.destinationLeg)
             } else if outcome == .reserved, let asked = payment.authoriser, currencies[asked] != nil {
                 // A provider that leaves a question unanswered counts as silent.
                 refusals.append(payment.rejecting(.debitDeclined))
@@ -89,21 +89,21 @@ public struct ExchangeBook: Sendable {
     }
 
     /// - Parameters:
-    ///   - price: the id of the exchange's price.
-    ///   - side: which of its payments the line is about.
+    ///   - sourceLeg: the id of the exchange's price.
+    ///   - leg: which of its payments the line is about.
     private mutating func hear(
-        _ line: FeedLine, _ outcome: Outcome, of price: TransactionID,
-        as side: WritableKeyPath<Exchange, Exchange.Side?>
+        _ line: FeedLine, _ outcome: Outcome, of sourceLeg: TransactionID,
+        as leg: WritableKeyPath<Exchange, Exchange.Leg?>
     ) {
-        let place = places[price] ?? exchanges.count
+        let place = places[sourceLeg] ?? exchanges.count
         if place == exchanges.count { exchanges.append(Exchange()) }
         // A final outcome never changes.
-        if let known = exchanges[place][keyPath: side], known.outcome != .reserved || outcome == .reserved { return }
+        if let known = exchanges[place][keyPath: leg], known.outcome != .reserved || outcome == .reserved { return }
         let id = line.payment.id
-        places[price] = place
+        places[sourceLeg] = place
         places[id] = place
         let sum = refunded[Refunded(payment: id, participant: line.payment.creditor)] ?? 0
-        exchanges[place][keyPath: side] = Exchange.Side(
+        exchanges[place][keyPath: leg] = Exchange.Leg(
             payment: line.payment, outcome: outcome, decidedAt: line.decision.ledgerTime, refunded: sum)
         changed(place)
     }
@@ -116,12 +116,12 @@ public struct ExchangeBook: Sendable {
         refunded[key] = sum
         guard let place = places[original] else { return }
         // The place is known as soon as one of the two payments was heard of. This may be the other one.
-        let sides: [WritableKeyPath<Exchange, Exchange.Side?>] = [\.price, \.delivery]
-        for side in sides {
-            guard let payment = exchanges[place][keyPath: side]?.payment, payment.id == original,
+        let legs: [WritableKeyPath<Exchange, Exchange.Leg?>] = [\.sourceLeg, \.destinationLeg]
+        for leg in legs {
+            guard let payment = exchanges[place][keyPath: leg]?.payment, payment.id == original,
                 payment.creditor == refund.id.debtor
             else { continue }
-            exchanges[place][keyPath: side]?.refunded = sum
+            exchanges[place][keyPath: leg]?.refunded = sum
             changed(place)
         }
     }

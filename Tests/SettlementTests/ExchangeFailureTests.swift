@@ -43,8 +43,8 @@ private struct Trial {
 
     enum Result { case bothArePaid, nobodyIsPaid, onlyOneIsPaid }
 
-    private static let price = ExchangeTests.price()
-    private static let delivery = ExchangeTests.price().destinationLeg(in: 978)!
+    private static let sourceLeg = ExchangeTests.sourceLeg()
+    private static let destinationLeg = ExchangeTests.sourceLeg().destinationLeg(in: 978)!
 
     private var ledger = ModelLedger()
     private var book = ExchangeBook(providers: ExchangeTests.providers)
@@ -54,7 +54,7 @@ private struct Trial {
     private(set) var events: [Event] = []
 
     init() {
-        ledger.decide(Self.price)
+        ledger.decide(Self.sourceLeg)
         book.hear(ledger.told)
     }
 
@@ -80,11 +80,11 @@ private struct Trial {
             guard ledger.hasReservation else { return false }
             ledger.pass(40)
         case .payerCancels:
-            guard ledger.outcome(of: Self.price) == .reserved else { return false }
-            ledger.decide(.queryOrVoid(Self.price.id))
+            guard ledger.outcome(of: Self.sourceLeg) == .reserved else { return false }
+            ledger.decide(.queryOrVoid(Self.sourceLeg.id))
         case .payeeGivesBack:
-            guard ledger.rest(of: Self.delivery) > 0 else { return false }
-            ledger.decide(refund(ledger.rest(of: Self.delivery), of: Self.delivery))
+            guard ledger.rest(of: Self.destinationLeg) > 0 else { return false }
+            ledger.decide(refund(ledger.rest(of: Self.destinationLeg), of: Self.destinationLeg))
         }
         book.hear(ledger.told)
         return true
@@ -110,13 +110,13 @@ private struct Trial {
 
     /// What must never be so, not even for a moment.
     var fault: String? {
-        let isPaid = ledger.outcome(of: Self.price) == .accepted
-        if isPaid, ledger.outcome(of: Self.delivery) == nil { return "no money was reserved for the payee" }
-        if !isPaid, ledger.outcome(of: Self.delivery) == .accepted { return "the provider gets nothing" }
+        let isPaid = ledger.outcome(of: Self.sourceLeg) == .accepted
+        if isPaid, ledger.outcome(of: Self.destinationLeg) == nil { return "no money was reserved for the payee" }
+        if !isPaid, ledger.outcome(of: Self.destinationLeg) == .accepted { return "the provider gets nothing" }
         // As 'suanpan exchange list' does it.
         var list = ExchangeBook(providers: ExchangeTests.providers)
         list.hear(ledger.told)
-        let isEven = (ledger.rest(of: Self.price) > 0) == (ledger.rest(of: Self.delivery) > 0)
+        let isEven = (ledger.rest(of: Self.sourceLeg) > 0) == (ledger.rest(of: Self.destinationLeg) > 0)
         return (list.exchanges.first?.debt == nil) == isEven ? nil : "the list does not say who owes"
     }
 
@@ -129,8 +129,8 @@ private struct Trial {
             trial.ledger.pass(40)
             trial.book.hear(trial.ledger.told)
         }
-        return switch (trial.ledger.rest(of: Self.price), trial.ledger.rest(of: Self.delivery)) {
-        case (Self.price.amount, Self.delivery.amount): .bothArePaid
+        return switch (trial.ledger.rest(of: Self.sourceLeg), trial.ledger.rest(of: Self.destinationLeg)) {
+        case (Self.sourceLeg.amount, Self.destinationLeg.amount): .bothArePaid
         case (0, 0): .nobodyIsPaid
         default: .onlyOneIsPaid
         }

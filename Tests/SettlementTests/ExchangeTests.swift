@@ -11,15 +11,15 @@ struct ExchangeTests {
     ]
 
     /// Bank 17 pays 620.00 yuan, and 33 gets 80.00 euros. The provider has 10 seconds.
-    static func price(_ sequence: UInt64 = 1) -> Instruction {
+    static func sourceLeg(_ sequence: UInt64 = 1) -> Instruction {
         let payer = ParticipantID(17)
         let id = TransactionID(debtor: payer, instructing: payer, day: BusinessDay(20_780), sequence: sequence)
         let order = ExchangeOrder(amount: 8_000, payee: ParticipantID(33), provider: ParticipantID(31))
         return .sourceLeg(id, paying: 62_000, currency: 156, to: ParticipantID(32), for: order, timeout: 100)
     }
 
-    private let price = ExchangeTests.price()
-    private let delivery = ExchangeTests.price().destinationLeg(in: 978)!
+    private let sourceLeg = ExchangeTests.sourceLeg()
+    private let destinationLeg = ExchangeTests.sourceLeg().destinationLeg(in: 978)!
 
     private func refund(_ amount: UInt64, of payment: Instruction, _ sequence: UInt64 = 1) -> Instruction {
         let id = TransactionID(
@@ -28,85 +28,85 @@ struct ExchangeTests {
     }
 
     @Test func aPriceSaysWhatIsDelivered() {
-        #expect(price.error == nil && delivery.error == nil && delivery.accepting.sourceLegID == price.id)
-        #expect(delivery.id.debtor == ParticipantID(31) && delivery.creditor == ParticipantID(33))
-        #expect(delivery.amount == 8_000 && delivery.currency == 978)
+        #expect(sourceLeg.error == nil && destinationLeg.error == nil && destinationLeg.accepting.sourceLegID == sourceLeg.id)
+        #expect(destinationLeg.id.debtor == ParticipantID(31) && destinationLeg.creditor == ParticipantID(33))
+        #expect(destinationLeg.amount == 8_000 && destinationLeg.currency == 978)
         // The money for the payee must be there until the price is paid.
-        #expect(delivery.timeoutOrReason > price.timeoutOrReason)
+        #expect(destinationLeg.timeoutOrReason > sourceLeg.timeoutOrReason)
         // The highest time-outs also fit.
-        var patient = price
+        var patient = sourceLeg
         patient.timeoutOrReason = Limits.longestTimeout
         #expect(patient.destinationLeg(in: 978)?.timeoutOrReason == Limits.longestTimeout)
 
-        let ids = Set((1...1_000).compactMap { Self.price($0).destinationLeg(in: 978)?.id })
+        let ids = Set((1...1_000).compactMap { Self.sourceLeg($0).destinationLeg(in: 978)?.id })
         #expect(ids.count == 1_000 && ids.allSatisfy { !$0.isNote })
-        var other = delivery
+        var other = destinationLeg
         other.id.dayAndSequence += 1 << 16
-        #expect(other.sourceLegID == nil && price.sourceLegID == nil && delivery.order == nil)
-        var unasked = price
+        #expect(other.sourceLegID == nil && sourceLeg.sourceLegID == nil && destinationLeg.order == nil)
+        var unasked = sourceLeg
         (unasked.flags, unasked.timeoutOrReason) = (0, 0)
         #expect(unasked.order == nil)
     }
 
     @Test func thePayerPaysWhenTheMoneyForThePayeeIsReserved() {
         let provider = Provider()
-        provider.hear(price, .reserved)
-        #expect(provider.states == [.reserved] && provider.steps(at: 1) == [.send(delivery)])
+        provider.hear(sourceLeg, .reserved)
+        #expect(provider.states == [.reserved] && provider.steps(at: 1) == [.send(destinationLeg)])
         // The record may get lost, so it comes again.
         #expect(provider.steps(at: 1) == [])
-        #expect(provider.steps(at: 2) == [.send(delivery)])
-        provider.hear(delivery, .reserved, at: 2)
-        #expect(provider.states == [.reserved] && provider.steps(at: 2) == [.send(price.accepting)])
-        provider.hear(price.accepting, .accepted, at: 3)
-        #expect(provider.states == [.owed] && provider.steps(at: 3) == [.send(delivery.accepting)])
-        provider.hear(delivery.accepting, .accepted, at: 3)
+        #expect(provider.steps(at: 2) == [.send(destinationLeg)])
+        provider.hear(destinationLeg, .reserved, at: 2)
+        #expect(provider.states == [.reserved] && provider.steps(at: 2) == [.send(sourceLeg.accepting)])
+        provider.hear(sourceLeg.accepting, .accepted, at: 3)
+        #expect(provider.states == [.owed] && provider.steps(at: 3) == [.send(destinationLeg.accepting)])
+        provider.hear(destinationLeg.accepting, .accepted, at: 3)
         #expect(provider.states == [.done] && provider.debt == nil && provider.steps(at: 60) == [])
     }
 
     @Test(arguments: [Outcome.creditorSuspended, .insufficientFunds, .voided, .dayClosed])
     func thePayeeCanGetNothing(outcome: Outcome) {
         let provider = Provider()
-        provider.hear(price, .reserved)
-        provider.hear(delivery, outcome)
-        #expect(provider.steps(at: 1) == [.send(price.rejecting(.debitDeclined))])
-        provider.hear(price.rejecting(.debitDeclined), .debitDeclined)
+        provider.hear(sourceLeg, .reserved)
+        provider.hear(destinationLeg, outcome)
+        #expect(provider.steps(at: 1) == [.send(sourceLeg.rejecting(.debitDeclined))])
+        provider.hear(sourceLeg.rejecting(.debitDeclined), .debitDeclined)
         #expect(provider.states == [.failed] && provider.steps(at: 60) == [])
     }
 
     /// The shard of the payee's money has no leader.
     @Test func nothingCanBeReserved() {
         let provider = Provider()
-        provider.hear(price, .reserved)
-        #expect(provider.steps(at: 8) == [.send(delivery)])
-        provider.hear(delivery, .dayNotOpen, at: 8)
-        #expect(provider.steps(at: 9) == [.send(price.rejecting(.debitDeclined))])
+        provider.hear(sourceLeg, .reserved)
+        #expect(provider.steps(at: 8) == [.send(destinationLeg)])
+        provider.hear(destinationLeg, .dayNotOpen, at: 8)
+        #expect(provider.steps(at: 9) == [.send(sourceLeg.rejecting(.debitDeclined))])
     }
 
     /// No subscription tells a provider of this. But after a restart, the provider does not hear of the price.
     @Test func thePayerCancelsThePrice() {
         let (told, restarted) = (Provider(), Provider())
-        let no = ExchangeBook.Step.send(delivery.rejecting(.debitDeclined))
-        for provider in [told, restarted] { provider.hear(delivery, .reserved) }
-        told.hear(price.accepting, .voided)
+        let no = ExchangeBook.Step.send(destinationLeg.rejecting(.debitDeclined))
+        for provider in [told, restarted] { provider.hear(destinationLeg, .reserved) }
+        told.hear(sourceLeg.accepting, .voided)
         #expect(told.steps(at: 1) == [no])
         #expect(restarted.steps(at: 62) == [] && restarted.steps(at: 63) == [no])
     }
 
     @Test func theProviderGivesThePriceBack() {
         let provider = Provider()
-        provider.hear(price.accepting, .accepted)
-        provider.hear(delivery.expiring, .debtorTimeout, at: 70)
+        provider.hear(sourceLeg.accepting, .accepted)
+        provider.hear(destinationLeg.expiring, .debtorTimeout, at: 70)
         #expect(provider.debt == "participant 32 owes 62000 in currency 156 to participant 17")
-        #expect(provider.states == [.owed] && provider.steps(at: 71) == [.giveBack(62_000, of: price.accepting)])
-        provider.hear(refund(62_000, of: price), .accepted, at: 71)
+        #expect(provider.states == [.owed] && provider.steps(at: 71) == [.giveBack(62_000, of: sourceLeg.accepting)])
+        provider.hear(refund(62_000, of: sourceLeg), .accepted, at: 71)
         #expect(provider.states == [.failed] && provider.debt == nil && provider.steps(at: 90) == [])
     }
 
     /// For example, the payer is suspended. Then the provider tries it about once a minute.
     @Test func aRefundThatIsNotPossible() {
         let provider = Provider()
-        provider.hear(price.accepting, .accepted)
-        provider.hear(delivery.expiring, .debtorTimeout, at: 10)
+        provider.hear(sourceLeg.accepting, .accepted)
+        provider.hear(destinationLeg.expiring, .debtorTimeout, at: 10)
         let tries = (10..<3_610).filter { !provider.steps(at: $0).isEmpty }
         #expect(tries.prefix(4) == [10, 11, 13, 17] && tries.count < 70)
     }
@@ -114,35 +114,35 @@ struct ExchangeTests {
     /// After a restart, only the shard of the price still keeps the business day. The payee may have its money.
     @Test func theDeliveryIsForgotten() {
         let provider = Provider()
-        provider.hear(price.accepting, .accepted)
-        #expect(provider.steps(at: 1) == [.send(delivery)])
-        provider.hearExpired(delivery)
+        provider.hear(sourceLeg.accepting, .accepted)
+        #expect(provider.steps(at: 1) == [.send(destinationLeg)])
+        provider.hearExpired(destinationLeg)
         #expect(provider.steps(at: 3_600) == [])
     }
 
     @Test func thePayeeGivesEverythingBack() {
         let provider = Provider()
         // After a restart, one shard may tell of the refund before another one tells of the payment.
-        provider.hear(refund(8_000, of: delivery), .accepted)
-        provider.hear(delivery.accepting, .accepted)
-        provider.hear(price.accepting, .accepted)
-        #expect(provider.states == [.owed] && provider.steps(at: 1) == [.giveBack(62_000, of: price.accepting)])
+        provider.hear(refund(8_000, of: destinationLeg), .accepted)
+        provider.hear(destinationLeg.accepting, .accepted)
+        provider.hear(sourceLeg.accepting, .accepted)
+        #expect(provider.states == [.owed] && provider.steps(at: 1) == [.giveBack(62_000, of: sourceLeg.accepting)])
         // The reply and the subscription tell of the same refund.
-        for _ in 0..<2 { provider.hear(refund(62_000, of: price), .accepted) }
+        for _ in 0..<2 { provider.hear(refund(62_000, of: sourceLeg), .accepted) }
         #expect(provider.states == [.failed] && provider.steps(at: 60) == [])
     }
 
     /// Somebody decides what becomes of the rest, and not the program.
     @Test func thePayeeGivesAPartBack() {
         let provider = Provider()
-        provider.hear(price.accepting, .accepted)
-        provider.hear(delivery.accepting, .accepted)
-        provider.hear(refund(2_000, of: delivery), .accepted)
+        provider.hear(sourceLeg.accepting, .accepted)
+        provider.hear(destinationLeg.accepting, .accepted)
+        provider.hear(refund(2_000, of: destinationLeg), .accepted)
         #expect(provider.debt == "participant 32 owes 15500 in currency 156 to participant 17")
         #expect(provider.states == [.owed] && provider.steps(at: 1) == [])
-        provider.hear(refund(15_500, of: price), .accepted)
+        provider.hear(refund(15_500, of: sourceLeg), .accepted)
         #expect(provider.states == [.done] && provider.debt == nil)
-        provider.hear(refund(46_500, of: price, 2), .accepted)
+        provider.hear(refund(46_500, of: sourceLeg, 2), .accepted)
         #expect(provider.debt == "participant 17 owes 46500 in currency 156 to participant 32")
         #expect(provider.states == [.unpaid] && provider.steps(at: 1) == [])
     }
@@ -150,19 +150,19 @@ struct ExchangeTests {
     /// After a restart, the shards tell in any order. The refund of the price does not count for the payee's money.
     @Test func aRefundIsToldBeforeItsPayment() {
         let provider = Provider()
-        provider.hear(refund(2_000, of: delivery), .accepted)
-        provider.hear(delivery.accepting, .accepted)
-        provider.hear(refund(15_500, of: price), .accepted)
-        provider.hear(price.accepting, .accepted)
+        provider.hear(refund(2_000, of: destinationLeg), .accepted)
+        provider.hear(destinationLeg.accepting, .accepted)
+        provider.hear(refund(15_500, of: sourceLeg), .accepted)
+        provider.hear(sourceLeg.accepting, .accepted)
         #expect(provider.states == [.done] && provider.debt == nil && provider.steps(at: 1) == [])
     }
 
     /// Somebody sends money to the provider and calls it a refund. The payee still has its money.
     @Test func somebodyElseRefunds() {
         let provider = Provider()
-        provider.hear(price.accepting, .accepted)
-        provider.hear(delivery.accepting, .accepted)
-        var other = refund(8_000, of: delivery)
+        provider.hear(sourceLeg.accepting, .accepted)
+        provider.hear(destinationLeg.accepting, .accepted)
+        var other = refund(8_000, of: destinationLeg)
         other.id.debtor = ParticipantID(34)
         other.id.instructing = ParticipantID(34)
         provider.hear(other, .accepted)
@@ -171,7 +171,7 @@ struct ExchangeTests {
 
     /// A payment that orders nothing, and an order from somebody else.
     @Test func otherQuestionsGetANo() {
-        var (stranger, other) = (price, Self.price(2))
+        var (stranger, other) = (sourceLeg, Self.sourceLeg(2))
         stranger.reference = 0
         other.merchant = 41 << 32 | 33
         let provider = Provider()

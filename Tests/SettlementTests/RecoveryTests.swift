@@ -44,14 +44,14 @@ struct RecoveryTests {
     /// The money of an FX provider or of a shop may not be enough. Nobody has bought anything from them then.
     @Test func deliveriesAndRefundsAreNoPurchases() throws {
         let order = ExchangeOrder(amount: 1_000, payee: ParticipantID(33), provider: ParticipantID(31))
-        let price = Instruction.sourceLeg(
+        let sourceLeg = Instruction.sourceLeg(
             Self.id(17, 1), paying: 7_750, currency: 156, to: ParticipantID(32), for: order, timeout: 100)
-        let payment = try #require(price.destinationLeg(in: 978))
-        var delivery = Self.failure(payment.id, .insufficientFunds)
-        delivery.payment = payment
+        let payment = try #require(sourceLeg.destinationLeg(in: 978))
+        var destinationLeg = Self.failure(payment.id, .insufficientFunds)
+        destinationLeg.payment = payment
         var recoveries = Recoveries()
         recoveries.hear([
-            Self.failure(price.id, .creditorTimeout), delivery,
+            Self.failure(sourceLeg.id, .creditorTimeout), destinationLeg,
             feedLine(Self.id(2, 2), 5_200, to: ParticipantID(17), .insufficientFunds, kind: .refund),
         ])
         #expect(recoveries.rows(accepted: []).map(\.reason) == [.creditorTimeout])

@@ -67,11 +67,11 @@ struct ExchangeList: ParsableCommand {
     /// A row for each payment, so that a terminal with 80 columns has room for them. The first row has the state.
     private static func rows(_ exchange: Exchange) -> [[String]] {
         var rows: [[String]] = []
-        for (name, side) in [("price", exchange.price), ("delivery", exchange.delivery)] {
-            guard let side else { continue }
-            let currency = CurrencyCode(number: side.payment.currency)?.letters ?? "\(side.payment.currency)"
+        for (name, leg) in [("price", exchange.sourceLeg), ("delivery", exchange.destinationLeg)] {
+            guard let leg else { continue }
+            let currency = CurrencyCode(number: leg.payment.currency)?.letters ?? "\(leg.payment.currency)"
             let state = rows.isEmpty ? exchange.state.rawValue : ""
-            rows.append([state, name, "\(side.payment.id)", "\(side.payment.amount) \(currency)", "\(side.refunded)"])
+            rows.append([state, name, "\(leg.payment.id)", "\(leg.payment.amount) \(currency)", "\(leg.refunded)"])
         }
         return rows
     }
@@ -79,16 +79,16 @@ struct ExchangeList: ParsableCommand {
     private static func object(_ exchange: Exchange) -> JSONObject {
         let debt = exchange.debt
         return [
-            "state": exchange.state.rawValue, "price": exchange.price.map(payment),
-            "delivery": exchange.delivery.map(payment), "debtor": debt?.debtor.rawValue,
+            "state": exchange.state.rawValue, "price": exchange.sourceLeg.map(payment),
+            "delivery": exchange.destinationLeg.map(payment), "debtor": debt?.debtor.rawValue,
             "creditor": debt?.creditor.rawValue, "owed": debt?.amount, "currency": debt?.currency,
         ]
     }
 
-    private static func payment(_ side: Exchange.Side) -> JSONObject {
+    private static func payment(_ leg: Exchange.Leg) -> JSONObject {
         [
-            "id": "\(side.payment.id)", "outcome": side.outcome.name, "amount": side.payment.amount,
-            "currency": side.payment.currency, "refunded": side.refunded,
+            "id": "\(leg.payment.id)", "outcome": leg.outcome.name, "amount": leg.payment.amount,
+            "currency": leg.payment.currency, "refunded": leg.refunded,
         ]
     }
 }

@@ -27,7 +27,7 @@ struct ExchangePay: ParsableCommand {
     @Option(help: "Who pays: a participant's number.") var debtor: UInt32
     @Option(help: "Who sends the payment: a participant with a certificate in the cluster's directory.")
     var instructing: UInt32
-    @Option(help: "What the payer pays: a whole number of minor units.") var price: UInt64
+    @Option(help: "What the payer pays: a whole number of minor units.") var sourceLeg: UInt64
     @Option(help: "Who is paid: a participant with another currency.") var creditor: UInt32
     @Option(help: "What the payee gets: a whole number of minor units of its own currency.") var amount: UInt64
     @Option(help: "To try again: the id of the price, as the first try has shown it.") var id: String?
@@ -38,7 +38,7 @@ struct ExchangePay: ParsableCommand {
 
     func run() throws {
         let given = try id.map { try parseID($0) }
-        try checkAmount(price, flag: "price")
+        try checkAmount(sourceLeg, flag: "price")
         try checkAmount(amount)
         let time = try parseResponseTimeout(responseTimeout)
         let directory = location.directory
@@ -49,11 +49,11 @@ struct ExchangePay: ParsableCommand {
         let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout)
         defer { client.close() }
         let payment = Instruction.sourceLeg(
-            try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: price,
+            try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: sourceLeg,
             currency: receiver.currency, to: receiver.id, for: order, timeout: time)
         // When the time is over, the shard may need a moment to end the payment.
         let maximumWait = Double(max(time, receiver.responseTimeout)) / 10 + 5
-        let plan = "wants to pay \(price), so that participant \(creditor) gets \(amount)"
+        let plan = "wants to pay \(sourceLeg), so that participant \(creditor) gets \(amount)"
         let result = try payOnce(payment.id, plan, in: directory) {
             try client.pay(
                 payment, maximumWait: maximumWait,
@@ -71,15 +71,15 @@ struct ExchangePay: ParsableCommand {
         }
         try PaymentText.tell(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
 
-        let delivery = payment.id.destinationLeg(by: order.provider)
-        let end = reader.outcome(of: delivery, within: maximumWait)
+        let destinationLeg = payment.id.destinationLeg(by: order.provider)
+        let end = reader.outcome(of: destinationLeg, within: maximumWait)
         if end?.outcome != .accepted {
             Terminal.note(
                 "participant \(creditor) is not paid yet. 'suanpan exchange list\(directory.flag)' says who owes money "
                     + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(directory.flag)' pays "
                     + "participant \(creditor), or gives the price back")
         }
-        try tell(delivery, end.map { RecordResult.decided($0) } ?? .unknown)
+        try tell(destinationLeg, end.map { RecordResult.decided($0) } ?? .unknown)
     }
 
     /// Which participant of the FX provider gets the price, and what the payee gets from whom.
