@@ -63,35 +63,35 @@ public struct ExchangeBook: Sendable {
     // MARK: - What was heard
 
     /// Subscriptions and replies may tell the same, in any order.
-    public mutating func hear(_ lines: [FeedLine]) {
+    public mutating func receive(_ lines: [FeedLine]) {
         for line in lines {
             let payment = line.payment
             // A newer version may have outcomes that this one does not know. And `dayNotOpen` is not final, because the
             // day may still open. `notReserved` is the reply to an answer if the sender has made the price void.
             guard let outcome = line.decision.outcome, outcome != .dayNotOpen else { continue }
             if let order = payment.order, currencies[payment.creditor] != nil, currencies[order.provider] != nil {
-                hear(line, outcome, of: payment.id, as: \.sourceLeg)
+                receive(line, outcome, of: payment.id, as: \.sourceLeg)
             } else if let sourceLeg = payment.sourceLegID, currencies[payment.id.debtor] != nil {
-                hear(line, outcome, of: sourceLeg, as: \.destinationLeg)
+                receive(line, outcome, of: sourceLeg, as: \.destinationLeg)
             } else if outcome == .reserved, let asked = payment.authoriser, currencies[asked] != nil {
                 // A provider that leaves a question unanswered counts as silent.
                 refusals.append(payment.rejecting(.debitDeclined))
             } else if payment.kind == .refund, outcome == .accepted {
-                hearRefund(payment)
+                receiveRefund(payment)
             }
         }
     }
 
     /// A record has decided nothing, because its shard no longer keeps the business day. Nobody can find out how this
     /// exchange has ended, so the provider leaves it as it is.
-    public mutating func hearExpired(_ record: Instruction) {
+    public mutating func markExpired(_ record: Instruction) {
         if let place = places[record.sourceLegID ?? record.id] { open.remove(place) }
     }
 
     /// - Parameters:
     ///   - sourceLeg: the id of the exchange's price.
     ///   - leg: which of its payments the line is about.
-    private mutating func hear(
+    private mutating func receive(
         _ line: FeedLine, _ outcome: Outcome, of sourceLeg: TransactionID,
         as leg: WritableKeyPath<Exchange, Exchange.Leg?>
     ) {
@@ -108,7 +108,7 @@ public struct ExchangeBook: Sendable {
         changed(place)
     }
 
-    private mutating func hearRefund(_ refund: Instruction) {
+    private mutating func receiveRefund(_ refund: Instruction) {
         guard refunds.insert(refund.id).inserted else { return }
         let original = refund.relatedID
         let key = Refunded(payment: original, participant: refund.id.debtor)

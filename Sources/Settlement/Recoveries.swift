@@ -31,7 +31,7 @@ public struct Recoveries: Sendable {
     public init() {}
 
     /// Takes what the shards tell a regulator of everybody's payments, in any order of the shards.
-    public mutating func hear(_ lines: [FeedLine]) {
+    public mutating func receive(_ lines: [FeedLine]) {
         for line in lines where line.decision.outcomeCode != Outcome.accepted.rawValue {
             guard let outcome = line.decision.outcome else { continue }
             if outcome == .noted {

@@ -85,7 +85,7 @@ public struct StatementCollector: Sendable {
     }
 
     /// Takes the payments of this window. Deposits and withdrawals are in no window, and some signings pay nothing.
-    public mutating func hear(_ lines: [FeedLine]) {
+    public mutating func receive(_ lines: [FeedLine]) {
         for line in lines {
             guard line.decision.window == window, line.decision.outcomeCode == Outcome.accepted.rawValue,
                 line.payment.kind?.isPayment == true, line.payment.amount > 0

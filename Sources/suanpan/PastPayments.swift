@@ -73,8 +73,8 @@ final class PastPayments<Collected: Sendable>: Sendable {
         let now = FeedCursor(client.topology, from: Subscribe.now)
         var past = now
         for shard in shards { past.pass(FeedPart(shard: shard, lines: [], next: .zero, isExpired: false)) }
-        client.subscribe(to: participant, filter: filter, from: now) { [self] news in mark(news) }
-        client.subscribe(to: participant, filter: filter, from: past) { [self] news in hear(news) }
+        client.subscribe(to: participant, filter: filter, from: now) { [self] event in mark(event) }
+        client.subscribe(to: participant, filter: filter, from: past) { [self] event in receive(event) }
     }
 
     /// Takes the same parameters as `init`, and returns what was collected. If too many commands read at the same time,
@@ -160,16 +160,16 @@ final class PastPayments<Collected: Sendable>: Sendable {
     }
 
     /// Notes where a shard's log ends. Later payments do not matter.
-    private func mark(_ news: FeedEvent) {
-        guard case .told(let part) = news else { return hear(news) }
+    private func mark(_ event: FeedEvent) {
+        guard case .told(let part) = event else { return receive(event) }
         state.withLock { state in
             if state.ends[part.shard] == nil { state.ends[part.shard] = part.next }
         }
     }
 
-    private func hear(_ news: FeedEvent) {
+    private func receive(_ event: FeedEvent) {
         state.withLock { state in
-            switch news {
+            switch event {
             case .refused(var refusal):
                 if refusal.code == .tooManySubscriptions {
                     refusal.message = "too many commands read payments now: type the command again in a minute"

@@ -42,7 +42,7 @@ struct SubscribeCommand: ParsableCommand {
                     + "'suanpan participants list\(directory.flag)' shows all of them")
         }
         Interrupts.install()
-        client.subscribe(to: listener, filter: questions ? .all : .results, from: page.cursor) { page.hear($0) }
+        client.subscribe(to: listener, filter: questions ? .all : .results, from: page.cursor) { page.receive($0) }
         while Interrupts.count == 0 {
             if let refusal = page.refusal { throw ClientError.refused(refusal) }
             if Terminal.isReaderGone { return }
@@ -81,7 +81,7 @@ struct SubscribeCommand: ParsableCommand {
     }
 }
 
-/// Prints what a subscription hears. The client's event loop calls `hear`, and the command's thread everything else.
+/// Prints what a subscription hears. The client's event loop calls `receive`, and the command's thread everything else.
 private final class FeedPage: Sendable {
     private struct State {
         var cursor: FeedCursor
@@ -92,7 +92,7 @@ private final class FeedPage: Sendable {
     }
 
     private let state: Mutex<State>
-    /// Only `hear` uses the lines. They have a lock of their own because a write waits for a slow reader, and the
+    /// Only `receive` uses the lines. They have a lock of their own because a write waits for a slow reader, and the
     /// command's thread must not wait with it.
     private let lines = Mutex(PaymentLines())
     private let json: Bool
@@ -116,8 +116,8 @@ private final class FeedPage: Sendable {
         }
     }
 
-    func hear(_ news: FeedEvent) {
-        switch news {
+    func receive(_ event: FeedEvent) {
+        switch event {
         case .refused(let refusal): state.withLock { $0.refusal = refusal }
         case .told(let part):
             guard state.withLock({ !$0.isOver }) else { return }

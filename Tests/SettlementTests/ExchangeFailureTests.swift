@@ -55,7 +55,7 @@ private struct Trial {
 
     init() {
         ledger.decide(Self.sourceLeg)
-        book.hear(ledger.told)
+        book.receive(ledger.told)
     }
 
     /// Returns `false` if the event is not possible now.
@@ -67,10 +67,10 @@ private struct Trial {
             if event == .deathAndDelay {
                 underWay += records
             } else {
-                for record in records { book.hear([FeedLine(record, ledger.decide(record), at: ledger.time)]) }
+                for record in records { book.receive([FeedLine(record, ledger.decide(record), at: ledger.time)]) }
             }
             if event != .step { book = ExchangeBook(providers: ExchangeTests.providers) }
-            book.hear(ledger.told)
+            book.receive(ledger.told)
             return !records.isEmpty
         case .arrival:
             guard !underWay.isEmpty else { return false }
@@ -86,7 +86,7 @@ private struct Trial {
             guard ledger.rest(of: Self.destinationLeg) > 0 else { return false }
             ledger.decide(refund(ledger.rest(of: Self.destinationLeg), of: Self.destinationLeg))
         }
-        book.hear(ledger.told)
+        book.receive(ledger.told)
         return true
     }
 
@@ -115,7 +115,7 @@ private struct Trial {
         if !isPaid, ledger.outcome(of: Self.destinationLeg) == .accepted { return "the provider gets nothing" }
         // As 'suanpan exchange list' does it.
         var list = ExchangeBook(providers: ExchangeTests.providers)
-        list.hear(ledger.told)
+        list.receive(ledger.told)
         let isEven = (ledger.rest(of: Self.sourceLeg) > 0) == (ledger.rest(of: Self.destinationLeg) > 0)
         return (list.exchanges.first?.debt == nil) == isEven ? nil : "the list does not say who owes"
     }
@@ -127,7 +127,7 @@ private struct Trial {
         for _ in 0..<5 {
             while trial.happen(.step) {}
             trial.ledger.pass(40)
-            trial.book.hear(trial.ledger.told)
+            trial.book.receive(trial.ledger.told)
         }
         return switch (trial.ledger.rest(of: Self.sourceLeg), trial.ledger.rest(of: Self.destinationLeg)) {
         case (Self.sourceLeg.amount, Self.destinationLeg.amount): .bothArePaid

@@ -50,35 +50,35 @@ struct ExchangeTests {
 
     @Test func thePayerPaysWhenTheMoneyForThePayeeIsReserved() {
         let provider = Provider()
-        provider.hear(sourceLeg, .reserved)
+        provider.receive(sourceLeg, .reserved)
         #expect(provider.states == [.reserved] && provider.steps(at: 1) == [.send(destinationLeg)])
         // The record may get lost, so it comes again.
         #expect(provider.steps(at: 1) == [])
         #expect(provider.steps(at: 2) == [.send(destinationLeg)])
-        provider.hear(destinationLeg, .reserved, at: 2)
+        provider.receive(destinationLeg, .reserved, at: 2)
         #expect(provider.states == [.reserved] && provider.steps(at: 2) == [.send(sourceLeg.accepting)])
-        provider.hear(sourceLeg.accepting, .accepted, at: 3)
+        provider.receive(sourceLeg.accepting, .accepted, at: 3)
         #expect(provider.states == [.owed] && provider.steps(at: 3) == [.send(destinationLeg.accepting)])
-        provider.hear(destinationLeg.accepting, .accepted, at: 3)
+        provider.receive(destinationLeg.accepting, .accepted, at: 3)
         #expect(provider.states == [.done] && provider.debt == nil && provider.steps(at: 60) == [])
     }
 
     @Test(arguments: [Outcome.creditorSuspended, .insufficientFunds, .voided, .dayClosed])
     func thePayeeCanGetNothing(outcome: Outcome) {
         let provider = Provider()
-        provider.hear(sourceLeg, .reserved)
-        provider.hear(destinationLeg, outcome)
+        provider.receive(sourceLeg, .reserved)
+        provider.receive(destinationLeg, outcome)
         #expect(provider.steps(at: 1) == [.send(sourceLeg.rejecting(.debitDeclined))])
-        provider.hear(sourceLeg.rejecting(.debitDeclined), .debitDeclined)
+        provider.receive(sourceLeg.rejecting(.debitDeclined), .debitDeclined)
         #expect(provider.states == [.failed] && provider.steps(at: 60) == [])
     }
 
     /// The shard of the payee's money has no leader.
     @Test func nothingCanBeReserved() {
         let provider = Provider()
-        provider.hear(sourceLeg, .reserved)
+        provider.receive(sourceLeg, .reserved)
         #expect(provider.steps(at: 8) == [.send(destinationLeg)])
-        provider.hear(destinationLeg, .dayNotOpen, at: 8)
+        provider.receive(destinationLeg, .dayNotOpen, at: 8)
         #expect(provider.steps(at: 9) == [.send(sourceLeg.rejecting(.debitDeclined))])
     }
 
@@ -86,27 +86,27 @@ struct ExchangeTests {
     @Test func thePayerCancelsThePrice() {
         let (told, restarted) = (Provider(), Provider())
         let no = ExchangeBook.Step.send(destinationLeg.rejecting(.debitDeclined))
-        for provider in [told, restarted] { provider.hear(destinationLeg, .reserved) }
-        told.hear(sourceLeg.accepting, .voided)
+        for provider in [told, restarted] { provider.receive(destinationLeg, .reserved) }
+        told.receive(sourceLeg.accepting, .voided)
         #expect(told.steps(at: 1) == [no])
         #expect(restarted.steps(at: 62) == [] && restarted.steps(at: 63) == [no])
     }
 
     @Test func theProviderGivesThePriceBack() {
         let provider = Provider()
-        provider.hear(sourceLeg.accepting, .accepted)
-        provider.hear(destinationLeg.expiring, .debtorTimeout, at: 70)
+        provider.receive(sourceLeg.accepting, .accepted)
+        provider.receive(destinationLeg.expiring, .debtorTimeout, at: 70)
         #expect(provider.debt == "participant 32 owes 62000 in currency 156 to participant 17")
         #expect(provider.states == [.owed] && provider.steps(at: 71) == [.giveBack(62_000, of: sourceLeg.accepting)])
-        provider.hear(refund(62_000, of: sourceLeg), .accepted, at: 71)
+        provider.receive(refund(62_000, of: sourceLeg), .accepted, at: 71)
         #expect(provider.states == [.failed] && provider.debt == nil && provider.steps(at: 90) == [])
     }
 
     /// For example, the payer is suspended. Then the provider tries it about once a minute.
     @Test func aRefundThatIsNotPossible() {
         let provider = Provider()
-        provider.hear(sourceLeg.accepting, .accepted)
-        provider.hear(destinationLeg.expiring, .debtorTimeout, at: 10)
+        provider.receive(sourceLeg.accepting, .accepted)
+        provider.receive(destinationLeg.expiring, .debtorTimeout, at: 10)
         let tries = (10..<3_610).filter { !provider.steps(at: $0).isEmpty }
         #expect(tries.prefix(4) == [10, 11, 13, 17] && tries.count < 70)
     }
@@ -114,35 +114,35 @@ struct ExchangeTests {
     /// After a restart, only the shard of the price still keeps the business day. The payee may have its money.
     @Test func theDeliveryIsForgotten() {
         let provider = Provider()
-        provider.hear(sourceLeg.accepting, .accepted)
+        provider.receive(sourceLeg.accepting, .accepted)
         #expect(provider.steps(at: 1) == [.send(destinationLeg)])
-        provider.hearExpired(destinationLeg)
+        provider.markExpired(destinationLeg)
         #expect(provider.steps(at: 3_600) == [])
     }
 
     @Test func thePayeeGivesEverythingBack() {
         let provider = Provider()
         // After a restart, one shard may tell of the refund before another one tells of the payment.
-        provider.hear(refund(8_000, of: destinationLeg), .accepted)
-        provider.hear(destinationLeg.accepting, .accepted)
-        provider.hear(sourceLeg.accepting, .accepted)
+        provider.receive(refund(8_000, of: destinationLeg), .accepted)
+        provider.receive(destinationLeg.accepting, .accepted)
+        provider.receive(sourceLeg.accepting, .accepted)
         #expect(provider.states == [.owed] && provider.steps(at: 1) == [.giveBack(62_000, of: sourceLeg.accepting)])
         // The reply and the subscription tell of the same refund.
-        for _ in 0..<2 { provider.hear(refund(62_000, of: sourceLeg), .accepted) }
+        for _ in 0..<2 { provider.receive(refund(62_000, of: sourceLeg), .accepted) }
         #expect(provider.states == [.failed] && provider.steps(at: 60) == [])
     }
 
     /// Somebody decides what becomes of the rest, and not the program.
     @Test func thePayeeGivesAPartBack() {
         let provider = Provider()
-        provider.hear(sourceLeg.accepting, .accepted)
-        provider.hear(destinationLeg.accepting, .accepted)
-        provider.hear(refund(2_000, of: destinationLeg), .accepted)
+        provider.receive(sourceLeg.accepting, .accepted)
+        provider.receive(destinationLeg.accepting, .accepted)
+        provider.receive(refund(2_000, of: destinationLeg), .accepted)
         #expect(provider.debt == "participant 32 owes 15500 in currency 156 to participant 17")
         #expect(provider.states == [.owed] && provider.steps(at: 1) == [])
-        provider.hear(refund(15_500, of: sourceLeg), .accepted)
+        provider.receive(refund(15_500, of: sourceLeg), .accepted)
         #expect(provider.states == [.done] && provider.debt == nil)
-        provider.hear(refund(46_500, of: sourceLeg, 2), .accepted)
+        provider.receive(refund(46_500, of: sourceLeg, 2), .accepted)
         #expect(provider.debt == "participant 17 owes 46500 in currency 156 to participant 32")
         #expect(provider.states == [.unpaid] && provider.steps(at: 1) == [])
     }
@@ -150,22 +150,22 @@ struct ExchangeTests {
     /// After a restart, the shards tell in any order. The refund of the price does not count for the payee's money.
     @Test func aRefundIsToldBeforeItsPayment() {
         let provider = Provider()
-        provider.hear(refund(2_000, of: destinationLeg), .accepted)
-        provider.hear(destinationLeg.accepting, .accepted)
-        provider.hear(refund(15_500, of: sourceLeg), .accepted)
-        provider.hear(sourceLeg.accepting, .accepted)
+        provider.receive(refund(2_000, of: destinationLeg), .accepted)
+        provider.receive(destinationLeg.accepting, .accepted)
+        provider.receive(refund(15_500, of: sourceLeg), .accepted)
+        provider.receive(sourceLeg.accepting, .accepted)
         #expect(provider.states == [.done] && provider.debt == nil && provider.steps(at: 1) == [])
     }
 
     /// Somebody sends money to the provider and calls it a refund. The payee still has its money.
     @Test func somebodyElseRefunds() {
         let provider = Provider()
-        provider.hear(sourceLeg.accepting, .accepted)
-        provider.hear(destinationLeg.accepting, .accepted)
+        provider.receive(sourceLeg.accepting, .accepted)
+        provider.receive(destinationLeg.accepting, .accepted)
         var other = refund(8_000, of: destinationLeg)
         other.id.debtor = ParticipantID(34)
         other.id.instructing = ParticipantID(34)
-        provider.hear(other, .accepted)
+        provider.receive(other, .accepted)
         #expect(provider.states == [.done] && provider.debt == nil && provider.steps(at: 1) == [])
     }
 
@@ -175,7 +175,7 @@ struct ExchangeTests {
         stranger.reference = 0
         other.merchant = 41 << 32 | 33
         let provider = Provider()
-        for question in [stranger, other] { provider.hear(question, .reserved) }
+        for question in [stranger, other] { provider.receive(question, .reserved) }
         let refusals = [stranger, other].map { ExchangeBook.Step.send($0.rejecting(.debitDeclined)) }
         #expect(provider.steps(at: 1) == refusals && provider.states == [])
     }
@@ -188,11 +188,11 @@ private final class Provider {
     var states: [Exchange.State] { book.exchanges.map(\.state) }
     var debt: String? { book.exchanges.first?.debt.map { "\($0)" } }
 
-    func hear(_ record: Instruction, _ outcome: Outcome, at seconds: UInt64 = 0) {
-        book.hear([FeedLine(record, outcome, at: seconds)])
+    func receive(_ record: Instruction, _ outcome: Outcome, at seconds: UInt64 = 0) {
+        book.receive([FeedLine(record, outcome, at: seconds)])
     }
 
-    func hearExpired(_ record: Instruction) { book.hearExpired(record) }
+    func markExpired(_ record: Instruction) { book.markExpired(record) }
 
     func steps(at seconds: UInt64) -> [ExchangeBook.Step] {
         book.takeSteps(at: WallTime(milliseconds: seconds * 1_000))

@@ -18,7 +18,7 @@ struct RandomListTests {
             let booked = Self.payments(&random)
             let own = Self.list(of: booked, &random)
             var collector = StatementCollector(participant: Self.bank, window: WindowID(7))
-            collector.hear(booked.map { feedLine($0.id, $0.amount, to: Self.bank) })
+            collector.receive(booked.map { feedLine($0.id, $0.amount, to: Self.bank) })
             let text = "note,amount,id\n" + own.map { "\"a, b\",\($0.amount),\($0.id)\n" }.joined()
             let list = try Array(text.utf8).withUnsafeBytes { try OwnPayments(csv: $0, of: Self.bank) }
             let findings = Array(Reconciliation(list, collector.take()))

@@ -20,7 +20,7 @@ struct ReconciliationTests {
 
     private static func collector(_ lines: [FeedLine]) -> StatementCollector {
         var collector = StatementCollector(participant: bank, window: WindowID(7))
-        collector.hear(lines)
+        collector.receive(lines)
         return collector
     }
 
@@ -36,7 +36,7 @@ struct ReconciliationTests {
         ])
         #expect(!collector.isComplete(nil))
         #expect(!collector.isComplete(row(104, debits: 50, credits: 7)))
-        collector.hear([Self.line(104, 5, 20, sequence: 2)])
+        collector.receive([Self.line(104, 5, 20, sequence: 2)])
         var report = row(104, debits: 50, credits: 7)
         report.debitCount = 2
         #expect(collector.isComplete(report))

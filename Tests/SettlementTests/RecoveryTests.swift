@@ -24,12 +24,12 @@ struct RecoveryTests {
         let ids = (1...9).map { Self.id($0 < 5 ? 17 : 18, $0) }
         var recoveries = Recoveries()
         // The shard of bank 18 tells first.
-        recoveries.hear([
+        recoveries.receive([
             Self.failure(ids[4], .accountBlocked), Self.note(ids[4], ids[5]), Self.failure(ids[6], .accountBlocked),
             feedLine(ids[5], 5_200, to: ParticipantID(2)), Self.failure(ids[7], .debitDeclined),
         ])
         // Payment 0 fails, then 4, and then 5 is accepted. Payment 1 is resumed by 8, and nobody has sent 8.
-        recoveries.hear([
+        recoveries.receive([
             Self.failure(ids[0], .accountInsufficientFunds), Self.note(ids[0], ids[4]),
             Self.failure(ids[1], .accountInsufficientFunds), Self.note(ids[1], ids[8]),
             Self.failure(ids[2], .accountInsufficientFunds),
@@ -50,7 +50,7 @@ struct RecoveryTests {
         var destinationLeg = Self.failure(payment.id, .insufficientFunds)
         destinationLeg.payment = payment
         var recoveries = Recoveries()
-        recoveries.hear([
+        recoveries.receive([
             Self.failure(sourceLeg.id, .creditorTimeout), destinationLeg,
             feedLine(Self.id(2, 2), 5_200, to: ParticipantID(17), .insufficientFunds, kind: .refund),
         ])
@@ -61,7 +61,7 @@ struct RecoveryTests {
     @Test func notesInACircleEnd() {
         let ids = (1...3).map { Self.id(17, $0) }
         var recoveries = Recoveries()
-        recoveries.hear([
+        recoveries.receive([
             Self.failure(ids[0], .accountBlocked), Self.note(ids[0], ids[1]), Self.note(ids[1], ids[2]),
             Self.note(ids[2], ids[1]),
         ])

@@ -120,12 +120,12 @@ private final class SigningListener: Sendable {
         self.id = id
         shard = client.topology.slots.route(id)
         let cursor = FeedCursor(client.topology, from: Subscribe.now)
-        client.subscribe(to: id.instructing, filter: .instructed, from: cursor) { [self] news in hear(news) }
+        client.subscribe(to: id.instructing, filter: .instructed, from: cursor) { [self] event in receive(event) }
     }
 
-    private func hear(_ news: FeedEvent) {
+    private func receive(_ event: FeedEvent) {
         state.withLock { state in
-            switch news {
+            switch event {
             case .refused(let refusal): state.refusal = refusal
             case .told(let part):
                 if part.shard == shard { state.hasBegun = true }

@@ -31,7 +31,7 @@ struct ExchangeWatch {
         payments = PastPayments(
             of: .none, .all, from: client.clearingShards, in: directory, client,
             into: ExchangeBook(providers: providers)
-        ) { book, lines in book.hear(lines) }
+        ) { book, lines in book.receive(lines) }
     }
 
     func close() { client.close() }
@@ -46,10 +46,10 @@ struct ExchangeWatch {
 
     /// Learns from the reply to a record of a provider. No subscription tells a provider that a payer has cancelled its
     /// price, or that a business day is over.
-    func hear(_ result: RecordResult, of record: Instruction) {
+    func receive(_ result: RecordResult, of record: Instruction) {
         switch result {
-        case .decided(let decision): payments.use { $0.hear([FeedLine(decision, record)]) }
-        case .expired: payments.use { $0.hearExpired(record) }
+        case .decided(let decision): payments.use { $0.receive([FeedLine(decision, record)]) }
+        case .expired: payments.use { $0.markExpired(record) }
         // These results do not say how the record has ended.
         case .conflict, .refused, .unknown: break
         }

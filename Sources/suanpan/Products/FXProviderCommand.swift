@@ -35,7 +35,7 @@ struct FXProviderCommand: ParsableCommand {
             try watch.requireSubscription()
             let records = watch.takeSteps().compactMap { record(of: $0, watch) }
             for (record, completion) in zip(records, try watch.client.submit(records)) {
-                watch.hear(completion.result, of: record)
+                watch.receive(completion.result, of: record)
                 tell(record, completion.result)
             }
             if records.isEmpty { Deadline.pause(milliseconds: 10) }

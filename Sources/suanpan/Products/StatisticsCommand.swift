@@ -26,7 +26,7 @@ struct StatisticsCommand: ParsableCommand {
         defer { client.close() }
         let past = try PastPayments.read(
             of: .none, .instructed, from: client.clearingShards, in: directory, into: Recoveries()
-        ) { recoveries, lines in recoveries.hear(lines) }
+        ) { recoveries, lines in recoveries.receive(lines) }
         if past.isExpired { Terminal.note("only the business days count that the cluster still keeps") }
         let last = past.collected.lastPayments
         let accepted = zip(last, try client.query(last)).filter { $1.status == .decided && $1.outcome == .accepted }

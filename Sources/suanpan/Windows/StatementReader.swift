@@ -31,7 +31,7 @@ enum StatementReader {
         var past = try PastPayments.read(
             of: participant, [.debits, .credits], from: client.clearingShards, in: directory,
             into: StatementCollector(participant: participant, window: window), until: { $0.isComplete(row) }
-        ) { collector, lines in collector.hear(lines) }
+        ) { collector, lines in collector.receive(lines) }
         guard past.collected.isComplete(row) else {
             throw difference(row, past.collected.sums, isExpired: past.isExpired, directory)
         }
