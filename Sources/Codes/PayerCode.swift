@@ -39,10 +39,10 @@ public struct PayerCode: Hashable, Sendable {
     /// Luhn's check digit, as on bank cards. It shows every wrong digit, and almost every exchange of two neighbours.
     private static func checkDigit(_ digits: some StringProtocol) -> Int {
         var sum = 0
-        for (place, digit) in digits.utf8.reversed().enumerated() {
+        for (index, digit) in digits.utf8.reversed().enumerated() {
             let value = Int(digit) - 48
             // Every second digit counts twice, the last one first. 14 counts as 1 + 4.
-            sum += place % 2 == 0 ? value * 2 / 10 + value * 2 % 10 : value
+            sum += index % 2 == 0 ? value * 2 / 10 + value * 2 % 10 : value
         }
         return (10 - sum % 10) % 10
     }

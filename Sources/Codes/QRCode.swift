@@ -27,9 +27,9 @@ public struct QRCode: Hashable, Sendable {
         size = version.size
         modules = Array(repeating: false, count: size * size)
         isFixed = modules
-        for place in 0..<size {
-            fix(6, place, place % 2 == 0)
-            fix(place, 6, place % 2 == 0)
+        for index in 0..<size {
+            fix(6, index, index % 2 == 0)
+            fix(index, 6, index % 2 == 0)
         }
         for (row, column) in [(3, 3), (3, size - 4), (size - 4, 3)] { drawSquare(row, column, radius: 4) }
         for row in version.marks {
@@ -64,10 +64,10 @@ public struct QRCode: Hashable, Sendable {
     /// Codes from version 7 on have their version in two places, with 12 bits that correct it.
     private mutating func drawNumber(of version: QRVersion) {
         let bits = Self.corrected(version.number, with: 0x1F25, bits: 12)
-        for place in 0..<18 {
-            let isDark = bits >> place & 1 == 1
-            fix(place / 3, size - 11 + place % 3, isDark)
-            fix(size - 11 + place % 3, place / 3, isDark)
+        for index in 0..<18 {
+            let isDark = bits >> index & 1 == 1
+            fix(index / 3, size - 11 + index % 3, isDark)
+            fix(size - 11 + index % 3, index / 3, isDark)
         }
     }
 
@@ -75,17 +75,17 @@ public struct QRCode: Hashable, Sendable {
     private mutating func drawFormat(mask: Int) {
         // The number of level M is 0. The last value keeps the bits from being all light.
         let bits = Self.corrected(mask, with: 0x537, bits: 10) ^ 0x5412
-        for place in 0..<15 {
-            let isDark = bits >> place & 1 == 1
+        for index in 0..<15 {
+            let isDark = bits >> index & 1 == 1
             // Around the square at the top left, past the lines of row 6 and column 6.
-            switch place {
-            case 0...5: fix(place, 8, isDark)
-            case 6, 7: fix(place + 1, 8, isDark)
+            switch index {
+            case 0...5: fix(index, 8, isDark)
+            case 6, 7: fix(index + 1, 8, isDark)
             case 8: fix(8, 7, isDark)
-            default: fix(8, 14 - place, isDark)
+            default: fix(8, 14 - index, isDark)
             }
             // Below the square at the top right, and beside the one at the bottom left.
-            if place < 8 { fix(8, size - 1 - place, isDark) } else { fix(size - 15 + place, 8, isDark) }
+            if index < 8 { fix(8, size - 1 - index, isDark) } else { fix(size - 15 + index, 8, isDark) }
         }
         fix(size - 8, 8, true)
     }
@@ -149,9 +149,9 @@ public struct QRCode: Hashable, Sendable {
     /// colour.
     private var penalty: Int {
         var sum = 0
-        for place in 0..<size {
-            sum += Self.penalty(ofLine: (0..<size).map { self[place, $0] })
-            sum += Self.penalty(ofLine: (0..<size).map { self[$0, place] })
+        for index in 0..<size {
+            sum += Self.penalty(ofLine: (0..<size).map { self[index, $0] })
+            sum += Self.penalty(ofLine: (0..<size).map { self[$0, index] })
         }
         for row in 1..<size {
             for column in 1..<size {
@@ -172,8 +172,8 @@ public struct QRCode: Hashable, Sendable {
 
     private static func penalty(ofLine line: [Bool]) -> Int {
         var (sum, length) = (0, 0)
-        for place in line.indices {
-            length = place > 0 && line[place] == line[place - 1] ? length + 1 : 1
+        for index in line.indices {
+            length = index > 0 && line[index] == line[index - 1] ? length + 1 : 1
             if length == 5 { sum += 3 } else if length > 5 { sum += 1 }
         }
         for start in 0...line.count - 11 {

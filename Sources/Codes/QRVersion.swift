@@ -68,8 +68,8 @@ extension QRVersion {
         // Mode 0 ends the data.
         halves.append(0)
         let used = stride(from: 0, to: halves.count, by: 2).map { halves[$0] << 4 | halves[$0 + 1] }
-        let padding = (used.count..<dataCodewords).map { place -> UInt8 in
-            (place - used.count) % 2 == 0 ? 0xEC : 0x11
+        let padding = (used.count..<dataCodewords).map { index -> UInt8 in
+            (index - used.count) % 2 == 0 ? 0xEC : 0x11
         }
         return used + padding
     }
@@ -77,8 +77,8 @@ extension QRVersion {
     /// The first byte of each block, then the second byte of each block, and so on.
     private static func interleave(_ blocks: [ArraySlice<UInt8>]) -> [UInt8] {
         let longest = blocks.map(\.count).max() ?? 0
-        return (0..<longest).flatMap { place in
-            blocks.filter { place < $0.count }.map { $0[$0.startIndex + place] }
+        return (0..<longest).flatMap { index in
+            blocks.filter { index < $0.count }.map { $0[$0.startIndex + index] }
         }
     }
 }
@@ -92,7 +92,7 @@ enum ReedSolomon {
         for byte in data {
             let factor = byte ^ rest.removeFirst()
             rest.append(0)
-            for place in 0..<count { rest[place] ^= product(divisor[place], factor) }
+            for index in 0..<count { rest[index] ^= product(divisor[index], factor) }
         }
         return rest
     }
@@ -102,9 +102,9 @@ enum ReedSolomon {
         var coefficients = [UInt8](repeating: 0, count: count - 1) + [1]
         var root: UInt8 = 1
         for _ in 0..<count {
-            for place in 0..<count {
-                coefficients[place] = product(coefficients[place], root)
-                if place + 1 < count { coefficients[place] ^= coefficients[place + 1] }
+            for index in 0..<count {
+                coefficients[index] = product(coefficients[index], root)
+                if index + 1 < count { coefficients[index] ^= coefficients[index + 1] }
             }
             root = product(root, 2)
         }

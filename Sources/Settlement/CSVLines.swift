@@ -30,29 +30,29 @@ struct CSVLines {
         while next < bytes.count {
             number += 1
             fields.removeAll(keepingCapacity: true)
-            var (start, place, isQuoted) = (next, next, false)
-            while place < bytes.count, bytes[place] != UInt8(ascii: "\n") {
-                if bytes[place] == Self.quote {
+            var (start, index, isQuoted) = (next, next, false)
+            while index < bytes.count, bytes[index] != UInt8(ascii: "\n") {
+                if bytes[index] == Self.quote {
                     isQuoted.toggle()
-                } else if bytes[place] == separator, !isQuoted {
-                    fields.append(start..<place)
-                    start = place + 1
+                } else if bytes[index] == separator, !isQuoted {
+                    fields.append(start..<index)
+                    start = index + 1
                 }
-                place += 1
+                index += 1
             }
-            next = place + 1
-            fields.append(start..<place)
+            next = index + 1
+            fields.append(start..<index)
             if fields.contains(where: { !trimmed($0).isEmpty }) { return true }
         }
         return false
     }
 
     /// The bytes of a field of the present line, without the spaces and quotes around them.
-    func field(_ place: Int) -> UnsafeRawBufferPointer {
-        UnsafeRawBufferPointer(rebasing: bytes[trimmed(fields[place])])
+    func field(_ index: Int) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: bytes[trimmed(fields[index])])
     }
 
-    func text(_ place: Int) -> String { String(decoding: field(place), as: UTF8.self) }
+    func text(_ index: Int) -> String { String(decoding: field(index), as: UTF8.self) }
 
     private func trimmed(_ field: Range<Int>) -> Range<Int> {
         var (start, end) = (field.lowerBound, field.upperBound)

@@ -68,8 +68,8 @@ extension CentralBank {
     /// The ledger has decided. Changes nothing if the transfer has ended before.
     public mutating func end(_ number: UInt64, isAccepted: Bool) throws(Refusal) {
         let transfer = try transfer(number)
-        guard transfer.state == .open, let place = transfers.firstIndex(of: transfer) else { return }
-        transfers[place].state = isAccepted ? .done : .refused
+        guard transfer.state == .open, let index = transfers.firstIndex(of: transfer) else { return }
+        transfers[index].state = isAccepted ? .done : .refused
         // The money leaves the settlement agent if a withdrawal was allowed, or if a deposit was not.
         if transfer.isWithdrawal == isAccepted {
             add(-Int128(transfer.amount), to: ParticipantID(transfer.participant), transfer.currency)
@@ -83,7 +83,7 @@ extension CentralBank {
     ///
     /// A transfer that was done can move too. Then the ledger has lost it with the disks of a shard, and books it anew.
     public mutating func move(_ old: Transfer, to day: BusinessDay) throws(Refusal) -> Transfer {
-        if let place = transfers.firstIndex(of: old) { transfers[place].day = day.rawValue }
+        if let index = transfers.firstIndex(of: old) { transfers[index].day = day.rawValue }
         return try transfer(old.number)
     }
 }

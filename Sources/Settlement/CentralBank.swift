@@ -123,12 +123,12 @@ public struct CentralBank: Codable, Hashable, Sendable {
     /// Returns what is on the account afterwards.
     @discardableResult
     mutating func add(_ amount: Int128, to participant: ParticipantID, _ currency: UInt16) -> Int128 {
-        let place = accounts.partitionPoint { $0.participant < participant.rawValue }
-        if place == accounts.count || accounts[place].participant != participant.rawValue {
-            accounts.insert(Account(participant: participant, currency: currency), at: place)
+        let index = accounts.partitionPoint { $0.participant < participant.rawValue }
+        if index == accounts.count || accounts[index].participant != participant.rawValue {
+            accounts.insert(Account(participant: participant, currency: currency), at: index)
         }
-        accounts[place].money += amount
-        return accounts[place].money
+        accounts[index].money += amount
+        return accounts[index].money
     }
 }
 

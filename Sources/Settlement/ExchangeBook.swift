@@ -48,13 +48,13 @@ public struct ExchangeBook: Sendable {
     public mutating func takeSteps(at time: WallTime) -> [Step] {
         var steps = refusals.map { Step.send($0) }
         refusals = []
-        for place in open.sorted() where exchanges[place].nextStep <= time {
-            if let step = exchanges[place].step(at: time, currencies) {
-                exchanges[place].tried(at: time)
+        for index in open.sorted() where exchanges[index].nextStep <= time {
+            if let step = exchanges[index].step(at: time, currencies) {
+                exchanges[index].tried(at: time)
                 steps.append(step)
-            } else if exchanges[place].destinationLeg?.outcome != .reserved {
+            } else if exchanges[index].destinationLeg?.outcome != .reserved {
                 // Without news, there is never a step.
-                open.remove(place)
+                open.remove(index)
             }
         }
         return steps
@@ -85,7 +85,7 @@ public struct ExchangeBook: Sendable {
     /// A record has decided nothing, because its shard no longer keeps the business day. Nobody can find out how this
     /// exchange has ended, so the provider leaves it as it is.
     public mutating func markExpired(_ record: Instruction) {
-        if let place = places[record.sourceLegID ?? record.id] { open.remove(place) }
+        if let index = places[record.sourceLegID ?? record.id] { open.remove(index) }
     }
 
     /// - Parameters:
@@ -95,17 +95,17 @@ public struct ExchangeBook: Sendable {
         _ line: FeedLine, _ outcome: Outcome, of sourceLeg: TransactionID,
         as leg: WritableKeyPath<Exchange, Exchange.Leg?>
     ) {
-        let place = places[sourceLeg] ?? exchanges.count
-        if place == exchanges.count { exchanges.append(Exchange()) }
+        let index = places[sourceLeg] ?? exchanges.count
+        if index == exchanges.count { exchanges.append(Exchange()) }
         // A final outcome never changes.
-        if let known = exchanges[place][keyPath: leg], known.outcome != .reserved || outcome == .reserved { return }
+        if let known = exchanges[index][keyPath: leg], known.outcome != .reserved || outcome == .reserved { return }
         let id = line.payment.id
-        places[sourceLeg] = place
-        places[id] = place
+        places[sourceLeg] = index
+        places[id] = index
         let sum = refunded[Refunded(payment: id, participant: line.payment.creditor)] ?? 0
-        exchanges[place][keyPath: leg] = Exchange.Leg(
+        exchanges[index][keyPath: leg] = Exchange.Leg(
             payment: line.payment, outcome: outcome, decidedAt: line.decision.ledgerTime, refunded: sum)
-        changed(place)
+        changed(index)
     }
 
     private mutating func receiveRefund(_ refund: Instruction) {
@@ -114,21 +114,21 @@ public struct ExchangeBook: Sendable {
         let key = Refunded(payment: original, participant: refund.id.debtor)
         let sum = (refunded[key] ?? 0) + refund.amount
         refunded[key] = sum
-        guard let place = places[original] else { return }
+        guard let index = places[original] else { return }
         // The place is known as soon as one of the two payments was heard of. This may be the other one.
         let legs: [WritableKeyPath<Exchange, Exchange.Leg?>] = [\.sourceLeg, \.destinationLeg]
         for leg in legs {
-            guard let payment = exchanges[place][keyPath: leg]?.payment, payment.id == original,
+            guard let payment = exchanges[index][keyPath: leg]?.payment, payment.id == original,
                 payment.creditor == refund.id.debtor
             else { continue }
-            exchanges[place][keyPath: leg]?.refunded = sum
-            changed(place)
+            exchanges[index][keyPath: leg]?.refunded = sum
+            changed(index)
         }
     }
 
     /// The exchange may need a step now.
-    private mutating func changed(_ place: Int) {
-        exchanges[place].changed()
-        open.insert(place)
+    private mutating func changed(_ index: Int) {
+        exchanges[index].changed()
+        open.insert(index)
     }
 }

@@ -24,11 +24,11 @@ public struct OwnPayments: Sendable {
         var faults = Faults()
         var names: [String] = []
         if lines.advance() { names = lines.fields.indices.map { lines.text($0).lowercased() } }
-        guard let idPlace = names.firstIndex(of: "id"), let amountPlace = names.firstIndex(of: "amount") else {
+        guard let idColumn = names.firstIndex(of: "id"), let amountColumn = names.firstIndex(of: "amount") else {
             faults.add(FileError(line: 1, reason: "the first line must name the columns 'id' and 'amount'"))
             throw faults
         }
-        let typePlace = names.firstIndex(of: "type")
+        let typeColumn = names.firstIndex(of: "type")
         for name in ["id", "amount", "type"] where names.count(where: { $0 == name }) > 1 {
             faults.add(FileError(line: 1, field: name, reason: "several columns have this name"))
         }
@@ -43,22 +43,22 @@ public struct OwnPayments: Sendable {
                 faults.add(FileError(line: lines.number, reason: reason))
                 continue
             }
-            let (id, amount) = (ids.id(lines.field(idPlace)), lines.field(amountPlace).wholeNumber)
+            let (id, amount) = (ids.id(lines.field(idColumn)), lines.field(amountColumn).wholeNumber)
             if id == nil {
-                let reason = "'\(lines.text(idPlace))' is no transaction id as in 104-7-20261123-42"
+                let reason = "'\(lines.text(idColumn))' is no transaction id as in 104-7-20261123-42"
                 faults.add(FileError(line: lines.number, field: "id", reason: reason))
             }
             if amount == nil {
-                let reason = "'\(lines.text(amountPlace))' is no whole number; money is in minor units"
+                let reason = "'\(lines.text(amountColumn))' is no whole number; money is in minor units"
                 faults.add(FileError(line: lines.number, field: "amount", reason: reason))
             }
             // Without the column, the id alone says who has paid.
             var isCredit = id.map { $0.debtor != participant }
-            if let typePlace {
-                let type = lines.field(typePlace)
+            if let typeColumn {
+                let type = lines.field(typeColumn)
                 isCredit = type.isWord("credit") ? true : type.isWord("debit") ? false : nil
                 if isCredit == nil {
-                    let reason = "'\(lines.text(typePlace))' is neither 'debit' nor 'credit'"
+                    let reason = "'\(lines.text(typeColumn))' is neither 'debit' nor 'credit'"
                     faults.add(FileError(line: lines.number, field: "type", reason: reason))
                 }
             }
@@ -114,8 +114,8 @@ public struct Reconciliation: Sequence, Sendable {
         private let own: [BookedPayment]
         private let booked: [BookedPayment]
         private let participant: ParticipantID
-        private var ownPlace = 0
-        private var bookedPlace = 0
+        private var ownIndex = 0
+        private var bookedIndex = 0
 
         fileprivate init(_ own: OwnPayments, _ statement: Statement) {
             self.own = own.payments
@@ -124,10 +124,10 @@ public struct Reconciliation: Sequence, Sendable {
         }
 
         public mutating func next() -> Finding? {
-            while ownPlace < own.count, bookedPlace < booked.count {
-                let (line, payment) = (own[ownPlace], booked[bookedPlace])
-                if line.key <= payment.key { ownPlace += 1 }
-                if payment.key <= line.key { bookedPlace += 1 }
+            while ownIndex < own.count, bookedIndex < booked.count {
+                let (line, payment) = (own[ownIndex], booked[bookedIndex])
+                if line.key <= payment.key { ownIndex += 1 }
+                if payment.key <= line.key { bookedIndex += 1 }
                 if line.key < payment.key { return surplus(line) }
                 if payment.key < line.key { return Finding(.missing, own: nil, booked: payment) }
                 if (line.creditor == participant) == (payment.id.debtor == participant) {
@@ -135,18 +135,18 @@ public struct Reconciliation: Sequence, Sendable {
                 }
                 if line.amount != payment.amount { return Finding(.different, own: line, booked: payment) }
             }
-            if ownPlace < own.count {
-                ownPlace += 1
-                return surplus(own[ownPlace - 1])
+            if ownIndex < own.count {
+                ownIndex += 1
+                return surplus(own[ownIndex - 1])
             }
-            guard bookedPlace < booked.count else { return nil }
-            bookedPlace += 1
-            return Finding(.missing, own: nil, booked: booked[bookedPlace - 1])
+            guard bookedIndex < booked.count else { return nil }
+            bookedIndex += 1
+            return Finding(.missing, own: nil, booked: booked[bookedIndex - 1])
         }
 
         /// A line for which no booked payment is left.
         private func surplus(_ line: BookedPayment) -> Finding {
-            let last = bookedPlace > 0 ? booked[bookedPlace - 1] : nil
+            let last = bookedIndex > 0 ? booked[bookedIndex - 1] : nil
             return last?.key == line.key
                 ? Finding(.twice, own: line, booked: last) : Finding(.extra, own: line, booked: nil)
         }

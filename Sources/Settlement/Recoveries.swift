@@ -66,15 +66,15 @@ public struct Recoveries: Sendable {
         for failure in failures where !named.contains(failure.id) {
             let bank = failure.id.debtor
             let key = UInt64(bank.rawValue) << 8 | UInt64(failure.reason.rawValue)
-            let place = places[key] ?? rows.count
-            if place == rows.count {
-                places[key] = place
+            let index = places[key] ?? rows.count
+            if index == rows.count {
+                places[key] = index
                 rows.append(Row(bank: bank, reason: failure.reason))
             }
-            rows[place].failed += 1
+            rows[index].failed += 1
             guard successors[failure.id] != nil else { continue }
-            rows[place].resumed += 1
-            if accepted.contains(lastPayment(after: failure.id)) { rows[place].recovered += 1 }
+            rows[index].resumed += 1
+            if accepted.contains(lastPayment(after: failure.id)) { rows[index].recovered += 1 }
         }
         return rows.sorted { ($1.failed, $0.bank, $0.reason) < ($0.failed, $1.bank, $1.reason) }
     }

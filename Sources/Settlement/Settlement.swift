@@ -54,11 +54,11 @@ public struct Settlement: Hashable, Sendable {
     public var sums: [SettlementRow] {
         var sums: [SettlementRow] = []
         for row in rows {
-            let place = sums.partitionPoint { $0.currency < row.currency }
-            if place == sums.count || sums[place].currency != row.currency {
-                sums.insert(SettlementRow(participant: .none, currency: row.currency), at: place)
+            let index = sums.partitionPoint { $0.currency < row.currency }
+            if index == sums.count || sums[index].currency != row.currency {
+                sums.insert(SettlementRow(participant: .none, currency: row.currency), at: index)
             }
-            sums[place].add(row)
+            sums[index].add(row)
         }
         return sums
     }
@@ -68,12 +68,12 @@ public struct Settlement: Hashable, Sendable {
         var positions: [NetPosition] = []
         for row in rows {
             let id = row.participant.direct
-            let place = positions.partitionPoint { $0.participant < id }
-            if place == positions.count || positions[place].participant != id {
-                positions.insert(NetPosition(participant: id, currency: row.currency), at: place)
+            let index = positions.partitionPoint { $0.participant < id }
+            if index == positions.count || positions[index].participant != id {
+                positions.insert(NetPosition(participant: id, currency: row.currency), at: index)
             }
-            positions[place].net += row.net
-            positions[place].due += row.due
+            positions[index].net += row.net
+            positions[index].due += row.due
         }
         return positions
     }

@@ -26,7 +26,7 @@ struct XMLReader {
     private static let deepest = 64
 
     private let bytes: [UInt8]
-    private var place = 0
+    private var index = 0
     private var line = 1
 
     private init(_ text: String) { bytes = Array(text.utf8) }
@@ -63,16 +63,16 @@ struct XMLReader {
         }
         if tag.hasSuffix("/") { return element }
         while true {
-            let start = place
-            while place < bytes.count, !isAt("<") { step() }
-            element.text += String(decoding: bytes[start..<place], as: UTF8.self)
+            let start = index
+            while index < bytes.count, !isAt("<") { step() }
+            element.text += String(decoding: bytes[start..<index], as: UTF8.self)
             if isAt("</") {
                 let end = Self.local(try pass(to: ">").dropFirst(2))
                 guard end == element.name else { throw element.fault("</\(end)> in line \(line) ends another element") }
                 element.text = element.text.split { $0.isWhitespace }.joined(separator: " ")
                 return element
             }
-            guard place < bytes.count else { throw element.fault("it has no end: a part of the file is missing") }
+            guard index < bytes.count else { throw element.fault("it has no end: a part of the file is missing") }
             if isAt("<!--") {
                 _ = try pass(to: "-->")
             } else {
@@ -84,22 +84,22 @@ struct XMLReader {
     /// A name without the prefix of its namespace.
     private static func local(_ name: Substring) -> String { name.split(separator: ":").last.map(String.init) ?? "" }
 
-    private func isAt(_ text: String) -> Bool { bytes[place...].starts(with: text.utf8) }
+    private func isAt(_ text: String) -> Bool { bytes[index...].starts(with: text.utf8) }
 
-    private var isAtSpace: Bool { place < bytes.count && bytes[place] <= 32 }
+    private var isAtSpace: Bool { index < bytes.count && bytes[index] <= 32 }
 
     private mutating func step() {
-        if bytes[place] == UInt8(ascii: "\n") { line += 1 }
-        place += 1
+        if bytes[index] == UInt8(ascii: "\n") { line += 1 }
+        index += 1
     }
 
     /// Passes `end`, and returns what stood before it.
     private mutating func pass(to end: String) throws(FileError) -> String {
-        let start = place
-        while place < bytes.count, !isAt(end) { step() }
-        guard place < bytes.count else { throw fault("'\(end)' is missing: a part of the file is missing") }
-        defer { place += end.utf8.count }
-        return String(decoding: bytes[start..<place], as: UTF8.self)
+        let start = index
+        while index < bytes.count, !isAt(end) { step() }
+        guard index < bytes.count else { throw fault("'\(end)' is missing: a part of the file is missing") }
+        defer { index += end.utf8.count }
+        return String(decoding: bytes[start..<index], as: UTF8.self)
     }
 
     private func fault(_ reason: String) -> FileError { FileError(line: line, reason: reason) }

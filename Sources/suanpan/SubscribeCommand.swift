@@ -148,9 +148,9 @@ private final class FeedPage: Sendable {
         var after = before
         after.pass(part)
         let (middle, end) = ("\(before)", "\(after)")
-        for place in part.lines.indices {
-            let line = part.lines[place]
-            lines.appendJSON(line.payment, line.decision, cursor: place == part.lines.count - 1 ? end : middle)
+        for index in part.lines.indices {
+            let line = part.lines[index]
+            lines.appendJSON(line.payment, line.decision, cursor: index == part.lines.count - 1 ? end : middle)
         }
     }
 }

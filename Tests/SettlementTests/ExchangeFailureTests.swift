@@ -154,29 +154,29 @@ private struct ModelLedger {
 
     @discardableResult
     mutating func decide(_ record: Instruction) -> Outcome {
-        guard let place = payments.firstIndex(where: { $0.record.id == record.id }) else {
+        guard let index = payments.firstIndex(where: { $0.record.id == record.id }) else {
             let isTooMuch = record.kind == .refund && refunded(record.relatedID) + record.amount > record.originalAmount
             let outcome: Outcome = isTooMuch ? .refundExceeded : record.authoriser == nil ? .accepted : .reserved
             let deadline = time + UInt64(record.timeoutOrReason) / 10
             payments.append(Payment(record: record, outcome: outcome, decidedAt: time, deadline: deadline))
             return outcome
         }
-        if payments[place].outcome == .reserved, record.act != .payment {
-            end(place, record, record.act == .accept ? .accepted : record.reason ?? .voided)
+        if payments[index].outcome == .reserved, record.act != .payment {
+            end(index, record, record.act == .accept ? .accepted : record.reason ?? .voided)
         }
-        return payments[place].outcome
+        return payments[index].outcome
     }
 
-    private mutating func end(_ place: Int, _ record: Instruction, _ outcome: Outcome) {
-        payments[place].record = record
-        payments[place].outcome = outcome
-        payments[place].decidedAt = time
+    private mutating func end(_ index: Int, _ record: Instruction, _ outcome: Outcome) {
+        payments[index].record = record
+        payments[index].outcome = outcome
+        payments[index].decidedAt = time
     }
 
     mutating func pass(_ seconds: UInt64) {
         time += seconds
-        for place in payments.indices where payments[place].outcome == .reserved && payments[place].deadline < time {
-            end(place, payments[place].record.expiring, .debtorTimeout)
+        for index in payments.indices where payments[index].outcome == .reserved && payments[index].deadline < time {
+            end(index, payments[index].record.expiring, .debtorTimeout)
         }
     }
 

@@ -70,9 +70,9 @@ struct RandomListTests {
         for payment in booked { amounts[payment.id] = payment.amount }
         var open = amounts
         var texts: [String] = []
-        for (place, payment) in own.enumerated() {
+        for (index, payment) in own.enumerated() {
             // The first line has the names of the columns.
-            let line = UInt32(place + 2)
+            let line = UInt32(index + 2)
             let amount = amounts[payment.id]
             let isFirst = open.removeValue(forKey: payment.id) != nil
             if amount == nil {

@@ -10,10 +10,10 @@ struct WithdrawableTests {
         of participant: UInt32 = 104, prefunded: Int128, netDebitCap: UInt64 = 0, reserved: Int128 = 0, nets: [Int128],
         sponsored: Int128 = 0
     ) -> PositionReply {
-        let rows = nets.indices.map { place in
+        let rows = nets.indices.map { index in
             PositionRow(
-                window: WindowID(UInt32(place) + 1), postedDebits: max(0, -nets[place]),
-                postedCredits: max(0, nets[place]))
+                window: WindowID(UInt32(index) + 1), postedDebits: max(0, -nets[index]),
+                postedCredits: max(0, nets[index]))
         }
         let net = nets.reduce(0, +)
         return PositionReply(

@@ -21,8 +21,8 @@ struct PayerOptions: ParsableArguments {
 
     private static func change(_ behaviour: inout PayerBehaviour, _ text: String) throws(FlagError) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        let places = behaviour.repairs.indices.filter { place in
-            parts.count == 1 || behaviour.repairs[place].guidance.rawValue == parts[1]
+        let places = behaviour.repairs.indices.filter { index in
+            parts.count == 1 || behaviour.repairs[index].guidance.rawValue == parts[1]
         }
         let seconds = parts.count == 3 ? LoadPlan.seconds(parts[2]) : nil
         guard parts.count <= 3, let share = Double(parts[0]), (0...1).contains(share), !places.isEmpty,
@@ -33,9 +33,9 @@ struct PayerOptions: ParsableArguments {
                 "--resume '\(text)': give a share from 0 to 1, as in 0.5, 0.5:fund or 0.5:fund:2s. "
                     + "The kinds of guidance are \(names)")
         }
-        for place in places {
-            behaviour.repairs[place].share = share
-            if let seconds { behaviour.repairs[place].seconds = seconds }
+        for index in places {
+            behaviour.repairs[index].share = share
+            if let seconds { behaviour.repairs[index].seconds = seconds }
         }
     }
 }
