@@ -29,7 +29,7 @@ public struct ExchangeBook: Sendable {
     /// In the order in which they were heard of.
     public private(set) var exchanges: [Exchange] = []
     /// The places in `exchanges`, by the ids of both payments.
-    private var places: [TransactionID: Int] = [:]
+    private var indices: [TransactionID: Int] = [:]
     /// How much was given back of a payment, and by whom. A refund may be heard of before its payment.
     private var refunded: [Refunded: UInt64] = [:]
     /// The refunds that `refunded` already includes. The provider hears of its own refunds twice.
@@ -85,7 +85,7 @@ public struct ExchangeBook: Sendable {
     /// A record has decided nothing, because its shard no longer keeps the business day. Nobody can find out how this
     /// exchange has ended, so the provider leaves it as it is.
     public mutating func markExpired(_ record: Instruction) {
-        if let index = places[record.sourceLegID ?? record.id] { open.remove(index) }
+        if let index = indices[record.sourceLegID ?? record.id] { open.remove(index) }
     }
 
     /// - Parameters:
@@ -95,13 +95,13 @@ public struct ExchangeBook: Sendable {
         _ line: FeedLine, _ outcome: Outcome, of sourceLeg: TransactionID,
         as leg: WritableKeyPath<Exchange, Exchange.Leg?>
     ) {
-        let index = places[sourceLeg] ?? exchanges.count
+        let index = indices[sourceLeg] ?? exchanges.count
         if index == exchanges.count { exchanges.append(Exchange()) }
         // A final outcome never changes.
         if let known = exchanges[index][keyPath: leg], known.outcome != .reserved || outcome == .reserved { return }
         let id = line.payment.id
-        places[sourceLeg] = index
-        places[id] = index
+        indices[sourceLeg] = index
+        indices[id] = index
         let sum = refunded[Refunded(payment: id, participant: line.payment.creditor)] ?? 0
         exchanges[index][keyPath: leg] = Exchange.Leg(
             payment: line.payment, outcome: outcome, decidedAt: line.decision.ledgerTime, refunded: sum)
@@ -114,7 +114,7 @@ public struct ExchangeBook: Sendable {
         let key = Refunded(payment: original, participant: refund.id.debtor)
         let sum = (refunded[key] ?? 0) + refund.amount
         refunded[key] = sum
-        guard let index = places[original] else { return }
+        guard let index = indices[original] else { return }
         // The place is known as soon as one of the two payments was heard of. This may be the other one.
         let legs: [WritableKeyPath<Exchange, Exchange.Leg?>] = [\.sourceLeg, \.destinationLeg]
         for leg in legs {

@@ -62,13 +62,13 @@ public struct Recoveries: Sendable {
     /// - Parameter accepted: those of `lastPayments` that are accepted.
     public func rows(accepted: Set<TransactionID>) -> [Row] {
         var rows: [Row] = []
-        var places: [UInt64: Int] = [:]
+        var indices: [UInt64: Int] = [:]
         for failure in failures where !named.contains(failure.id) {
             let bank = failure.id.debtor
             let key = UInt64(bank.rawValue) << 8 | UInt64(failure.reason.rawValue)
-            let index = places[key] ?? rows.count
+            let index = indices[key] ?? rows.count
             if index == rows.count {
-                places[key] = index
+                indices[key] = index
                 rows.append(Row(bank: bank, reason: failure.reason))
             }
             rows[index].failed += 1

@@ -21,11 +21,11 @@ struct PayerOptions: ParsableArguments {
 
     private static func change(_ behaviour: inout PayerBehaviour, _ text: String) throws(FlagError) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        let places = behaviour.repairs.indices.filter { index in
+        let indices = behaviour.repairs.indices.filter { index in
             parts.count == 1 || behaviour.repairs[index].guidance.rawValue == parts[1]
         }
         let seconds = parts.count == 3 ? LoadPlan.seconds(parts[2]) : nil
-        guard parts.count <= 3, let share = Double(parts[0]), (0...1).contains(share), !places.isEmpty,
+        guard parts.count <= 3, let share = Double(parts[0]), (0...1).contains(share), !indices.isEmpty,
             parts.count < 3 || seconds != nil
         else {
             let names = behaviour.repairs.map(\.guidance.rawValue).joined(separator: ", ")
@@ -33,7 +33,7 @@ struct PayerOptions: ParsableArguments {
                 "--resume '\(text)': give a share from 0 to 1, as in 0.5, 0.5:fund or 0.5:fund:2s. "
                     + "The kinds of guidance are \(names)")
         }
-        for index in places {
+        for index in indices {
             behaviour.repairs[index].share = share
             if let seconds { behaviour.repairs[index].seconds = seconds }
         }
