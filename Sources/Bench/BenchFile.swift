@@ -55,7 +55,7 @@ public struct BenchFile: Sendable {
 
     /// The worst verdict of a case.
     public var verdict: String {
-        let bad: [CaseResult.Verdict] = [.failed, .unknown, .void]
+        let bad: [CaseResult.Verdict] = [.failed, .unknown, .inconclusive]
         return bad.map(\.rawValue).first { verdict in cases.contains { $0.verdict == verdict } }
             ?? CaseResult.Verdict.valid.rawValue
     }

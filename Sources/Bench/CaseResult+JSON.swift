@@ -20,7 +20,7 @@ extension CaseResult {
         if let long { fields += ["long": long.fields] }
         if let deadBank { fields += ["deadBank": deadBank.fields] }
         if let feeds { fields += ["feeds": feeds.fields + ["linesPerPayment": perPayment(feeds.lines)]] }
-        fields += ["verdict": verdict.rawValue, "void": load.generatorLimited, "notes": failures + voidReason + notes]
+        fields += ["verdict": verdict.rawValue, "void": load.generatorLimited, "notes": failures + inconclusiveReason + notes]
         return fields.json
     }
 

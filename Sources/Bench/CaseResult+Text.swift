@@ -86,7 +86,7 @@ extension CaseResult {
                 "payments of the dead bank: \(deadBank.timedOut) waited for their time-out, \(deadBank.refused) were "
                     + "refused at once, with a p99 of \(figure(deadBank.refusedP99Ms))")
         }
-        lines += failures + voidReason + notes
+        lines += failures + inconclusiveReason + notes
         if let audit, audit.verdict != .valid { lines += audit.problems.prefix(5) }
         return lines
     }

@@ -73,7 +73,7 @@ public struct CaseResult: Sendable {
     public enum Verdict: String, Sendable {
         case valid
         /// The load generator was the limit, so the figures say nothing about the cluster.
-        case void
+        case inconclusive
         /// The audit could not check everything.
         case unknown
         /// The audit found an error, or the case did not run as planned.
@@ -81,7 +81,7 @@ public struct CaseResult: Sendable {
     }
 
     /// Explains why the case is void; empty if the load generator was not the limit.
-    var voidReason: [String] {
+    var inconclusiveReason: [String] {
         guard load.generatorLimited else { return [] }
         let late = load.sent == 0 ? 0 : Double(load.late) / Double(load.sent) * 100
         return [
@@ -93,12 +93,12 @@ public struct CaseResult: Sendable {
     public var verdict: Verdict {
         if audit?.verdict == .invalid || !failures.isEmpty || load.acceptedInTime == 0 { return .failed }
         if audit?.verdict != .valid { return .unknown }
-        return load.generatorLimited ? .void : .valid
+        return load.generatorLimited ? .inconclusive : .valid
     }
 
     /// The exit code for all cases together. The worst verdict determines the code.
     public static func exitCode(_ results: [CaseResult]) -> Int32 {
-        let codes: [(Verdict, Int32)] = [(.failed, 1), (.unknown, 2), (.void, 3)]
+        let codes: [(Verdict, Int32)] = [(.failed, 1), (.unknown, 2), (.inconclusive, 3)]
         for (verdict, code) in codes where results.contains(where: { $0.verdict == verdict }) { return code }
         return 0
     }

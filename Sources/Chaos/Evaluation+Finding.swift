@@ -115,7 +115,7 @@ extension Evaluation {
             } else if !calm.isCalm(before: run.steady) {
                 texts.append("payments were slow before the first fault: choose a lower rate, or a longer 'steady'")
             }
-            return texts.map { Finding(.void, $0) }
+            return texts.map { Finding(.inconclusive, $0) }
         }
     }
 }

@@ -13,7 +13,7 @@ public struct Evaluation: Sendable {
         /// Something was not tested, or not checked.
         case unknown
         /// The load was not fit to measure anything.
-        case void
+        case inconclusive
         case valid
 
         /// The numbers of `ExitStatus`.
@@ -22,7 +22,7 @@ public struct Evaluation: Sendable {
             case .valid: 0
             case .failed: 1
             case .unknown: 2
-            case .void: 3
+            case .inconclusive: 3
             }
         }
     }

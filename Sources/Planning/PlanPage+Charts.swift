@@ -44,7 +44,7 @@ extension PlanPage {
         switch trial.passes(limit) {
         case .passes: .dots
         case .fails: .orangeDots
-        case .void: .blackDots
+        case .inconclusive: .blackDots
         }
     }
 

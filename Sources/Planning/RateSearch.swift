@@ -122,7 +122,7 @@ public struct RateSearch: Sendable {
             failed.removeAll { $0 == rate }
         } else {
             missed.append(rate)
-            if case .void = verdict { isGeneratorLimit = true } else { isGeneratorLimit = false }
+            if case .inconclusive = verdict { isGeneratorLimit = true } else { isGeneratorLimit = false }
             if !isGeneratorLimit { failed.append(rate) }
         }
         if confirmed == nil { search() } else { confirm(verdict == .passes) }

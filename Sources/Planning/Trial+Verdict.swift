@@ -5,13 +5,13 @@ public enum TrialVerdict: Hashable, Sendable {
     case passes
     case fails(why: String)
     /// The load generator was the limit, so the trial says nothing about the cluster.
-    case void(why: String)
+    case inconclusive(why: String)
 
     public var text: String {
         switch self {
         case .passes: "passed"
         case .fails(let why): "failed: \(why)"
-        case .void(let why): "void: \(why)"
+        case .inconclusive(let why): "void: \(why)"
         }
     }
 }
@@ -38,8 +38,8 @@ extension Trial {
     public func passes(_ limit: ServiceLimit) -> TrialVerdict {
         // Latency counts from the moment when a payment was due. So a load that was sent late cannot make it better.
         guard let miss = miss(of: limit) else { return .passes }
-        if generatorBusy > 0.95 { return .void(why: "the load generator was busy all the time") }
-        if late >= 0.01 { return .void(why: "the load generator sent \(late.percent) of the payments too late") }
+        if generatorBusy > 0.95 { return .inconclusive(why: "the load generator was busy all the time") }
+        if late >= 0.01 { return .inconclusive(why: "the load generator sent \(late.percent) of the payments too late") }
         return .fails(why: miss)
     }
 

@@ -116,7 +116,7 @@ struct LoadCommand: ParsableCommand {
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
         if result.generatorLimited {
             Terminal.note("the generator was the limit: the cluster may carry more than this shows")
-            throw ExitCode(ExitStatus.void)
+            throw ExitCode(ExitStatus.inconclusive)
         }
         if result.accepted == 0 { throw ExitCode(ExitStatus.failed) }
     }

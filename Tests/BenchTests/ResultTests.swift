@@ -91,18 +91,18 @@ struct ResultTests {
     func verdicts() {
         let valid = Self.result()
         #expect(valid.verdict == .valid && CaseResult.exitCode([valid]) == 0)
-        var void = valid
-        (void.load.generatorLimited, void.load.late) = (true, 50_000)
-        #expect(void.verdict == .void && CaseResult.exitCode([valid, void]) == 3)
-        #expect(Self.report([void]).text.contains("void: 5.0% of the payments left 10 ms or more after they were due"))
-        var unknown = void
+        var inconclusive = valid
+        (inconclusive.load.generatorLimited, inconclusive.load.late) = (true, 50_000)
+        #expect(inconclusive.verdict == .inconclusive && CaseResult.exitCode([valid, inconclusive]) == 3)
+        #expect(Self.report([inconclusive]).text.contains("void: 5.0% of the payments left 10 ms or more after they were due"))
+        var unknown = inconclusive
         unknown.audit = .init(verdict: .unknown)
         unknown.audit?.problems = ["node 3: unreadable"]
-        #expect(unknown.verdict == .unknown && CaseResult.exitCode([void, unknown]) == 2)
+        #expect(unknown.verdict == .unknown && CaseResult.exitCode([inconclusive, unknown]) == 2)
         #expect(Self.report([unknown]).text.contains("node 3: unreadable"))
         var invalid = valid
         invalid.audit = .init(verdict: .invalid)
-        #expect(invalid.verdict == .failed && CaseResult.exitCode([invalid, unknown, void]) == 1)
+        #expect(invalid.verdict == .failed && CaseResult.exitCode([invalid, unknown, inconclusive]) == 1)
         var none = valid
         none.load.acceptedInTime = 0
         #expect(none.verdict == .failed)

@@ -67,7 +67,7 @@ struct EvaluationSummaryTests {
         var runs = summary([EvaluationSample.fault()]) { $0.seed = 41 }
         #expect(runs.verdict == .valid && runs.text.hasPrefix("1 run: 1 valid\n"))
         runs.add(EvaluationSample.judged { $0.generatorLimited = true }, in: "runs/2")
-        #expect(runs.verdict == .void)
+        #expect(runs.verdict == .inconclusive)
         let lost = EvaluationSample.judged {
             $0.seed = 42
             $0.audit?.lost = 1

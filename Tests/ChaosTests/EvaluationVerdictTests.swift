@@ -103,16 +103,16 @@ struct EvaluationVerdictTests {
             ])
     }
 
-    @Test func aLoadThatMeasuresNothingIsVoid() {
+    @Test func aLoadThatMeasuresNothingIsInconclusive() {
         let limited = judged { $0.generatorLimited = true }
-        #expect(limited.verdict == .void && limited.exitCode == 3 && limited.reasons.count == 1)
+        #expect(limited.verdict == .inconclusive && limited.exitCode == 3 && limited.reasons.count == 1)
         let silent = judged { run in
             for place in 0..<50 { run.tenths[place].accepted = 0 }
         }
-        #expect(silent.verdict == .void && silent.reasons == ["no payment was accepted before the first fault"])
+        #expect(silent.verdict == .inconclusive && silent.reasons == ["no payment was accepted before the first fault"])
         // One calm second is enough.
         #expect(judged { EvaluationSample.disturb(&$0, 0..<40) }.verdict == .valid)
-        #expect(judged { EvaluationSample.disturb(&$0, 0..<41) }.verdict == .void)
+        #expect(judged { EvaluationSample.disturb(&$0, 0..<41) }.verdict == .inconclusive)
     }
 
     @Test("the worst finding decides, and all are named")
@@ -127,6 +127,6 @@ struct EvaluationVerdictTests {
         let all = judged(lost: 1, unknown: 1)
         #expect(all.verdict == .failed && all.reasons.count == 3 && all.reasons[0] == "payments lost: 1")
         #expect(judged(lost: 0, unknown: 1).verdict == .unknown)
-        #expect(judged(lost: 0, unknown: 0).verdict == .void)
+        #expect(judged(lost: 0, unknown: 0).verdict == .inconclusive)
     }
 }

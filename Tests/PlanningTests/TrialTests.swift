@@ -38,7 +38,7 @@ struct TrialTests {
                 change(&trial)
                 trial.latencyMs = 21
             }
-            guard case .void = verdict else {
+            guard case .inconclusive = verdict else {
                 Issue.record("\(verdict)")
                 continue
             }
