@@ -4,14 +4,14 @@ import ClearingModel
 /// column `type` too, this says `debit` or `credit`. It may have other columns.
 public struct OwnPayments: Sendable {
     /// What is wrong in a file.
-    public struct Faults: Error, Hashable, Sendable {
+    public struct Errors: Error, Hashable, Sendable {
         /// The first 20 faults.
         public fileprivate(set) var list: [FileError] = []
         public fileprivate(set) var count = 0
 
-        fileprivate mutating func add(_ fault: FileError) {
+        fileprivate mutating func add(_ error: FileError) {
             count += 1
-            if list.count < 20 { list.append(fault) }
+            if list.count < 20 { list.append(error) }
         }
     }
 
@@ -19,20 +19,20 @@ public struct OwnPayments: Sendable {
     public let payments: [BookedPayment]
 
     /// - Parameter participant: whose list it is.
-    public init(csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID) throws(Faults) {
+    public init(csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID) throws(Errors) {
         var lines = CSVLines(bytes)
-        var faults = Faults()
+        var errors = Errors()
         var names: [String] = []
         if lines.advance() { names = lines.fields.indices.map { lines.text($0).lowercased() } }
         guard let idColumn = names.firstIndex(of: "id"), let amountColumn = names.firstIndex(of: "amount") else {
-            faults.add(FileError(line: 1, reason: "the first line must name the columns 'id' and 'amount'"))
-            throw faults
+            errors.add(FileError(line: 1, reason: "the first line must name the columns 'id' and 'amount'"))
+            throw errors
         }
         let typeColumn = names.firstIndex(of: "type")
         for name in ["id", "amount", "type"] where names.count(where: { $0 == name }) > 1 {
-            faults.add(FileError(line: 1, field: name, reason: "several columns have this name"))
+            errors.add(FileError(line: 1, field: name, reason: "several columns have this name"))
         }
-        guard faults.count == 0 else { throw faults }
+        guard errors.count == 0 else { throw errors }
         var payments: [BookedPayment] = []
         // Most lines are longer, so the memory is reserved only once.
         payments.reserveCapacity(bytes.count / 32)
@@ -40,17 +40,17 @@ public struct OwnPayments: Sendable {
         while lines.advance() {
             guard lines.fields.count == names.count else {
                 let reason = "\(lines.fields.count) fields where the first line has \(names.count)"
-                faults.add(FileError(line: lines.number, reason: reason))
+                errors.add(FileError(line: lines.number, reason: reason))
                 continue
             }
             let (id, amount) = (ids.id(lines.field(idColumn)), lines.field(amountColumn).wholeNumber)
             if id == nil {
                 let reason = "'\(lines.text(idColumn))' is no transaction id as in 104-7-20261123-42"
-                faults.add(FileError(line: lines.number, field: "id", reason: reason))
+                errors.add(FileError(line: lines.number, field: "id", reason: reason))
             }
             if amount == nil {
                 let reason = "'\(lines.text(amountColumn))' is no whole number; money is in minor units"
-                faults.add(FileError(line: lines.number, field: "amount", reason: reason))
+                errors.add(FileError(line: lines.number, field: "amount", reason: reason))
             }
             // Without the column, the id alone says who has paid.
             var isCredit = id.map { $0.debtor != participant }
@@ -59,7 +59,7 @@ public struct OwnPayments: Sendable {
                 isCredit = type.isWord("credit") ? true : type.isWord("debit") ? false : nil
                 if isCredit == nil {
                     let reason = "'\(lines.text(typeColumn))' is neither 'debit' nor 'credit'"
-                    faults.add(FileError(line: lines.number, field: "type", reason: reason))
+                    errors.add(FileError(line: lines.number, field: "type", reason: reason))
                 }
             }
             if let id, let amount, let isCredit {
@@ -69,7 +69,7 @@ public struct OwnPayments: Sendable {
                         line: UInt32(truncatingIfNeeded: lines.number)))
             }
         }
-        guard faults.count == 0 else { throw faults }
+        guard errors.count == 0 else { throw errors }
         payments.sort { $0.key < $1.key }
         self.payments = payments
     }

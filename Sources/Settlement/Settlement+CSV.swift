@@ -57,24 +57,24 @@ private struct SettlementReader {
         let columns = Settlement.columns
         if line == 1 {
             guard fields.elementsEqual(columns, by: { $0 == $1 }) else {
-                throw fault("this is no settlement file: its first line is \(columns.joined(separator: ","))")
+                throw error("this is no settlement file: its first line is \(columns.joined(separator: ","))")
             }
             return
         }
         guard fields.count == columns.count else {
-            throw fault("\(fields.count) fields where the first line has \(columns.count)")
+            throw error("\(fields.count) fields where the first line has \(columns.count)")
         }
         let id = WindowID(try self.number(0, atMost: .max))
-        guard window ?? id == id else { throw fault("another window than above", 0) }
+        guard window ?? id == id else { throw error("another window than above", 0) }
         window = id
         if fields[1] == Settlement.sumName { try takeSum() } else { try takeRow() }
     }
 
     private mutating func takeRow() throws(FileError) {
         let row = try row(of: ParticipantID(try number(1, atMost: .max)))
-        guard sums.isEmpty else { throw fault("a participant below the sums", 1) }
+        guard sums.isEmpty else { throw error("a participant below the sums", 1) }
         guard row.participant > rows.last?.participant ?? .none else {
-            throw fault("the participants are not in ascending order", 1)
+            throw error("the participants are not in ascending order", 1)
         }
         rows.append(row)
     }
@@ -82,7 +82,7 @@ private struct SettlementReader {
     private mutating func takeSum() throws(FileError) {
         sums.append(try row(of: .none))
         guard let value = UInt64(fields[9], radix: 16), digest ?? value == value else {
-            throw fault("'\(fields[9])' is not the digest", 9)
+            throw error("'\(fields[9])' is not the digest", 9)
         }
         digest = value
     }
@@ -93,27 +93,27 @@ private struct SettlementReader {
             debits: try number(3, atMost: Self.largestAmount), credits: try number(4, atMost: Self.largestAmount),
             debitCount: try number(7, atMost: Self.largestCount), creditCount: try number(8, atMost: Self.largestCount),
             due: try number(6, atMost: Self.largestAmount))
-        guard Int128(fields[5]) == row.net else { throw fault("the net amount is not credits − debits", 5) }
+        guard Int128(fields[5]) == row.net else { throw error("the net amount is not credits − debits", 5) }
         return row
     }
 
     /// Call this after the last line.
     func settlement() throws(FileError) -> Settlement {
-        guard let window, let digest else { throw fault("the file ends before its sums: a part of it is missing") }
+        guard let window, let digest else { throw error("the file ends before its sums: a part of it is missing") }
         let settlement = Settlement(window: window, digest: digest, rows: rows)
-        guard settlement.closingSums == sums else { throw fault("the sums are not those of the lines above") }
-        guard sums.allSatisfy({ $0.net == 0 }) else { throw fault("the net positions do not add up to 0", 5) }
+        guard settlement.closingSums == sums else { throw error("the sums are not those of the lines above") }
+        guard sums.allSatisfy({ $0.net == 0 }) else { throw error("the net positions do not add up to 0", 5) }
         return settlement
     }
 
     private func number<Number: FixedWidthInteger>(_ column: Int, atMost limit: Number) throws(FileError) -> Number {
         guard let number = Number(fields[column]), (0...limit).contains(number) else {
-            throw fault("'\(fields[column])' is no whole number from 0 to \(limit)", column)
+            throw error("'\(fields[column])' is no whole number from 0 to \(limit)", column)
         }
         return number
     }
 
-    private func fault(_ reason: String, _ column: Int? = nil) -> FileError {
+    private func error(_ reason: String, _ column: Int? = nil) -> FileError {
         FileError(line: line, field: column.map { Settlement.columns[$0] }, reason: reason)
     }
 }

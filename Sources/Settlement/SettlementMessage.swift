@@ -98,7 +98,7 @@ public struct SettlementMessage: Hashable, Sendable {
         let id = try header.child("MsgId")
         let parts = id.text.split(separator: "-")
         guard parts.count == 2, let window = UInt32(parts[0]), let digest = UInt64(parts[1], radix: 16) else {
-            throw id.fault("'\(id.text)' is not the number of a window and a digest, as in 7-0123456789abcdef")
+            throw id.error("'\(id.text)' is not the number of a window and a digest, as in 7-0123456789abcdef")
         }
         self.window = WindowID(window)
         self.digest = digest
@@ -112,8 +112,8 @@ public struct SettlementMessage: Hashable, Sendable {
         }
         self.positions = positions
         let (count, sum) = (try header.child("NbOfTxs"), try header.child("CtrlSum"))
-        guard count.text == "\(positions.count)" else { throw count.fault("the file has \(positions.count) transfers") }
-        guard sum.text == total.text else { throw sum.fault("the transfers add up to \(total.text)") }
+        guard count.text == "\(positions.count)" else { throw count.error("the file has \(positions.count) transfers") }
+        guard sum.text == total.text else { throw sum.error("the transfers add up to \(total.text)") }
     }
 
     private static func position(
@@ -121,15 +121,15 @@ public struct SettlementMessage: Hashable, Sendable {
     ) throws(FileError) -> NetPosition {
         let amount = try transfer.child("IntrBkSttlmAmt")
         let letters = amount.attributes.first { $0.name == "Ccy" }?.value ?? ""
-        guard let currency = CurrencyCode(letters: letters) else { throw amount.fault("'\(letters)' is no currency") }
+        guard let currency = CurrencyCode(letters: letters) else { throw amount.error("'\(letters)' is no currency") }
         guard let units = DecimalAmount.units(amount.text, places: currency.places) else {
-            throw amount.fault("'\(amount.text)' is no amount of \(letters)")
+            throw amount.error("'\(amount.text)' is no amount of \(letters)")
         }
         total.add(units, currency)
         let debtor = try party(try transfer.child("Dbtr"))
         let creditor = try party(try transfer.child("Cdtr"))
         guard (debtor == agent) != (creditor == agent) else {
-            throw transfer.fault("one side must be the settlement agent, participant \(agent)")
+            throw transfer.error("one side must be the settlement agent, participant \(agent)")
         }
         return NetPosition(
             participant: debtor == agent ? creditor : debtor, currency: currency.number,
@@ -138,7 +138,7 @@ public struct SettlementMessage: Hashable, Sendable {
 
     private static func party(_ role: XMLElement) throws(FileError) -> ParticipantID {
         let member = try role.child("FinInstnId").child("ClrSysMmbId").child("MmbId")
-        guard let id = UInt32(member.text), id > 0 else { throw member.fault("'\(member.text)' is no participant") }
+        guard let id = UInt32(member.text), id > 0 else { throw member.error("'\(member.text)' is no participant") }
         return ParticipantID(id)
     }
 
@@ -149,7 +149,7 @@ public struct SettlementMessage: Hashable, Sendable {
         {
             return day
         }
-        throw element.fault("'\(element.text)' is no date as in 2026-12-21")
+        throw element.error("'\(element.text)' is no date as in 2026-12-21")
     }
 
     private static func time(_ element: XMLElement) throws(FileError) -> WallTime {
@@ -162,7 +162,7 @@ public struct SettlementMessage: Hashable, Sendable {
             let time = WallTime(milliseconds: midnight + seconds * 1_000 + numbers[6])
             if text(of: time) == element.text { return time }
         }
-        throw element.fault("'\(element.text)' is no time as in 2026-12-21T20:05:11.177Z")
+        throw element.error("'\(element.text)' is no time as in 2026-12-21T20:05:11.177Z")
     }
 }
 

@@ -13,11 +13,11 @@ struct XMLElement {
     }
 
     func child(_ name: String) throws(FileError) -> XMLElement {
-        guard let child = children.first(where: { $0.name == name }) else { throw fault("<\(name)> is missing in it") }
+        guard let child = children.first(where: { $0.name == name }) else { throw error("<\(name)> is missing in it") }
         return child
     }
 
-    func fault(_ reason: String) -> FileError { FileError(line: line, field: name, reason: reason) }
+    func error(_ reason: String) -> FileError { FileError(line: line, field: name, reason: reason) }
 }
 
 /// Reads XML as far as banks use it in their messages: elements, attributes, text and comments.
@@ -48,12 +48,12 @@ struct XMLReader {
     }
 
     private mutating func element(depth: Int) throws(FileError) -> XMLElement {
-        guard isAt("<"), depth < Self.deepest else { throw fault("an element must begin here") }
+        guard isAt("<"), depth < Self.deepest else { throw error("an element must begin here") }
         let begin = line
         step()
         let tag = try pass(to: ">")
         let words = tag.split { $0.isWhitespace || $0 == "/" }
-        guard let name = words.first else { throw fault("this element has no name") }
+        guard let name = words.first else { throw error("this element has no name") }
         var element = XMLElement(name: Self.local(name), line: begin)
         for word in words.dropFirst() {
             let parts = word.split(separator: "=", maxSplits: 1)
@@ -68,11 +68,11 @@ struct XMLReader {
             element.text += String(decoding: bytes[start..<index], as: UTF8.self)
             if isAt("</") {
                 let end = Self.local(try pass(to: ">").dropFirst(2))
-                guard end == element.name else { throw element.fault("</\(end)> in line \(line) ends another element") }
+                guard end == element.name else { throw element.error("</\(end)> in line \(line) ends another element") }
                 element.text = element.text.split { $0.isWhitespace }.joined(separator: " ")
                 return element
             }
-            guard index < bytes.count else { throw element.fault("it has no end: a part of the file is missing") }
+            guard index < bytes.count else { throw element.error("it has no end: a part of the file is missing") }
             if isAt("<!--") {
                 _ = try pass(to: "-->")
             } else {
@@ -97,10 +97,10 @@ struct XMLReader {
     private mutating func pass(to end: String) throws(FileError) -> String {
         let start = index
         while index < bytes.count, !isAt(end) { step() }
-        guard index < bytes.count else { throw fault("'\(end)' is missing: a part of the file is missing") }
+        guard index < bytes.count else { throw error("'\(end)' is missing: a part of the file is missing") }
         defer { index += end.utf8.count }
         return String(decoding: bytes[start..<index], as: UTF8.self)
     }
 
-    private func fault(_ reason: String) -> FileError { FileError(line: line, reason: reason) }
+    private func error(_ reason: String) -> FileError { FileError(line: line, reason: reason) }
 }

@@ -9,8 +9,8 @@ struct ExchangeFailureTests {
     @Test func whateverHappensBothOrNobodyIsPaid() {
         var results: [Trial.Result: Int] = [:]
         func goOn(_ trial: Trial, _ events: Int) {
-            if let fault = trial.fault {
-                Issue.record("\(fault) after \(trial.events)")
+            if let error = trial.error {
+                Issue.record("\(error) after \(trial.events)")
                 return
             }
             results[trial.result(), default: 0] += 1
@@ -109,7 +109,7 @@ private struct Trial {
     }
 
     /// What must never be so, not even for a moment.
-    var fault: String? {
+    var error: String? {
         let isPaid = ledger.outcome(of: Self.sourceLeg) == .accepted
         if isPaid, ledger.outcome(of: Self.destinationLeg) == nil { return "no money was reserved for the payee" }
         if !isPaid, ledger.outcome(of: Self.destinationLeg) == .accepted { return "the provider gets nothing" }

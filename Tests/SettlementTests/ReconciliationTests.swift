@@ -104,9 +104,9 @@ struct ReconciliationTests {
             104-2-\(day)-1
             104-2-\(day)-1-,x
             """
-        let faults = #expect(throws: OwnPayments.Faults.self) { try Self.own(text) }
+        let errors = #expect(throws: OwnPayments.Errors.self) { try Self.own(text) }
         #expect(
-            faults?.list.map(\.description) == [
+            errors?.list.map(\.description) == [
                 "line 2 (amount): '5.00' is no whole number; money is in minor units",
                 "line 3 (id): '104-2-20261399-1' is no transaction id as in 104-7-20261123-42",
                 "line 4: 1 fields where the first line has 2",
@@ -114,15 +114,15 @@ struct ReconciliationTests {
                 "line 5 (amount): 'x' is no whole number; money is in minor units",
             ])
         for text in ["", "payment,amount\n1,2\n"] {
-            let faults = #expect(throws: OwnPayments.Faults.self) { try Self.own(text) }
-            #expect(faults?.list.first?.reason == "the first line must name the columns 'id' and 'amount'")
+            let errors = #expect(throws: OwnPayments.Errors.self) { try Self.own(text) }
+            #expect(errors?.list.first?.reason == "the first line must name the columns 'id' and 'amount'")
         }
-        let twice = #expect(throws: OwnPayments.Faults.self) { try Self.own("id,amount,Amount\n") }
+        let twice = #expect(throws: OwnPayments.Errors.self) { try Self.own("id,amount,Amount\n") }
         #expect(twice?.list.map(\.description) == ["line 1 (amount): several columns have this name"])
-        let card = #expect(throws: OwnPayments.Faults.self) { try Self.own("id,amount,type\n104-2-\(day)-1,5,card\n") }
+        let card = #expect(throws: OwnPayments.Errors.self) { try Self.own("id,amount,type\n104-2-\(day)-1,5,card\n") }
         #expect(card?.list.map(\.description) == ["line 2 (type): 'card' is neither 'debit' nor 'credit'"])
         let many = "id,amount\n" + String(repeating: "x,1\n", count: 1_000)
-        let all = #expect(throws: OwnPayments.Faults.self) { try Self.own(many) }
+        let all = #expect(throws: OwnPayments.Errors.self) { try Self.own(many) }
         #expect(all?.count == 1_000 && all?.list.count == 20)
     }
 

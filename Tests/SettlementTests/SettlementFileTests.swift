@@ -31,15 +31,15 @@ struct SettlementFileTests {
     ])
     func brokenCSV(old: String, new: String, expected: String) throws {
         let text = try sample().csv.replacing(old, with: new)
-        let fault = #expect(throws: FileError.self) { try Settlement(csv: text) }
-        let found = fault.map { "\($0)" } ?? ""
+        let error = #expect(throws: FileError.self) { try Settlement(csv: text) }
+        let found = error.map { "\($0)" } ?? ""
         #expect(found.hasPrefix(expected), "\(found)")
     }
 
     @Test func aFileThatWasCutShort() throws {
         let lines = try sample().csv.split(separator: "\n")
-        let fault = #expect(throws: FileError.self) { try Settlement(csv: lines.dropLast().joined(separator: "\n")) }
-        #expect("\(fault, default: "")" == "line 4: the file ends before its sums: a part of it is missing")
+        let error = #expect(throws: FileError.self) { try Settlement(csv: lines.dropLast().joined(separator: "\n")) }
+        #expect("\(error, default: "")" == "line 4: the file ends before its sums: a part of it is missing")
         #expect(throws: FileError.self) { try Settlement(csv: "") }
     }
 
@@ -103,8 +103,8 @@ struct SettlementFileTests {
     func brokenXML(old: String, new: String, expected: String) throws {
         let text = try message().xml()
         #expect(text.contains(old), "\(text)")
-        let fault = #expect(throws: FileError.self) { try SettlementMessage(xml: text.replacing(old, with: new)) }
-        let found = fault.map { "\($0)" } ?? ""
+        let error = #expect(throws: FileError.self) { try SettlementMessage(xml: text.replacing(old, with: new)) }
+        let found = error.map { "\($0)" } ?? ""
         #expect(found.hasPrefix(expected), "\(found)")
     }
 

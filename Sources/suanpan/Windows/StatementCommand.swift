@@ -121,10 +121,10 @@ struct ReconcileCommand: ParsableCommand {
         }
         do {
             return try data.withUnsafeBytes { try OwnPayments(csv: $0, of: ParticipantID(participant)) }
-        } catch let faults as OwnPayments.Faults {
-            let rest = faults.count - faults.list.count
+        } catch let errors as OwnPayments.Errors {
+            let rest = errors.count - errors.list.count
             let lines =
-                faults.list.map { "\(file): \($0)" } + (rest > 0 ? ["… and \(rest) more"] : [])
+                errors.list.map { "\(file): \($0)" } + (rest > 0 ? ["… and \(rest) more"] : [])
                 + ["nothing was compared: mend these lines and run the command again"]
             throw FlagError(lines.joined(separator: "\n"))
         }
