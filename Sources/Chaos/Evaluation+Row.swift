@@ -21,28 +21,28 @@ extension Evaluation {
         /// The places of the tenths with these late payments.
         let lateTenths: Set<Int>
         /// `nil` if the fault has not struck.
-        private let unrest: CalmSeconds.Unrest?
+        private let unrest: SteadyState.Unrest?
         /// `nil` if the fault has not struck, or did not end.
-        private let unrestAfterEnd: CalmSeconds.Unrest?
+        private let recoveryAfterHealing: SteadyState.Unrest?
 
-        init(_ fault: RunRecord.Fault, _ calm: CalmSeconds) {
+        init(_ fault: RunRecord.Fault, _ calm: SteadyState) {
             let effect = Self.effect(of: fault)
             let struck = effect == .struck ? Self.touched(fault) : []
             let figures = Outages([struck.map { $0.milliseconds ?? Double.infinity }])
             let back = fault.begin + (figures.longest ?? 0) / 1_000
-            func untilCalm(from moment: Double?) -> CalmSeconds.Unrest? {
+            func recover(from moment: Double?) -> SteadyState.Unrest? {
                 guard let moment, !struck.isEmpty else { return nil }
                 return calm.unrest(after: moment, back: back)
             }
-            let (unrest, unrestAfterEnd) = (untilCalm(from: fault.begin), untilCalm(from: fault.end))
-            let places = [unrest, unrestAfterEnd].compactMap { $0 }.flatMap { Array($0.tenths) }
+            let (unrest, recoveryAfterHealing) = (recover(from: fault.begin), recover(from: fault.end))
+            let places = [unrest, recoveryAfterHealing].compactMap { $0 }.flatMap { Array($0.tenths) }
             let lateTenths = Set(places.filter { calm.late(in: $0) > 0 })
 
             self.fault = fault
             self.effect = effect
             self.figures = figures
             self.unrest = unrest
-            self.unrestAfterEnd = unrestAfterEnd
+            self.recoveryAfterHealing = recoveryAfterHealing
             self.lateTenths = lateTenths
             late = lateTenths.reduce(0) { $0 + calm.late(in: $1) }
         }
@@ -62,11 +62,11 @@ extension Evaluation {
             hasStruck ? Self.touched(fault).filter { $0.milliseconds == nil }.map(\.shard) : []
         }
         /// Seconds from the fault to the next calm second. `nil` if there was none, or if the fault has not struck.
-        public var calmAfter: Double? { unrest?.seconds }
+        public var recoveryTime: Double? { unrest?.seconds }
         /// The same from the end of the fault.
-        public var calmAfterHealing: Double? { unrestAfterEnd?.seconds }
+        public var recoveryTimeAfterHealing: Double? { recoveryAfterHealing?.seconds }
         /// Whether payments were disturbed from the end of the fault until the load ended.
-        var isNeverCalmAfterEnd: Bool { unrestAfterEnd != nil && calmAfterHealing == nil }
+        var neverRecoversAfterHealing: Bool { recoveryAfterHealing != nil && recoveryTimeAfterHealing == nil }
 
         /// The shards to which payments were under way.
         private static func touched(_ fault: RunRecord.Fault) -> [RunRecord.Outage] {

@@ -33,7 +33,7 @@ extension Evaluation.Row {
         case .struck:
             return [
                 "\(figures.values.count)", Evaluation.Outages.text(figures.median),
-                Evaluation.Outages.text(figures.longest), calmAfter.map { "\(Fixed($0, 1)) s" } ?? "never", late.grouped,
+                Evaluation.Outages.text(figures.longest), recoveryTime.map { "\(Fixed($0, 1)) s" } ?? "never", late.grouped,
             ]
         }
     }
@@ -53,8 +53,8 @@ extension Evaluation.Row {
         } else if fault.caughtUp == nil {
             notes.append("its nodes did not catch up")
         }
-        if isNeverCalmAfterEnd, calmAfter != nil { notes.append("not calm again after its end") }
-        if let healing = calmAfterHealing, healing > max(1, calmAfter ?? 0) {
+        if neverRecoversAfterHealing, recoveryTime != nil { notes.append("not calm again after its end") }
+        if let healing = recoveryTimeAfterHealing, healing > max(1, recoveryTime ?? 0) {
             notes.append("calm \(Fixed(healing, 1)) s after its end")
         }
         return notes

@@ -35,7 +35,7 @@ public struct Evaluation: Sendable {
     let findings: [Finding]
 
     public init(_ run: RunRecord) {
-        let calm = CalmSeconds(run)
+        let calm = SteadyState(run)
         let rows = run.faults.map { Row($0, calm) }
         self.run = run
         self.rows = rows

@@ -93,7 +93,7 @@ extension ReportPage {
             }
             if let seconds = limit.calm {
                 let time = Readable.seconds(seconds)
-                let longest = rows.map { $0.calmAfter ?? .infinity }.max()
+                let longest = rows.map { $0.recoveryTime ?? .infinity }.max()
                 checks.append(
                     Check(
                         what: "After \(kind.rawValue), payments are as quick as before within \(time).",

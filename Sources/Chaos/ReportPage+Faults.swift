@@ -46,10 +46,10 @@ extension ReportPage {
 
     private static func figures(of row: Evaluation.Row) -> [String] {
         guard row.hasStruck else { return ["–", "–", "–", "–", "–", "–"] }
-        let healing = row.isNeverCalmAfterEnd ? "never" : row.calmAfterHealing.map(Readable.seconds)
+        let healing = row.neverRecoversAfterHealing ? "never" : row.recoveryTimeAfterHealing.map(Readable.seconds)
         return [
             row.figures.values.count.grouped, row.figures.median.map(Readable.milliseconds) ?? "–",
-            row.figures.longest.map(Readable.milliseconds) ?? "–", row.calmAfter.map(Readable.seconds) ?? "never",
+            row.figures.longest.map(Readable.milliseconds) ?? "–", row.recoveryTime.map(Readable.seconds) ?? "never",
             healing ?? "–", row.late.grouped,
         ]
     }

@@ -54,10 +54,10 @@ extension Forecast {
 
     private static func row(_ overload: PlanRecord.Overload) -> Measured {
         let name = "after an overload"
-        if let seconds = overload.calmAfter {
+        if let seconds = overload.recoveryTime {
             return Measured(name: name, rate: "-", detail: "within the limit again after \(Fixed(seconds, 1)) s")
         }
-        return Measured(name: name, rate: overload.calmRate.rate, detail: "no recovery at a higher rate")
+        return Measured(name: name, rate: overload.recoveryRate.rate, detail: "no recovery at a higher rate")
     }
 
     func years(_ fleet: Fleet) -> [Year] {

@@ -6,8 +6,8 @@ extension PlanRecord {
     /// cluster works only until something disturbs it.
     var safeRate: Double? {
         guard let rate = search(.nothing)?.found.rate else { return nil }
-        guard let overload, overload.calmAfter == nil else { return rate }
-        return min(rate, overload.calmRate)
+        guard let overload, overload.recoveryTime == nil else { return rate }
+        return min(rate, overload.recoveryRate)
     }
 
     /// What one node carries: with the whole cluster, or after the loss if that is less.

@@ -73,15 +73,15 @@ public struct PlanRecord: Codable, Hashable, Sendable {
         /// Payments a second in these ten seconds.
         public var rate: Double
         /// Seconds until payments kept the limit again, at 0.9 of the rate that was found. `nil` = not within 5 s.
-        public var calmAfter: Double?
+        public var recoveryTime: Double?
         /// The highest rate at which they kept the limit again: 0.9 of the rate that was found, or less. 0 = there was
         /// none.
-        public var calmRate: Double
+        public var recoveryRate: Double
 
-        public init(rate: Double, calmAfter: Double?, calmRate: Double) {
+        public init(rate: Double, recoveryTime: Double?, recoveryRate: Double) {
             self.rate = rate
-            self.calmAfter = calmAfter
-            self.calmRate = calmRate
+            self.recoveryTime = recoveryTime
+            self.recoveryRate = recoveryRate
         }
     }
 

@@ -33,7 +33,7 @@ extension ServiceLimit {
 
 extension Trial {
     /// Whether only a short pause was too slow. It may have been the machine's disk, and not the rate.
-    var isPause: Bool { calmPart >= 0.9 }
+    var isPause: Bool { shareWithinSLO >= 0.9 }
 
     public func passes(_ limit: ServiceLimit) -> TrialVerdict {
         // Latency counts from the moment when a payment was due. So a load that was sent late cannot make it better.

@@ -17,7 +17,7 @@ public struct Trial: Codable, Hashable, Sendable {
     public var p50Ms: Double
     public var p99Ms: Double
     /// The part of the time in which the latency was within the limit.
-    public var calmPart: Double
+    public var shareWithinSLO: Double
     /// Parts of all payments: declined because of overload, and without a known outcome.
     public var declined: Double
     public var unknown: Double
@@ -40,7 +40,7 @@ public struct Trial: Codable, Hashable, Sendable {
         latencyMs = 0
         p50Ms = 0
         p99Ms = 0
-        calmPart = 0
+        shareWithinSLO = 0
         declined = 0
         unknown = 0
         inFlight = 0

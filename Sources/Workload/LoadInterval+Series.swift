@@ -36,7 +36,7 @@ extension [LoadInterval] {
     /// - Parameters:
     ///   - moment: in seconds from the beginning of the load.
     ///   - late: the part of the payments that may take longer than `LoadConfiguration.slowMs`, or get no decision.
-    public func calmSecond(after moment: Double, late: Double) -> (begin: Double, end: Double)? {
+    public func steadySecond(after moment: Double, late: Double) -> (begin: Double, end: Double)? {
         guard let first = firstIndex(where: { $0.end - $0.seconds >= moment }) else { return nil }
         for place in first..<Swift.max(first, count - 9) {
             let second = self[place..<place + 10]

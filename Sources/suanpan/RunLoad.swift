@@ -116,7 +116,7 @@ final class RunLoad {
 
     /// Ends the calm time. From now on, payments are late that take longer than 20 ms, and twice as long as the slow
     /// ones until now. Returns this limit in milliseconds.
-    func endCalmTime() -> Double {
+    func endBaseline() -> Double {
         let slow = tenths.map(\.p99Ms).sorted()
         let limit = max(20, slow.isEmpty ? 0 : 2 * slow[slow.count / 2])
         setLateLimit(milliseconds: limit)
@@ -124,9 +124,9 @@ final class RunLoad {
     }
 
     /// Whether payments were quick in the last second, and that second began after `time`.
-    func isCalm(since time: Double, limit: Double) -> Bool {
+    func isSteady(since time: Double, limit: Double) -> Bool {
         let second = tenths.suffix(10)
         guard let first = second.first, first.end - first.seconds >= time else { return false }
-        return second.map { RunRecord.Tenth($0) }.isCalmSecond(limit: limit)
+        return second.map { RunRecord.Tenth($0) }.isSteadySecond(limit: limit)
     }
 }

@@ -8,35 +8,35 @@ struct EvaluationRowTests {
     private func row(_ change: (inout RunRecord) -> Void) -> Evaluation.Row { EvaluationSample.judged(change).rows[0] }
 
     @Test("calm is a second whose tenths all have a p99 within the limit")
-    func calmByLatency() {
-        #expect(row { $0.tenths[50].p99Ms = 20 }.calmAfter == 0)
-        #expect(row { $0.tenths[50].p99Ms = 20.1 }.calmAfter == 0.1)
+    func steadyByLatency() {
+        #expect(row { $0.tenths[50].p99Ms = 20 }.recoveryTime == 0)
+        #expect(row { $0.tenths[50].p99Ms = 20.1 }.recoveryTime == 0.1)
         // A second may begin with any tenth, but it needs ten of them.
-        #expect(row { $0.tenths[59].p99Ms = 20.1 }.calmAfter == 1)
-        #expect(row { $0.tenths[60].p99Ms = 20.1 }.calmAfter == 0)
-        #expect(row { $0.lateLimitMs = 7 }.calmAfter == nil)
+        #expect(row { $0.tenths[59].p99Ms = 20.1 }.recoveryTime == 1)
+        #expect(row { $0.tenths[60].p99Ms = 20.1 }.recoveryTime == 0)
+        #expect(row { $0.lateLimitMs = 7 }.recoveryTime == nil)
     }
 
     @Test("calm is a second in which 95% of what was due was decided")
-    func calmByDecisions() {
-        #expect(row { $0.tenths[50].accepted = 1_000 }.calmAfter == 0)
-        #expect(row { $0.tenths[50].accepted = 999 }.calmAfter == 0.1)
-        #expect(row { ($0.tenths[50].accepted, $0.tenths[50].rejected) = (900, 100) }.calmAfter == 0)
-        #expect(row { ($0.tenths[50].accepted, $0.tenths[50].refused) = (900, 1_100) }.calmAfter == 0.1)
+    func steadyByDecisions() {
+        #expect(row { $0.tenths[50].accepted = 1_000 }.recoveryTime == 0)
+        #expect(row { $0.tenths[50].accepted = 999 }.recoveryTime == 0.1)
+        #expect(row { ($0.tenths[50].accepted, $0.tenths[50].rejected) = (900, 100) }.recoveryTime == 0)
+        #expect(row { ($0.tenths[50].accepted, $0.tenths[50].refused) = (900, 1_100) }.recoveryTime == 0.1)
     }
 
     @Test("a second is not calm while a struck shard accepts nothing, even if this shard is small")
     func silentShard() {
         let row = row { $0.faults = [EvaluationSample.fault(outages: [30, 3_000])] }
-        #expect(row.calmAfter == 3 && row.calmAfterHealing == 1)
+        #expect(row.recoveryTime == 3 && row.recoveryTimeAfterHealing == 1)
         let silent = self.row { $0.faults = [EvaluationSample.fault(outages: [30, nil])] }
-        #expect(silent.calmAfter == nil && silent.silentShards == [2] && silent.outages == [30])
+        #expect(silent.recoveryTime == nil && silent.silentShards == [2] && silent.outages == [30])
     }
 
     @Test("too little time after the fault is no calm second")
     func endOfTheLoad() {
-        #expect(row { $0.faults = [EvaluationSample.fault(at: 14)] }.calmAfter == 0)
-        #expect(row { $0.faults = [EvaluationSample.fault(at: 14.1)] }.calmAfter == nil)
+        #expect(row { $0.faults = [EvaluationSample.fault(at: 14)] }.recoveryTime == 0)
+        #expect(row { $0.faults = [EvaluationSample.fault(at: 14.1)] }.recoveryTime == nil)
     }
 
     @Test("late payments count after the fault and after its end, until it is calm again")
@@ -47,7 +47,7 @@ struct EvaluationRowTests {
             // Before the fault, and in calm seconds.
             for place in [49, 53, 69, 72] { $0.tenths[place].late = 1_000 }
         }
-        #expect(row.calmAfter == 0.3 && row.calmAfterHealing == 0.2)
+        #expect(row.recoveryTime == 0.3 && row.recoveryTimeAfterHealing == 0.2)
         #expect(row.late == 38)
     }
 
@@ -77,7 +77,7 @@ struct EvaluationRowTests {
                 .idle(why: "nothing shows that it was there"), .idle(why: "it could touch no shard"),
                 .idle(why: "no payment was under way to its shards"),
             ])
-        #expect(idle.allSatisfy { !$0.hasStruck && $0.outages.isEmpty && $0.calmAfter == nil && $0.late == 0 })
+        #expect(idle.allSatisfy { !$0.hasStruck && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
         let failed = row { $0.faults[0].failure = "no permission" }
         #expect(failed.effect == .notCaused(why: "no permission") && !failed.hasStruck)
     }

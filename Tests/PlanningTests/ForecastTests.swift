@@ -134,8 +134,8 @@ struct ForecastTests {
     @Test("the forecast counts with the rate from which the cluster recovers")
     func overload() {
         let weak = Self.answer({ record in
-            record.overload?.calmAfter = nil
-            record.overload?.calmRate = 90_000
+            record.overload?.recoveryTime = nil
+            record.overload?.recoveryRate = 90_000
         })
         #expect(weak.code == 1 && weak.text.contains("recovers only at 90,000/s"))
     }

@@ -46,7 +46,7 @@ struct MadeUpCluster {
             trial.decidedPerSecond = rate
             trial.latencyMs = isSoft ? 1 / (1 - rate / capacity) : 10
             trial.latencyMs *= 1 + noise * (2 * random.fraction() - 1)
-            if pauses.contains(trials) { (trial.latencyMs, trial.calmPart) = (250, 0.97) }
+            if pauses.contains(trials) { (trial.latencyMs, trial.shareWithinSLO) = (250, 0.97) }
             if lateLoads.contains(trials) { (trial.latencyMs, trial.late) = (250, 0.02) }
             if unlucky.contains(trials) { trial.latencyMs = 250 }
         }

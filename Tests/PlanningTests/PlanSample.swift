@@ -29,7 +29,7 @@ enum PlanSample {
             .init(loss: .node, rate: 420_000, seconds: 0.48, latePayments: 40_000),
             .init(loss: .city, rate: 420_000, seconds: 0.6, latePayments: 92_000),
         ]
-        record.overload = PlanRecord.Overload(rate: 780_000, calmAfter: 1.8, calmRate: 540_000)
+        record.overload = PlanRecord.Overload(rate: 780_000, recoveryTime: 1.8, recoveryRate: 540_000)
         record.debtor = PlanRecord.Debtor(share: 0.2, shardRate: 150_000)
         record.memoryBytesPerPayment = 24
         record.diskBytesPerPayment = 200

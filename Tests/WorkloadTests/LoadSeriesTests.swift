@@ -38,11 +38,11 @@ struct LoadSeriesTests {
     @Test func theFirstCalmSecond() throws {
         // The first two seconds are slow, and then 1% of the payments.
         let tenths = Self.tenths(50) { $1.slow = $0 < 20 ? 50 : 1 }
-        let second = try #require(tenths.calmSecond(after: 0.5, late: 0.01))
+        let second = try #require(tenths.steadySecond(after: 0.5, late: 0.01))
         #expect(abs(second.begin - 2) < 1e-6 && abs(second.end - 3) < 1e-6)
-        #expect(try #require(tenths.calmSecond(after: 3.05, late: 0.01)).begin > 3.05)
-        #expect(tenths.calmSecond(after: 0, late: 0.005) == nil)
-        #expect(tenths.calmSecond(after: 4.5, late: 0.01) == nil, "the load ended too early")
-        #expect(Self.tenths(50) { $1.accepted = 90 }.calmSecond(after: 0, late: 0.01) == nil)
+        #expect(try #require(tenths.steadySecond(after: 3.05, late: 0.01)).begin > 3.05)
+        #expect(tenths.steadySecond(after: 0, late: 0.005) == nil)
+        #expect(tenths.steadySecond(after: 4.5, late: 0.01) == nil, "the load ended too early")
+        #expect(Self.tenths(50) { $1.accepted = 90 }.steadySecond(after: 0, late: 0.01) == nil)
     }
 }

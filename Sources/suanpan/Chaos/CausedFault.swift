@@ -45,22 +45,22 @@ struct CausedFault {
 
     /// Fills in how long each shard that the fault could touch accepted nothing.
     ///
-    /// - Parameter calmEnd: the end of the time in which everything was normal.
-    mutating func judge(_ heard: Acceptances, _ clock: RunClock, calmEnd: MonotonicTime) {
+    /// - Parameter baselineEnd: the end of the time in which everything was normal.
+    mutating func judge(_ heard: Acceptances, _ clock: RunClock, baselineEnd: MonotonicTime) {
         record.evidence = evidence.texts
         record.shards = shards.map { shard in
             let silence: Double?
             if record.kind.stopsLeaders {
                 silence = heard.silence(of: shard, from: begin, toDecisionAfter: decided)
             } else {
-                let usual = heard.usualSilence(of: shard, from: clock.start, to: calmEnd)
+                let usual = heard.usualSilence(of: shard, from: clock.start, to: baselineEnd)
                 let longest = heard.silence(of: shard, from: begin, to: end ?? Clocks.monotonic())
                 silence = longest.map { max(0, $0 - usual) }
             }
             // The load sends payments to the same shards all the time. So those that were busy in the calm time are
             // busy, even if they stand still.
             return RunRecord.Outage(
-                shard: shard.rawValue, hadPayments: heard.count(of: shard, from: clock.start, to: calmEnd) > 0,
+                shard: shard.rawValue, hadPayments: heard.count(of: shard, from: clock.start, to: baselineEnd) > 0,
                 milliseconds: silence)
         }
     }

@@ -66,9 +66,9 @@ extension ChaosRun {
         let steadyStateTimeout = max(15, longestLimit + 2)
         let (healed, begin, decided) = (clock.now, Clocks.monotonic(), Clocks.wall())
         let calm = load.heard()
-        let calmEnd = moment(calmEnd)
+        let baselineEnd = moment(baselineEnd)
         var silent = cluster.topology.placements.map(\.shard).filter { shard in
-            calm.count(of: shard, from: clock.start, to: calmEnd) > 0
+            calm.count(of: shard, from: clock.start, to: baselineEnd) > 0
         }
         var isWhole = false
         while !isInterrupted, standstill == nil, try load.isRunning() {
@@ -83,7 +83,7 @@ extension ChaosRun {
             let isHealthy = sample.time > healed && sample.status.isOperational
             isWhole = isWhole || isHealthy && silent.isEmpty && faults.allSatisfy(\.isOver)
             if isWhole {
-                if seconds > steadyStateTimeout || load.isCalm(since: healed, limit: lateLimit ?? 20) { return }
+                if seconds > steadyStateTimeout || load.isSteady(since: healed, limit: lateLimit ?? 20) { return }
             } else if seconds > Self.timeout {
                 return noteStandstill(silent)
             }
@@ -114,12 +114,12 @@ extension ChaosRun {
             nodes: cluster.topology.nodes.map {
                 RunRecord.Node(id: $0.id.rawValue, city: $0.city, dataCentre: $0.dataCentre)
             },
-            shards: cluster.topology.shardCount, rate: scenario.load.rate, mix: scenario.load.mix, steady: calmEnd,
+            shards: cluster.topology.shardCount, rate: scenario.load.rate, mix: scenario.load.mix, steady: baselineEnd,
             lateLimitMs: lateLimit ?? 20, mayStop: scenario.mayStop)
         run.limits = Dictionary(uniqueKeysWithValues: scenario.limits.map { ($0.key.rawValue, $0.value) })
         run.tenths = load.tenths.map { RunRecord.Tenth($0) }
         let heard = load.heard()
-        for place in faults.indices { faults[place].judge(heard, clock, calmEnd: moment(calmEnd)) }
+        for place in faults.indices { faults[place].judge(heard, clock, baselineEnd: moment(baselineEnd)) }
         let known = faults.map(\.record) + missing
         let rest = scenario.steps.filter { step in !known.contains { $0.number == step.number } }
         run.faults = (known + rest.map { missed($0, "the run was over before it began") })

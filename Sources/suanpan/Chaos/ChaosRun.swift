@@ -66,14 +66,14 @@ final class ChaosRun {
 
     var isInterrupted: Bool { Interrupts.count > 0 }
     /// The end of the time in which everything was normal.
-    var calmEnd: Double { min(scenario.load.steady, faults.map(\.record.begin).min() ?? .infinity) }
+    var baselineEnd: Double { min(scenario.load.steady, faults.map(\.record.begin).min() ?? .infinity) }
 
     /// Causes the faults, one after the other or at the same time, until the last one is over.
     func causeFaults() throws {
         while !timeline.isOver || lateLimit == nil {
             guard !isInterrupted, standstill == nil, try load.isRunning() else { return }
             let now = clock.now
-            if lateLimit == nil, now >= scenario.load.steady { lateLimit = load.endCalmTime() }
+            if lateLimit == nil, now >= scenario.load.steady { lateLimit = load.endBaseline() }
             guard let due = timeline.due(at: now) else {
                 look()
                 Deadline.pause(milliseconds: 2)

@@ -35,7 +35,7 @@ struct EvaluationOutput: ParsableArguments {
         let faults = evaluation.rows.map { row -> JSONObject in
             [
                 "number": row.number, "text": row.text, "struck": row.hasStruck, "outagesMs": row.outages,
-                "calmAfterSeconds": row.calmAfter, "calmAfterHealingSeconds": row.calmAfterHealing, "late": row.late,
+                "recoverySeconds": row.recoveryTime, "recoveryAfterHealingSeconds": row.recoveryTimeAfterHealing, "late": row.late,
             ]
         }
         return [

@@ -32,18 +32,18 @@ extension PlanStage {
             var second: (begin: Double, end: Double)?
             while second == nil, clock.now < end {
                 try pause()
-                second = load.tenths.calmSecond(after: begin, late: late)
+                second = load.tenths.steadySecond(after: begin, late: late)
             }
             return second
         }
         // The second that ends together with a step belongs to this step.
         let step = second.map { min(Int(($0.end - begin - 0.05) / timeout), rates.count - 1) }
         if let second, step == 0 {
-            return PlanRecord.Overload(rate: most, calmAfter: second.begin - begin, calmRate: rates[0])
+            return PlanRecord.Overload(rate: most, recoveryTime: second.begin - begin, recoveryRate: rates[0])
         }
         // The payments may have waited in the generator, and not in the cluster.
         if result.generatorLimited { return nil }
-        return PlanRecord.Overload(rate: most, calmAfter: nil, calmRate: step.map { rates[$0] } ?? 0)
+        return PlanRecord.Overload(rate: most, recoveryTime: nil, recoveryRate: step.map { rates[$0] } ?? 0)
     }
 
     /// Switches off the busiest node, or all in its city, while all payments are still offered. They stay off.
@@ -57,13 +57,13 @@ extension PlanStage {
             let begin = caused.record.begin
             while clock.now < begin + timeout {
                 try pause()
-                guard load.tenths.calmSecond(after: begin, late: late) != nil else { continue }
+                guard load.tenths.steadySecond(after: begin, late: late) != nil else { continue }
                 // A shard with few payments may still stand still.
-                caused.judge(load.heard(), clock, calmEnd: caused.begin)
+                caused.judge(load.heard(), clock, baselineEnd: caused.begin)
                 if caused.outageSeconds != nil { break }
             }
             _ = try load.finish()
-            caused.judge(load.heard(), clock, calmEnd: caused.begin)
+            caused.judge(load.heard(), clock, baselineEnd: caused.begin)
             let slow = load.tenths.filter { $0.end > begin }.reduce(0) { $0 + $1.slow + $1.refused + $1.unknown }
             return PlanRecord.Outage(loss: loss, rate: rate, seconds: caused.outageSeconds, latePayments: slow)
         }.value

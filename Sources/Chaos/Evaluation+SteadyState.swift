@@ -3,7 +3,7 @@ import Text
 extension Evaluation {
     /// Finds the seconds in which payments are as quick as before the first fault. Such a second may begin with any
     /// tenth.
-    struct CalmSeconds {
+    struct SteadyState {
         /// The time from a fault, or from its end, to the next calm second.
         struct Unrest: Sendable {
             /// The places of the tenths in the record.
@@ -19,7 +19,7 @@ extension Evaluation {
         init(_ run: RunRecord) {
             let tenths = run.tenths
             self.tenths = tenths
-            begins = tenths.indices.filter { tenths[$0...].prefix(10).isCalmSecond(limit: run.lateLimitMs) }
+            begins = tenths.indices.filter { tenths[$0...].prefix(10).isSteadySecond(limit: run.lateLimitMs) }
         }
 
         /// - Parameter back: when the last struck shard accepted payments again. No calm second begins before that. The
@@ -42,14 +42,14 @@ extension Evaluation {
         }
 
         /// Whether a whole calm second lies before this moment.
-        func isCalm(before moment: Double) -> Bool { begins.contains { tenths[$0 + 9].end <= moment + 0.05 } }
+        func isSteady(before moment: Double) -> Bool { begins.contains { tenths[$0 + 9].end <= moment + 0.05 } }
     }
 }
 
 extension Collection where Element == RunRecord.Tenth {
     /// Whether these tenths are a calm second: each has a p99 within the limit, in milliseconds, and at least 95% of
     /// what was due in the second was decided.
-    public func isCalmSecond(limit: Double) -> Bool {
+    public func isSteadySecond(limit: Double) -> Bool {
         let due = reduce(0) { $0 + $1.due }
         let decided = reduce(0) { $0 + $1.accepted + $1.rejected }
         return count == 10 && due > 0 && decided * 100 >= due * 95 && allSatisfy { $0.p99Ms <= limit }
