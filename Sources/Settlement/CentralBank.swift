@@ -39,7 +39,7 @@ public struct CentralBank: Codable, Hashable, Sendable {
         /// How long it takes to answer.
         public var delayMilliseconds = 0
         /// Of 100 answers, so many are lost. The central bank has booked the window nevertheless.
-        public var lostAnswers = 0
+        public var lostReplies = 0
         /// These participants have no money of their own at the central bank.
         public var short: [UInt32] = []
     }
@@ -115,9 +115,9 @@ public struct CentralBank: Codable, Hashable, Sendable {
     }
 
     /// Whether the next answer gets lost. The lost ones are spread evenly, beginning with the first.
-    public mutating func losesAnswer() -> Bool {
+    public mutating func losesReply() -> Bool {
         defer { answers += 1 }
-        return answers * behaviour.lostAnswers % 100 < behaviour.lostAnswers
+        return answers * behaviour.lostReplies % 100 < behaviour.lostReplies
     }
 
     /// Returns what is on the account afterwards.

@@ -120,10 +120,10 @@ struct CentralBankTests {
     }
 
     @Test(arguments: [(0, 0), (1, 1), (30, 30), (50, 50), (100, 100)])
-    func lostAnswersAreSpread(share: Int, lost: Int) {
+    func lostRepliesAreSpread(share: Int, lost: Int) {
         var bank = CentralBank()
-        bank.behaviour.lostAnswers = share
-        let answers = (0...100).map { _ in bank.losesAnswer() }
+        bank.behaviour.lostReplies = share
+        let answers = (0...100).map { _ in bank.losesReply() }
         #expect(answers.dropLast().count { $0 } == lost)
         // The first of each hundred is lost.
         #expect(answers[0] == (share > 0) && answers[100] == answers[0])

@@ -49,7 +49,7 @@ struct CentralBankCommand: ParsableCommand {
         let participants = try short.map { try $0 == "none" ? [] : known($0) }
         return { behaviour in
             if let seconds { behaviour.delayMilliseconds = Int(seconds * 1_000) }
-            if let loseReplies { behaviour.lostAnswers = loseReplies }
+            if let loseReplies { behaviour.lostReplies = loseReplies }
             if let participants { behaviour.short = participants.map(\.rawValue) }
         }
     }
@@ -74,7 +74,7 @@ struct CentralBankCommand: ParsableCommand {
         let open = bank.transfers.filter { $0.state == .open }.map(\.number)
         return [
             "settled": bank.bookings.last?.window ?? 0, "delayMilliseconds": bank.behaviour.delayMilliseconds,
-            "lostAnswers": bank.behaviour.lostAnswers, "short": bank.behaviour.short, "openTransfers": open,
+            "lostReplies": bank.behaviour.lostReplies, "short": bank.behaviour.short, "openTransfers": open,
             "accounts": accounts,
         ]
     }
@@ -85,7 +85,7 @@ struct CentralBankCommand: ParsableCommand {
         let facts = [
             ["last settled window", bank.bookings.last.map { "\($0.window)" } ?? "none"],
             ["answers after", "\(behaviour.delayMilliseconds) ms"],
-            ["lost answers", "\(behaviour.lostAnswers) of 100"],
+            ["lost answers", "\(behaviour.lostReplies) of 100"],
             ["without other money", short.isEmpty ? "nobody" : short],
         ]
         var text = Table(rows: facts).text

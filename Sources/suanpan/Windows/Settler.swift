@@ -87,7 +87,7 @@ struct Settler {
         let now = Clocks.wall()
         let (booking, behaviour, isLost) = try directory.atCentralBank { bank throws(CentralBank.Refusal) in
             let booking = try bank.settle(settlement, at: now)
-            return (booking, bank.behaviour, bank.losesAnswer())
+            return (booking, bank.behaviour, bank.losesReply())
         }
         if behaviour.delayMilliseconds > 0 {
             Deadline.pause(milliseconds: behaviour.delayMilliseconds) { Interrupts.count > 0 }
