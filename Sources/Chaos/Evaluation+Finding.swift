@@ -27,8 +27,8 @@ extension Evaluation {
         }
 
         /// All findings of a run, the worst first. Faults with the same problem share one.
-        static func all(_ run: RunRecord, _ rows: [Row], _ calm: SteadyState) -> [Finding] {
-            let findings = wrongBooks(run) + missedDemands(run, rows) + gaps(run, rows) + flaws(run, calm)
+        static func all(_ run: RunRecord, _ rows: [Row], _ steady: SteadyState) -> [Finding] {
+            let findings = wrongBooks(run) + missedDemands(run, rows) + gaps(run, rows) + flaws(run, steady)
             return findings.reduce(into: [Finding]()) { all, finding in
                 if let same = all.firstIndex(where: { $0.verdict == finding.verdict && $0.text == finding.text }) {
                     all[same].faults += finding.faults
@@ -66,8 +66,8 @@ extension Evaluation {
             let afterEnd: Double = row.neverRecoversAfterHealing ? .infinity : row.recoveryTimeAfterHealing ?? 0
             let costs: [(what: String, seconds: Double, limit: Double?)] = [
                 ("stopped a shard", (row.figures.longest ?? 0) / 1_000, limit.outage),
-                ("disturbed payments", row.recoveryTime ?? .infinity, limit.calm),
-                ("disturbed payments after its end", afterEnd, limit.calm),
+                ("disturbed payments", row.recoveryTime ?? .infinity, limit.steady),
+                ("disturbed payments after its end", afterEnd, limit.steady),
             ]
             return costs.compactMap { cost -> String? in
                 guard let limit = cost.limit, cost.seconds > limit else { return nil }
@@ -107,12 +107,12 @@ extension Evaluation {
         }
 
         /// Why the load was not fit to measure anything.
-        private static func flaws(_ run: RunRecord, _ calm: SteadyState) -> [Finding] {
+        private static func flaws(_ run: RunRecord, _ steady: SteadyState) -> [Finding] {
             var texts: [String] = []
             if run.generatorLimited { texts.append("the load generator was the limit: choose a lower rate") }
-            if !calm.hasAccepted(before: run.steady) {
+            if !steady.hasAccepted(before: run.steady) {
                 texts.append("no payment was accepted before the first fault")
-            } else if !calm.isSteady(before: run.steady) {
+            } else if !steady.isSteady(before: run.steady) {
                 texts.append("payments were slow before the first fault: choose a lower rate, or a longer 'steady'")
             }
             return texts.map { Finding(.inconclusive, $0) }

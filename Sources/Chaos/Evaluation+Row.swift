@@ -25,18 +25,18 @@ extension Evaluation {
         /// `nil` if the fault has not struck, or did not end.
         private let recoveryAfterHealing: SteadyState.Unrest?
 
-        init(_ fault: RunRecord.Fault, _ calm: SteadyState) {
+        init(_ fault: RunRecord.Fault, _ steady: SteadyState) {
             let effect = Self.effect(of: fault)
             let struck = effect == .struck ? Self.touched(fault) : []
             let figures = Outages([struck.map { $0.milliseconds ?? Double.infinity }])
             let back = fault.begin + (figures.longest ?? 0) / 1_000
             func recover(from moment: Double?) -> SteadyState.Unrest? {
                 guard let moment, !struck.isEmpty else { return nil }
-                return calm.unrest(after: moment, back: back)
+                return steady.unrest(after: moment, back: back)
             }
             let (unrest, recoveryAfterHealing) = (recover(from: fault.begin), recover(from: fault.end))
             let places = [unrest, recoveryAfterHealing].compactMap { $0 }.flatMap { Array($0.tenths) }
-            let lateTenths = Set(places.filter { calm.late(in: $0) > 0 })
+            let lateTenths = Set(places.filter { steady.late(in: $0) > 0 })
 
             self.fault = fault
             self.effect = effect
@@ -44,7 +44,7 @@ extension Evaluation {
             self.unrest = unrest
             self.recoveryAfterHealing = recoveryAfterHealing
             self.lateTenths = lateTenths
-            late = lateTenths.reduce(0) { $0 + calm.late(in: $1) }
+            late = lateTenths.reduce(0) { $0 + steady.late(in: $1) }
         }
 
         /// The number of the step in the scenario.

@@ -26,10 +26,10 @@ extension Evaluation {
         ///   95% alone do not ensure it: one of 24 shards has less than 5% of the payments.
         func unrest(after moment: Double, back: Double) -> Unrest {
             let first = tenths.firstIndex { $0.end > moment } ?? tenths.count
-            let calm = begins.first { tenths[$0].end > max(moment, back) }
+            let steady = begins.first { tenths[$0].end > max(moment, back) }
             return Unrest(
-                tenths: first..<(calm ?? tenths.count),
-                seconds: calm.map { place in
+                tenths: first..<(steady ?? tenths.count),
+                seconds: steady.map { place in
                     let begin = place == 0 ? 0 : tenths[place - 1].end
                     return max(0, begin - moment).rounded(places: 3)
                 })

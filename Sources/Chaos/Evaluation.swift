@@ -35,11 +35,11 @@ public struct Evaluation: Sendable {
     let findings: [Finding]
 
     public init(_ run: RunRecord) {
-        let calm = SteadyState(run)
-        let rows = run.faults.map { Row($0, calm) }
+        let steady = SteadyState(run)
+        let rows = run.faults.map { Row($0, steady) }
         self.run = run
         self.rows = rows
-        findings = Finding.all(run, rows, calm)
+        findings = Finding.all(run, rows, steady)
     }
 
     public var verdict: Verdict { findings.first?.verdict ?? .valid }

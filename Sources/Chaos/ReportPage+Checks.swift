@@ -91,7 +91,7 @@ extension ReportPage {
                         howOften: outages.count.counted("outage"),
                         result: "longest: \(outages.max().map(Readable.milliseconds) ?? "–")"))
             }
-            if let seconds = limit.calm {
+            if let seconds = limit.steady {
                 let time = Readable.seconds(seconds)
                 let longest = rows.map { $0.recoveryTime ?? .infinity }.max()
                 checks.append(

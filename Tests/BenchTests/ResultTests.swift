@@ -153,12 +153,12 @@ struct ResultTests {
                 return interval
             }
         }
-        let calm = [Double](repeating: 5, count: 10)
+        let steady = [Double](repeating: 5, count: 10)
         // The step comes after a second.
-        let figures = StepFigures(intervals(calm + [80, 30, 5, 5, 40] + calm + [90]), at: 1)
+        let figures = StepFigures(intervals(steady + [80, 30, 5, 5, 40] + steady + [90]), at: 1)
         #expect(abs((figures.recoverySeconds ?? 0) - 0.5) < 1e-9 && figures.worstP99Ms == 90 && figures.backlog == 900)
-        #expect(StepFigures(intervals(calm + calm), at: 1).recoverySeconds == 0)
-        #expect(StepFigures(intervals(calm + [80, 5, 5]), at: 1).recoverySeconds == nil)
+        #expect(StepFigures(intervals(steady + steady), at: 1).recoverySeconds == 0)
+        #expect(StepFigures(intervals(steady + [80, 5, 5]), at: 1).recoverySeconds == nil)
     }
 
     @Test("banks have CPU time of their own")

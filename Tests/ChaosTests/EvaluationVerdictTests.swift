@@ -39,9 +39,9 @@ struct EvaluationVerdictTests {
             }
         }
         // The outage takes 40 ms, and it is calm after 0.3 s.
-        #expect(judged(Scenario.Limit(outage: 0.04, calm: 0.3)).verdict == .valid)
+        #expect(judged(Scenario.Limit(outage: 0.04, steady: 0.3)).verdict == .valid)
         #expect(judged(Scenario.Limit(outage: 0.01), kind: "pause").verdict == .valid)
-        let missed = judged(Scenario.Limit(outage: 0.039, calm: 0.2))
+        let missed = judged(Scenario.Limit(outage: 0.039, steady: 0.2))
         #expect(missed.verdict == .failed)
         #expect(
             missed.reasons == [
@@ -56,7 +56,7 @@ struct EvaluationVerdictTests {
         // After Ctrl-C, no shard had the time to go on.
         let interrupted = self.judged {
             $0.faults = [EvaluationSample.fault(outages: [nil])]
-            $0.limits["kill"] = Scenario.Limit(outage: 60, calm: 60)
+            $0.limits["kill"] = Scenario.Limit(outage: 60, steady: 60)
             $0.interrupted = true
         }
         #expect(interrupted.reasons == ["the run was interrupted"])
@@ -69,7 +69,7 @@ struct EvaluationVerdictTests {
             run.standstill = "shard 3 has no leader"
             run.unknown = 40
             run.faults = [EvaluationSample.fault(outages: [nil])]
-            run.limits["kill"] = Scenario.Limit(outage: 1, calm: 1)
+            run.limits["kill"] = Scenario.Limit(outage: 1, steady: 1)
         }
         #expect(judged(stopped).verdict == .valid)
         let wrong = judged {

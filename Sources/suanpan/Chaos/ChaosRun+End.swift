@@ -62,13 +62,13 @@ extension ChaosRun {
     /// Notes a standstill if a shard accepts nothing, or if a node does not come back.
     private func awaitPayments() throws {
         // A busy machine may never be calm again. But before a limit is missed, its time must have passed.
-        let longestLimit = scenario.limits.values.compactMap(\.calm).max() ?? 0
+        let longestLimit = scenario.limits.values.compactMap(\.steady).max() ?? 0
         let steadyStateTimeout = max(15, longestLimit + 2)
         let (healed, begin, decided) = (clock.now, Clocks.monotonic(), Clocks.wall())
-        let calm = load.heard()
+        let steady = load.heard()
         let baselineEnd = moment(baselineEnd)
         var silent = cluster.topology.placements.map(\.shard).filter { shard in
-            calm.count(of: shard, from: clock.start, to: baselineEnd) > 0
+            steady.count(of: shard, from: clock.start, to: baselineEnd) > 0
         }
         var isWhole = false
         while !isInterrupted, standstill == nil, try load.isRunning() {

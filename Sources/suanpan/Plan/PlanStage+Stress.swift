@@ -17,13 +17,13 @@ extension PlanStage {
     ///
     /// - Parameter rate: X, the highest rate within the limit.
     func overload(_ rate: Double, _ limit: ServiceLimit) throws -> PlanRecord.Overload? {
-        let (calm, crowded, timeout) = (3.0, 10.0, 5.0)
+        let (steady, crowded, timeout) = (3.0, 10.0, 5.0)
         let most = 1.3 * rate
         let rates = stride(from: 9, through: 1, by: -1).map { Double($0) / 10 * rate }
-        var steps = [LoadPlan.Step(rate: rates[0], seconds: calm), LoadPlan.Step(rate: most, seconds: crowded)]
+        var steps = [LoadPlan.Step(rate: rates[0], seconds: steady), LoadPlan.Step(rate: most, seconds: crowded)]
         steps += rates.map { LoadPlan.Step(rate: $0, seconds: timeout) }
         steps[steps.count - 1].seconds = RunLoad.longestSeconds
-        let begin = calm + crowded
+        let begin = steady + crowded
         let end = begin + timeout * Double(rates.count)
         try makeRoom(for: steps.dropLast().reduce(0) { $0 + ($1.rate ?? 0) * $1.seconds })
 
@@ -48,11 +48,11 @@ extension PlanStage {
 
     /// Switches off the busiest node, or all in its city, while all payments are still offered. They stay off.
     func outage(_ loss: Trial.Loss, at rate: Double, _ limit: ServiceLimit) throws -> PlanRecord.Outage {
-        let (calm, timeout) = (5.0, 30.0)
-        try makeRoom(for: rate * (calm + timeout))
+        let (steady, timeout) = (5.0, 30.0)
+        try makeRoom(for: rate * (steady + timeout))
         let late = 1 - limit.quantile
         return try run(.rate(rate, seconds: RunLoad.longestSeconds), limit) { load, clock -> PlanRecord.Outage in
-            while clock.now < calm { try pause() }
+            while clock.now < steady { try pause() }
             var caused = try lose(loss, clock)
             let begin = caused.record.begin
             while clock.now < begin + timeout {

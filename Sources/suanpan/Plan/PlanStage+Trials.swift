@@ -38,8 +38,8 @@ extension PlanStage {
         var trial = Trial(loss: loss, rate: rate, seconds: result.seconds)
         trial.decidedPerSecond = Double(result.decidedInTime) / result.seconds
         (trial.latencyMs, trial.p50Ms, trial.p99Ms) = (result.latencyMs(limit.quantile), result.p50Ms, result.p99Ms)
-        let calm = run.tenths.count { (limit.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= limit.milliseconds }
-        trial.shareWithinSLO = Double(calm) / Double(max(run.tenths.count, 1))
+        let steady = run.tenths.count { (limit.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= limit.milliseconds }
+        trial.shareWithinSLO = Double(steady) / Double(max(run.tenths.count, 1))
         let due = Double(max(result.sent + result.notSent, 1))
         trial.declined = Double(result.refused.reduce(result.notSent) { $0 + $1.count }) / due
         trial.unknown = Double(result.unknown) / due
