@@ -99,7 +99,7 @@ public struct Exchange: Sendable {
         case (_, .reserved): return .send(destinationLeg.payment.rejecting(.debitDeclined))
         // If the payee has kept a part, a person must decide what to give back: this program may have sent a refund
         // that is still on its way. Only the refund of everything can be sent twice.
-        default: return destinationLeg.rest == 0 && sourceLeg.rest > 0 ? .giveBack(sourceLeg.rest, of: sourceLeg.payment) : nil
+        default: return destinationLeg.rest == 0 && sourceLeg.rest > 0 ? .refund(sourceLeg.rest, of: sourceLeg.payment) : nil
         }
     }
 }

@@ -15,7 +15,7 @@ public struct ExchangeBook: Sendable {
         /// Send this record: a delivery, or the answer to a question.
         case send(Instruction)
         /// Give back so much of this payment.
-        case giveBack(UInt64, of: Instruction)
+        case refund(UInt64, of: Instruction)
     }
 
     /// A payment, and who gives money of it back. Only the refunds of its creditor count.

@@ -95,7 +95,7 @@ private struct Trial {
         for step in book.takeSteps(at: WallTime(milliseconds: ledger.time * 1_000)) {
             switch step {
             case .send(let record): records.append(record)
-            case .giveBack(let amount, let payment): records.append(refund(amount, of: payment))
+            case .refund(let amount, let payment): records.append(refund(amount, of: payment))
             }
         }
         return records

@@ -97,7 +97,7 @@ struct ExchangeTests {
         provider.receive(sourceLeg.accepting, .accepted)
         provider.receive(destinationLeg.expiring, .debtorTimeout, at: 70)
         #expect(provider.debt == "participant 32 owes 62000 in currency 156 to participant 17")
-        #expect(provider.states == [.owed] && provider.steps(at: 71) == [.giveBack(62_000, of: sourceLeg.accepting)])
+        #expect(provider.states == [.owed] && provider.steps(at: 71) == [.refund(62_000, of: sourceLeg.accepting)])
         provider.receive(refund(62_000, of: sourceLeg), .accepted, at: 71)
         #expect(provider.states == [.failed] && provider.debt == nil && provider.steps(at: 90) == [])
     }
@@ -126,7 +126,7 @@ struct ExchangeTests {
         provider.receive(refund(8_000, of: destinationLeg), .accepted)
         provider.receive(destinationLeg.accepting, .accepted)
         provider.receive(sourceLeg.accepting, .accepted)
-        #expect(provider.states == [.owed] && provider.steps(at: 1) == [.giveBack(62_000, of: sourceLeg.accepting)])
+        #expect(provider.states == [.owed] && provider.steps(at: 1) == [.refund(62_000, of: sourceLeg.accepting)])
         // The reply and the subscription tell of the same refund.
         for _ in 0..<2 { provider.receive(refund(62_000, of: sourceLeg), .accepted) }
         #expect(provider.states == [.failed] && provider.steps(at: 60) == [])

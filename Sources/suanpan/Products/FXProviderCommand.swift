@@ -47,7 +47,7 @@ struct FXProviderCommand: ParsableCommand {
     private func record(of step: ExchangeBook.Step, _ watch: ExchangeWatch) -> Instruction? {
         switch step {
         case .send(let record): return record
-        case .giveBack(let amount, let payment):
+        case .refund(let amount, let payment):
             let provider = payment.creditor
             guard let id = try? watch.client.newID(debtor: provider, instructing: provider) else { return nil }
             return Instruction.refund(amount, of: payment, id: id)
