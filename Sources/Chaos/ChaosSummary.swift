@@ -24,7 +24,7 @@ public struct ChaosSummary: Sendable {
 
     public mutating func add(_ evaluation: Evaluation, in directory: String) {
         let seed = evaluation.run.seed
-        let findings = evaluation.findings.filter { seed == nil || !$0.isIdle }
+        let findings = evaluation.findings.filter { seed == nil || !$0.isIneffective }
         runs.append(
             Run(
                 seed: seed, verdict: findings.first?.verdict ?? .valid, reasons: findings.map(\.sentence),
@@ -38,7 +38,7 @@ public struct ChaosSummary: Sendable {
 
     /// The summary for people. A line has fewer than 80 columns, unless a path alone is longer.
     public var text: String {
-        let parts = [counts, faultTable, rates, idleFaults, problems]
+        let parts = [counts, faultTable, rates, ineffectiveFaults, problems]
         return parts.filter { !$0.isEmpty }.joined(separator: "\n").wrapped(columns: 80)
     }
 
@@ -70,7 +70,7 @@ public struct ChaosSummary: Sendable {
                 "\(Evaluation.Outages.text($0.lower, unit: "")) to \(Evaluation.Outages.text($0.upper))"
             }
             return [
-                kind.rawValue, rows.filter(\.hasStruck).count.grouped, rows.filter(\.isIdle).count.grouped,
+                kind.rawValue, rows.filter(\.isEffective).count.grouped, rows.filter(\.isIneffective).count.grouped,
                 outages.values.count.grouped, Evaluation.Outages.text(outages.median), interval ?? "-",
                 Evaluation.Outages.text(outages.longest),
             ]
@@ -99,16 +99,16 @@ public struct ChaosSummary: Sendable {
     private func flawless(_ kind: Fault.Kind) -> Int? {
         var count = 0
         for run in runs {
-            let struck = run.rows.count { $0.kind == kind && $0.hasStruck }
-            if struck > 0, run.verdict == .failed { return nil }
-            if run.verdict == .valid { count += struck }
+            let effective = run.rows.count { $0.kind == kind && $0.isEffective }
+            if effective > 0, run.verdict == .failed { return nil }
+            if run.verdict == .valid { count += effective }
         }
         return count
     }
 
-    private var idleFaults: String {
+    private var ineffectiveFaults: String {
         let names = runs.flatMap { run in
-            run.rows.filter(\.isIdle).map { "  \(run.name), fault \($0.number): \($0.text)\n" }
+            run.rows.filter(\.isIneffective).map { "  \(run.name), fault \($0.number): \($0.text)\n" }
         }
         return names.isEmpty ? "" : "Faults that met no payments:\n\(names.joined())"
     }

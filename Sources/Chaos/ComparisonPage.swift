@@ -40,7 +40,7 @@ public enum ComparisonPage {
         add("median outage of a shard", .low, Readable.milliseconds) { $0.outages.median }
         add("longest outage of a shard", .low, Readable.milliseconds) { $0.outages.longest }
         add("longest time until payments were calm", .low, Readable.seconds) { evaluation in
-            evaluation.rows.filter(\.hasStruck).map { $0.recoveryTime ?? .infinity }.max()
+            evaluation.rows.filter(\.isEffective).map { $0.recoveryTime ?? .infinity }.max()
         }
         return """
             \(table.markup)<p class='soft'>Figures that differ by up to a third count as the same. Outages differ from \

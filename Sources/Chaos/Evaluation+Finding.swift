@@ -10,13 +10,13 @@ extension Evaluation {
         /// One line. If it concerns faults, it continues `fault 5 …`.
         let text: String
         /// Whether it only says that a fault met no payments.
-        let isIdle: Bool
+        let isIneffective: Bool
 
-        private init(_ verdict: Verdict, _ text: String, fault: Int? = nil, isIdle: Bool = false) {
+        private init(_ verdict: Verdict, _ text: String, fault: Int? = nil, isIneffective: Bool = false) {
             self.verdict = verdict
             self.text = text.split(whereSeparator: \.isNewline).joined(separator: " ")
             faults = fault.map { [$0] } ?? []
-            self.isIdle = isIdle
+            self.isIneffective = isIneffective
         }
 
         var sentence: String { faults.isEmpty ? text : "\(Self.named(faults)) \(text)" }
@@ -62,7 +62,7 @@ extension Evaluation {
         }
 
         private static func missedLimits(_ row: Row, _ limit: Scenario.Limit?) -> [String] {
-            guard let limit, row.hasStruck else { return [] }
+            guard let limit, row.isEffective else { return [] }
             let afterEnd: Double = row.neverRecoversAfterHealing ? .infinity : row.recoveryTimeAfterHealing ?? 0
             let costs: [(what: String, seconds: Double, limit: Double?)] = [
                 ("stopped a shard", (row.figures.longest ?? 0) / 1_000, limit.outage),
@@ -96,10 +96,10 @@ extension Evaluation {
             }
             for row in rows {
                 switch row.effect {
-                case .struck: break
+                case .effective: break
                 case .idle(let why):
-                    findings.append(Finding(.unknown, "met no payments: \(why)", fault: row.number, isIdle: true))
-                case .notCaused(let why):
+                    findings.append(Finding(.unknown, "met no payments: \(why)", fault: row.number, isIneffective: true))
+                case .notInjected(let why):
                     findings.append(Finding(.unknown, "could not be caused: \(why)", fault: row.number))
                 }
             }

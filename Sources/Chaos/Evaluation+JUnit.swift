@@ -29,7 +29,7 @@ extension Evaluation {
     /// What the worst finding makes of a test case; `nil` = it has passed.
     private static func tag(of findings: [Finding]) -> String? {
         guard let worst = findings.first else { return nil }
-        return worst.verdict == .failed ? "failure" : worst.isIdle ? "skipped" : "error"
+        return worst.verdict == .failed ? "failure" : worst.isIneffective ? "skipped" : "error"
     }
 
     /// The text as the value of an attribute. XML has no way to write most control characters.

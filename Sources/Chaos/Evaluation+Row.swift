@@ -6,9 +6,9 @@ extension Evaluation {
         /// Whether the fault has tested anything.
         public enum Effect: Hashable, Sendable {
             /// The fault was there, and at least one payment was under way to a shard that it could touch.
-            case struck
+            case effective
             case idle(why: String)
-            case notCaused(why: String)
+            case notInjected(why: String)
         }
 
         public let effect: Effect
@@ -27,11 +27,11 @@ extension Evaluation {
 
         init(_ fault: RunRecord.Fault, _ steady: SteadyState) {
             let effect = Self.effect(of: fault)
-            let struck = effect == .struck ? Self.touched(fault) : []
-            let figures = Outages([struck.map { $0.milliseconds ?? Double.infinity }])
+            let effective = effect == .effective ? Self.affected(fault) : []
+            let figures = Outages([effective.map { $0.milliseconds ?? Double.infinity }])
             let back = fault.begin + (figures.longest ?? 0) / 1_000
             func recover(from moment: Double?) -> SteadyState.Unrest? {
-                guard let moment, !struck.isEmpty else { return nil }
+                guard let moment, !effective.isEmpty else { return nil }
                 return steady.unrest(after: moment, back: back)
             }
             let (unrest, recoveryAfterHealing) = (recover(from: fault.begin), recover(from: fault.end))
@@ -51,15 +51,15 @@ extension Evaluation {
         public var number: Int { fault.number }
         public var kind: Fault.Kind { fault.kind }
         public var text: String { fault.text }
-        public var hasStruck: Bool { effect == .struck }
-        var isIdle: Bool { if case .idle = effect { true } else { false } }
+        public var isEffective: Bool { effect == .effective }
+        var isIneffective: Bool { if case .idle = effect { true } else { false } }
 
         /// How long each struck shard accepted nothing, in milliseconds, the shortest first. `silentShards` are not
         /// among them.
         public var outages: [Double] { figures.values.filter(\.isFinite) }
         /// The struck shards that accepted nothing until the load ended.
         public var silentShards: [UInt16] {
-            hasStruck ? Self.touched(fault).filter { $0.milliseconds == nil }.map(\.shard) : []
+            isEffective ? Self.affected(fault).filter { $0.milliseconds == nil }.map(\.shard) : []
         }
         /// Seconds from the fault to the next calm second. `nil` if there was none, or if the fault has not struck.
         public var recoveryTime: Double? { unrest?.seconds }
@@ -69,15 +69,15 @@ extension Evaluation {
         var neverRecoversAfterHealing: Bool { recoveryAfterHealing != nil && recoveryTimeAfterHealing == nil }
 
         /// The shards to which payments were under way.
-        private static func touched(_ fault: RunRecord.Fault) -> [RunRecord.Outage] {
+        private static func affected(_ fault: RunRecord.Fault) -> [RunRecord.Outage] {
             fault.shards.filter(\.hadPayments)
         }
 
         private static func effect(of fault: RunRecord.Fault) -> Effect {
-            if let failure = fault.failure { return .notCaused(why: failure) }
+            if let failure = fault.failure { return .notInjected(why: failure) }
             if fault.evidence.isEmpty { return .idle(why: "nothing shows that it was there") }
             if fault.shards.isEmpty { return .idle(why: "it could touch no shard") }
-            return touched(fault).isEmpty ? .idle(why: "no payment was under way to its shards") : .struck
+            return affected(fault).isEmpty ? .idle(why: "no payment was under way to its shards") : .effective
         }
     }
 }

@@ -28,9 +28,9 @@ extension Evaluation.Row {
     /// Struck shards, median and longest outage, calm after, and late payments.
     var cells: [String] {
         switch effect {
-        case .notCaused: return ["-", "-", "-", "-", "-"]
+        case .notInjected: return ["-", "-", "-", "-", "-"]
         case .idle: return ["IDLE", "-", "-", "-", "0"]
-        case .struck:
+        case .effective:
             return [
                 "\(figures.values.count)", Evaluation.Outages.text(figures.median),
                 Evaluation.Outages.text(figures.longest), recoveryTime.map { "\(Fixed($0, 1)) s" } ?? "never", late.grouped,
@@ -40,7 +40,7 @@ extension Evaluation.Row {
 
     /// What else a person must know about the fault.
     var notes: [String] {
-        if case .notCaused = effect { return [] }
+        if case .notInjected = effect { return [] }
         var notes: [String] = []
         if silentShards.count > 6 {
             notes.append("nothing accepted afterwards in \(silentShards.count) shards")

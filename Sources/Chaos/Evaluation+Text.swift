@@ -65,7 +65,7 @@ extension Evaluation {
     /// generator can keep.
     private func repetition(of directory: String) -> String {
         // If the run was interrupted, some faults had no time to strike. So keep them all.
-        let useless = run.interrupted ? [] : rows.filter { !$0.hasStruck }.map { "\($0.number)" }
+        let useless = run.interrupted ? [] : rows.filter { !$0.isEffective }.map { "\($0.number)" }
         // A run without any fault would test nothing either.
         let isSome = !useless.isEmpty && useless.count < rows.count
         return "suanpan chaos run \("\(directory)/scenario.yaml".shellWord)"

@@ -64,7 +64,7 @@ extension Fault {
     /// - Parameters:
     ///   - replicas: the nodes with a replica of the shard.
     ///   - all: the nodes of the cluster.
-    public func touches(leader: UInt32, replicas: [UInt32], of all: [UInt32]) -> Bool {
+    public func affects(leader: UInt32, replicas: [UInt32], of all: [UInt32]) -> Bool {
         switch self {
         case .partition(let links), .reset(let links), .slow(let links, _):
             if case .clients(let target) = links { return target.numbers.contains(leader) }

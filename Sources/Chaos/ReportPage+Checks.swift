@@ -74,15 +74,15 @@ extension ReportPage {
     }
 
     private static func checksOfFaults(_ run: RunRecord, _ evaluation: Evaluation) -> [Check] {
-        let struck = evaluation.rows.filter(\.hasStruck).count
+        let effective = evaluation.rows.filter(\.isEffective).count
         var checks = [
             Check(
                 what: "Every fault meets payments.", howOften: run.faults.count.counted("fault"),
-                result: "\(struck) did", isGood: struck == run.faults.count)
+                result: "\(effective) did", isGood: effective == run.faults.count)
         ]
         for kind in Fault.Kind.allCases {
             guard let limit = run.limits[kind.rawValue] else { continue }
-            let rows = evaluation.rows.filter { $0.kind == kind && $0.hasStruck }
+            let rows = evaluation.rows.filter { $0.kind == kind && $0.isEffective }
             if let seconds = limit.outage {
                 let outages = rows.flatMap(\.figures.values)
                 checks.append(
@@ -106,7 +106,7 @@ extension ReportPage {
 
     /// How little a few faults prove.
     private static func certainty(_ evaluation: Evaluation) -> Markup {
-        let count = evaluation.rows.filter(\.hasStruck).count
+        let count = evaluation.rows.filter(\.isEffective).count
         guard evaluation.verdict == .valid, count > 3 else { return "" }
         // No failure in n tries: with 95% certainty, fewer than 3 in n fail.
         return """

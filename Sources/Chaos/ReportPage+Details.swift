@@ -12,7 +12,7 @@ extension ReportPage {
     }
 
     private static func facts(_ row: Evaluation.Row) -> [String] {
-        if case .notCaused(let why) = row.effect { return ["The fault was not caused: \(why)."] }
+        if case .notInjected(let why) = row.effect { return ["The fault was not caused: \(why)."] }
         let fault = row.fault
         let end = fault.end.map { "ended at \(Readable.seconds($0))" } ?? "never ended"
         var times = "Began at \(Readable.seconds(fault.begin)), \(end)"

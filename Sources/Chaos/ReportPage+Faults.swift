@@ -38,14 +38,14 @@ extension ReportPage {
 
     private static func effect(of row: Evaluation.Row) -> Markup {
         switch row.effect {
-        case .struck: "yes"
+        case .effective: "yes"
         case .idle: "<b class='doubt'>IDLE</b>"
-        case .notCaused: "<b class='bad'>not caused</b>"
+        case .notInjected: "<b class='bad'>not caused</b>"
         }
     }
 
     private static func figures(of row: Evaluation.Row) -> [String] {
-        guard row.hasStruck else { return ["–", "–", "–", "–", "–", "–"] }
+        guard row.isEffective else { return ["–", "–", "–", "–", "–", "–"] }
         let healing = row.neverRecoversAfterHealing ? "never" : row.recoveryTimeAfterHealing.map(Readable.seconds)
         return [
             row.figures.values.count.grouped, row.figures.median.map(Readable.milliseconds) ?? "–",
@@ -60,8 +60,8 @@ extension ReportPage {
     static func outages(_ runs: [(name: String, evaluation: Evaluation)]) -> Markup {
         let rows = Fault.Kind.allCases.flatMap { kind -> [DotChart.Row] in
             runs.compactMap { run -> DotChart.Row? in
-                let struck = run.evaluation.rows.filter { $0.kind == kind && $0.hasStruck }
-                let outages = Evaluation.Outages(struck.map(\.figures.values))
+                let effective = run.evaluation.rows.filter { $0.kind == kind && $0.isEffective }
+                let outages = Evaluation.Outages(effective.map(\.figures.values))
                 guard let median = outages.median else { return nil }
                 let name = runs.count == 1 ? kind.rawValue : "\(kind.rawValue), \(run.name)"
                 var row = DotChart.Row(name, outages.values, median: median)

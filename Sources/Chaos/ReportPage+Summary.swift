@@ -46,14 +46,14 @@ extension ReportPage {
         let duplicated = run.audit?.duplicated.grouped ?? "?"
         let late = run.tenths.reduce(0) { $0 + $1.late }
         let longest = evaluation.rows.compactMap(\.figures.longest).max()
-        let struck = evaluation.rows.filter(\.hasStruck).count
+        let effective = evaluation.rows.filter(\.isEffective).count
         return [
             (value: run.accepted.grouped, name: "accepted of \(run.sent.grouped) payments"),
             (value: lost, name: "lost"), (value: duplicated, name: "duplicated"),
             (value: run.unknown.grouped, name: "without an answer"),
             (value: late.grouped, name: "later than \(Readable.milliseconds(run.lateLimitMs))"),
             (value: longest.map(Readable.milliseconds) ?? "–", name: "longest outage of a shard"),
-            (value: "\(struck) of \(run.faults.count)", name: "faults met payments"),
+            (value: "\(effective) of \(run.faults.count)", name: "faults met payments"),
         ]
     }
 }

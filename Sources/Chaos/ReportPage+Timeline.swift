@@ -42,8 +42,8 @@ extension ReportPage {
 
     /// - Parameter hasRows: whether the page has a row for each fault, to which the faults on the axis can lead.
     static func axis(_ run: RunRecord, _ frame: Frame, hasRows: Bool) -> TimeAxis {
-        let caused = run.faults.filter { $0.failure == nil }
-        let bands = caused.map { fault -> TimeAxis.Band in
+        let injected = run.faults.filter { $0.failure == nil }
+        let bands = injected.map { fault -> TimeAxis.Band in
             TimeAxis.Band(
                 begin: fault.begin, end: fault.end ?? length(of: run), name: "\(fault.number)",
                 text: "\(fault.number): \(fault.text)", id: hasRows ? id(of: fault) : nil)

@@ -5,7 +5,7 @@ import Testing
 /// The definitions of docs/operating/chaos.md, with figures at their edges.
 @Suite("What a fault has done")
 struct EvaluationRowTests {
-    private func row(_ change: (inout RunRecord) -> Void) -> Evaluation.Row { EvaluationSample.judged(change).rows[0] }
+    private func row(_ change: (inout RunRecord) -> Void) -> Evaluation.Row { EvaluationSample.evaluated(change).rows[0] }
 
     @Test("calm is a second whose tenths all have a p99 within the limit")
     func steadyByLatency() {
@@ -66,8 +66,8 @@ struct EvaluationRowTests {
     }
 
     @Test("a fault has struck if something shows it, and payments were under way to its shards")
-    func struck() {
-        #expect(row { _ in }.effect == .struck)
+    func effective() {
+        #expect(row { _ in }.effect == .effective)
         let idle = [
             row { $0.faults[0].evidence = [] }, row { $0.faults[0].shards = [] },
             row { $0.faults[0].shards[0].hadPayments = false },
@@ -77,9 +77,9 @@ struct EvaluationRowTests {
                 .idle(why: "nothing shows that it was there"), .idle(why: "it could touch no shard"),
                 .idle(why: "no payment was under way to its shards"),
             ])
-        #expect(idle.allSatisfy { !$0.hasStruck && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
+        #expect(idle.allSatisfy { !$0.isEffective && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
         let failed = row { $0.faults[0].failure = "no permission" }
-        #expect(failed.effect == .notCaused(why: "no permission") && !failed.hasStruck)
+        #expect(failed.effect == .notInjected(why: "no permission") && !failed.isEffective)
     }
 
     @Test("only shards with payments under way have an outage")

@@ -41,7 +41,7 @@ enum EvaluationSample {
     }
 
     /// Judges a run with one fault after a change.
-    static func judged(_ change: (inout RunRecord) -> Void = { _ in }) -> Evaluation {
+    static func evaluated(_ change: (inout RunRecord) -> Void = { _ in }) -> Evaluation {
         var run = run([fault()])
         change(&run)
         return Evaluation(run)

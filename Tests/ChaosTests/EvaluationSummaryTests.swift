@@ -8,7 +8,7 @@ struct EvaluationSummaryTests {
     private func summary(_ faults: [RunRecord.Fault], _ change: (inout RunRecord) -> Void = { _ in }) -> ChaosSummary {
         var summary = ChaosSummary()
         for fault in faults {
-            let evaluation = EvaluationSample.judged {
+            let evaluation = EvaluationSample.evaluated {
                 $0.faults = [fault]
                 change(&$0)
             }
@@ -55,9 +55,9 @@ struct EvaluationSummaryTests {
         #expect(words(ten).contains(claim))
         #expect(!words(summary(Array(faults.dropLast()))).contains("without a failure"))
         // A run that was not judged to its end proves nothing, and a failed one the contrary.
-        ten.add(EvaluationSample.judged { $0.audit = nil }, in: "runs/11")
+        ten.add(EvaluationSample.evaluated { $0.audit = nil }, in: "runs/11")
         #expect(words(ten).contains(claim))
-        ten.add(EvaluationSample.judged { $0.audit?.lost = 1 }, in: "runs/12")
+        ten.add(EvaluationSample.evaluated { $0.audit?.lost = 1 }, in: "runs/12")
         #expect(!words(ten).contains("without a failure"))
     }
 
@@ -66,9 +66,9 @@ struct EvaluationSummaryTests {
         #expect(ChaosSummary().verdict == .unknown)
         var runs = summary([EvaluationSample.fault()]) { $0.seed = 41 }
         #expect(runs.verdict == .valid && runs.text.hasPrefix("1 run: 1 valid\n"))
-        runs.add(EvaluationSample.judged { $0.generatorLimited = true }, in: "runs/2")
+        runs.add(EvaluationSample.evaluated { $0.generatorLimited = true }, in: "runs/2")
         #expect(runs.verdict == .inconclusive)
-        let lost = EvaluationSample.judged {
+        let lost = EvaluationSample.evaluated {
             $0.seed = 42
             $0.audit?.lost = 1
         }
@@ -79,7 +79,7 @@ struct EvaluationSummaryTests {
     }
 
     @Test("an idle fault of a drawn schedule is named, but is no reason against the run")
-    func idleFaults() {
+    func ineffectiveFaults() {
         var idle = EvaluationSample.fault(3, .clock)
         idle.shards = []
         let drawn = summary([idle]) { $0.seed = 9 }

@@ -44,7 +44,7 @@ struct EvaluationTextTests {
     @Test("the next command fits the problem")
     func commands() {
         func command(_ change: (inout RunRecord) -> Void) -> String? {
-            EvaluationSample.judged(change).text(in: "my run", flag: " --dir /x").split(separator: "\n")
+            EvaluationSample.evaluated(change).text(in: "my run", flag: " --dir /x").split(separator: "\n")
                 .first { $0.hasPrefix("again") }?.split(separator: " ").joined(separator: " ")
         }
         let again = "again suanpan chaos run \"my run/scenario.yaml\""
@@ -57,7 +57,7 @@ struct EvaluationTextTests {
 
     @Test("below a fault stands what its figures do not say")
     func notes() {
-        func text(_ change: (inout RunRecord) -> Void) -> String { EvaluationSample.judged(change).text(in: "RUN") }
+        func text(_ change: (inout RunRecord) -> Void) -> String { EvaluationSample.evaluated(change).text(in: "RUN") }
         #expect(!text { _ in }.contains("its"))
         #expect(text { $0.faults[0].end = nil }.contains("never healed"))
         #expect(text { $0.faults[0].caughtUp = nil }.contains("its nodes did not catch up"))
@@ -120,7 +120,7 @@ struct EvaluationTextTests {
                 </testsuite>
 
                 """)
-        let valid = EvaluationSample.judged().junit
+        let valid = EvaluationSample.evaluated().junit
         #expect(valid.contains("name=\"1 kill of node 3\"/>") && valid.contains("failures=\"0\""))
     }
 }

@@ -4,57 +4,57 @@ import Testing
 
 @Suite("The verdict on a run")
 struct EvaluationVerdictTests {
-    private func judged(_ change: (inout RunRecord) -> Void) -> Evaluation { EvaluationSample.judged(change) }
+    private func evaluated(_ change: (inout RunRecord) -> Void) -> Evaluation { EvaluationSample.evaluated(change) }
 
     private func audit(_ verdict: String, _ problems: [String]) -> RunRecord.Audit {
         RunRecord.Audit(verdict: verdict, acknowledged: 0, lost: 0, duplicated: 0, balances: true, problems: problems)
     }
 
     @Test func everythingWentWell() {
-        let evaluation = judged { _ in }
+        let evaluation = evaluated { _ in }
         #expect(evaluation.verdict == .valid && evaluation.exitCode == 0 && evaluation.reasons.isEmpty)
         #expect(Evaluation(EvaluationSample.run()).verdict == .valid, "a run without faults")
     }
 
     @Test func wrongBooksFail() {
-        let lost = judged { $0.audit?.lost = 1_200 }
+        let lost = evaluated { $0.audit?.lost = 1_200 }
         #expect(lost.verdict == .failed && lost.exitCode == 1 && lost.reasons == ["payments lost: 1,200"])
-        #expect(judged { $0.audit?.duplicated = 1 }.reasons == ["payments duplicated: 1"])
-        #expect(judged { $0.audit?.balances = false }.reasons == ["the books do not balance"])
-        let other = judged { $0.audit = audit("invalid", ["shard 3\nis wrong", "more"]) }
+        #expect(evaluated { $0.audit?.duplicated = 1 }.reasons == ["payments duplicated: 1"])
+        #expect(evaluated { $0.audit?.balances = false }.reasons == ["the books do not balance"])
+        let other = evaluated { $0.audit = audit("invalid", ["shard 3\nis wrong", "more"]) }
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])
     }
 
     @Test func aShardThatDoesNotGoOnFails() {
-        let evaluation = judged { $0.standstill = "shard 3 has no leader" }
+        let evaluation = evaluated { $0.standstill = "shard 3 has no leader" }
         #expect(evaluation.verdict == .failed)
         #expect(evaluation.reasons == ["the cluster did not recover after the last fault: shard 3 has no leader"])
     }
 
     @Test func missedLimitsFail() {
-        func judged(_ limit: Scenario.Limit, kind: String = "kill") -> Evaluation {
-            self.judged {
+        func evaluated(_ limit: Scenario.Limit, kind: String = "kill") -> Evaluation {
+            self.evaluated {
                 EvaluationSample.disturb(&$0, 50..<53)
                 $0.limits[kind] = limit
             }
         }
         // The outage takes 40 ms, and it is calm after 0.3 s.
-        #expect(judged(Scenario.Limit(outage: 0.04, steady: 0.3)).verdict == .valid)
-        #expect(judged(Scenario.Limit(outage: 0.01), kind: "pause").verdict == .valid)
-        let missed = judged(Scenario.Limit(outage: 0.039, steady: 0.2))
+        #expect(evaluated(Scenario.Limit(outage: 0.04, steady: 0.3)).verdict == .valid)
+        #expect(evaluated(Scenario.Limit(outage: 0.01), kind: "pause").verdict == .valid)
+        let missed = evaluated(Scenario.Limit(outage: 0.039, steady: 0.2))
         #expect(missed.verdict == .failed)
         #expect(
             missed.reasons == [
                 "fault 1 stopped a shard for 0.040 s; the limit is 0.039 s",
                 "fault 1 disturbed payments for 0.300 s; the limit is 0.200 s",
             ])
-        let silent = self.judged {
+        let silent = self.evaluated {
             $0.faults = [EvaluationSample.fault(outages: [nil])]
             $0.limits["kill"] = Scenario.Limit(outage: 60)
         }
         #expect(silent.reasons == ["fault 1 stopped a shard until the load ended; the limit is 60.000 s"])
         // After Ctrl-C, no shard had the time to go on.
-        let interrupted = self.judged {
+        let interrupted = self.evaluated {
             $0.faults = [EvaluationSample.fault(outages: [nil])]
             $0.limits["kill"] = Scenario.Limit(outage: 60, steady: 60)
             $0.interrupted = true
@@ -71,8 +71,8 @@ struct EvaluationVerdictTests {
             run.faults = [EvaluationSample.fault(outages: [nil])]
             run.limits["kill"] = Scenario.Limit(outage: 1, steady: 1)
         }
-        #expect(judged(stopped).verdict == .valid)
-        let wrong = judged {
+        #expect(evaluated(stopped).verdict == .valid)
+        let wrong = evaluated {
             stopped(&$0)
             $0.audit?.lost = 1
         }
@@ -80,18 +80,18 @@ struct EvaluationVerdictTests {
     }
 
     @Test func whatWasNotCheckedIsUnknown() {
-        let unchecked = judged { $0.audit = nil }
+        let unchecked = evaluated { $0.audit = nil }
         #expect(unchecked.verdict == .unknown && unchecked.exitCode == 2)
         #expect(unchecked.reasons == ["the books were not checked"])
-        let incomplete = judged { $0.audit = audit("unknown", ["node 2 has no log"]) }
+        let incomplete = evaluated { $0.audit = audit("unknown", ["node 2 has no log"]) }
         #expect(incomplete.reasons == ["the audit could not check everything: node 2 has no log"])
-        #expect(judged { $0.unknown = 3 }.reasons == ["payments without an outcome, though asked for again: 3"])
-        #expect(judged { $0.interrupted = true }.verdict == .unknown)
+        #expect(evaluated { $0.unknown = 3 }.reasons == ["payments without an outcome, though asked for again: 3"])
+        #expect(evaluated { $0.interrupted = true }.verdict == .unknown)
     }
 
     @Test("faults that tested nothing are unknown, and share a reason")
-    func idleFaults() {
-        let evaluation = judged {
+    func ineffectiveFaults() {
+        let evaluation = evaluated {
             $0.faults = (1...4).map { EvaluationSample.fault($0) }
             for place in [1, 3] { $0.faults[place].shards = [] }
             $0.faults[2].failure = "node 3 is gone"
@@ -104,29 +104,29 @@ struct EvaluationVerdictTests {
     }
 
     @Test func aLoadThatMeasuresNothingIsInconclusive() {
-        let limited = judged { $0.generatorLimited = true }
+        let limited = evaluated { $0.generatorLimited = true }
         #expect(limited.verdict == .inconclusive && limited.exitCode == 3 && limited.reasons.count == 1)
-        let silent = judged { run in
+        let silent = evaluated { run in
             for place in 0..<50 { run.tenths[place].accepted = 0 }
         }
         #expect(silent.verdict == .inconclusive && silent.reasons == ["no payment was accepted before the first fault"])
         // One calm second is enough.
-        #expect(judged { EvaluationSample.disturb(&$0, 0..<40) }.verdict == .valid)
-        #expect(judged { EvaluationSample.disturb(&$0, 0..<41) }.verdict == .inconclusive)
+        #expect(evaluated { EvaluationSample.disturb(&$0, 0..<40) }.verdict == .valid)
+        #expect(evaluated { EvaluationSample.disturb(&$0, 0..<41) }.verdict == .inconclusive)
     }
 
     @Test("the worst finding decides, and all are named")
     func severalFindings() {
-        func judged(lost: UInt64, unknown: UInt64) -> Evaluation {
-            self.judged {
+        func evaluated(lost: UInt64, unknown: UInt64) -> Evaluation {
+            self.evaluated {
                 $0.generatorLimited = true
                 $0.audit?.lost = lost
                 $0.unknown = unknown
             }
         }
-        let all = judged(lost: 1, unknown: 1)
+        let all = evaluated(lost: 1, unknown: 1)
         #expect(all.verdict == .failed && all.reasons.count == 3 && all.reasons[0] == "payments lost: 1")
-        #expect(judged(lost: 0, unknown: 1).verdict == .unknown)
-        #expect(judged(lost: 0, unknown: 0).verdict == .inconclusive)
+        #expect(evaluated(lost: 0, unknown: 1).verdict == .unknown)
+        #expect(evaluated(lost: 0, unknown: 0).verdict == .inconclusive)
     }
 }

@@ -42,7 +42,7 @@ struct ReportPageTests {
         #expect(PageTags.problems(ofReport: ReportPage.html(record, Evaluation(record))) == [])
     }
 
-    @Test func aFaultThatWasNotCausedSaysWhy() {
+    @Test func aFaultThatWasNotInjectedSaysWhy() {
         var record = ReportSample(faults: 2).record
         record.faults[1].failure = "node 2 does not run"
         record.faults[1].shards = []

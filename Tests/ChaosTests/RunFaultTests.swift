@@ -21,30 +21,30 @@ struct RunFaultTests {
         #expect(clock == .clock(try target("3"), milliseconds: 3_000))
     }
 
-    @Test func aFaultOfNodesTouchesWhatTheyLead() throws {
+    @Test func aFaultOfNodesAffectsWhatTheyLead() throws {
         let freeze = Fault.pause(try target("3,4"))
-        #expect(freeze.touches(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!freeze.touches(leader: 1, replicas: [1, 3, 5], of: all))
+        #expect(freeze.affects(leader: 3, replicas: [1, 3, 5], of: all))
+        #expect(!freeze.affects(leader: 1, replicas: [1, 3, 5], of: all))
         let clients = Fault.partition(.clients(try target("3")))
-        #expect(clients.touches(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!clients.touches(leader: 1, replicas: [1, 3, 5], of: all))
+        #expect(clients.affects(leader: 3, replicas: [1, 3, 5], of: all))
+        #expect(!clients.affects(leader: 1, replicas: [1, 3, 5], of: all))
     }
 
-    @Test func aCutTouchesShardsOnBothSides() throws {
+    @Test func aPartitionAffectsShardsOnBothSides() throws {
         let around = Fault.partition(.around(try target("1,2")))
-        #expect(around.touches(leader: 1, replicas: [1, 3, 5], of: all))
-        #expect(around.touches(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!around.touches(leader: 3, replicas: [3, 4, 5], of: all))
-        #expect(!around.touches(leader: 1, replicas: [1, 2], of: all))
+        #expect(around.affects(leader: 1, replicas: [1, 3, 5], of: all))
+        #expect(around.affects(leader: 3, replicas: [1, 3, 5], of: all))
+        #expect(!around.affects(leader: 3, replicas: [3, 4, 5], of: all))
+        #expect(!around.affects(leader: 1, replicas: [1, 2], of: all))
 
         let between = Fault.slow(.between(try target("1"), try target("3"), isOneWay: true), Fault.Pace())
-        #expect(between.touches(leader: 3, replicas: [1, 3, 5], of: all))
-        #expect(!between.touches(leader: 5, replicas: [1, 3, 5], of: all))
+        #expect(between.affects(leader: 3, replicas: [1, 3, 5], of: all))
+        #expect(!between.affects(leader: 5, replicas: [1, 3, 5], of: all))
 
         // In a ring of six, node 1 still reaches the nodes 2 and 6.
         let ring = Fault.partition(.ring)
-        #expect(ring.touches(leader: 1, replicas: [1, 2, 3], of: all))
-        #expect(!ring.touches(leader: 1, replicas: [6, 1, 2], of: all))
+        #expect(ring.affects(leader: 1, replicas: [1, 2, 3], of: all))
+        #expect(!ring.affects(leader: 1, replicas: [6, 1, 2], of: all))
     }
 
     @Test func samplesBecomeSpans() {

@@ -16,7 +16,7 @@ extension ChaosRun {
     func run(journal: String, command: String, seed: UInt64?) throws -> RunRecord {
         let result: LoadResult
         do {
-            try causeFaults()
+            try injectFaults()
             heal()
             try awaitPayments()
             result = try load.finish()
@@ -119,7 +119,7 @@ extension ChaosRun {
         run.limits = Dictionary(uniqueKeysWithValues: scenario.limits.map { ($0.key.rawValue, $0.value) })
         run.tenths = load.tenths.map { RunRecord.Tenth($0) }
         let heard = load.heard()
-        for place in faults.indices { faults[place].judge(heard, clock, baselineEnd: moment(baselineEnd)) }
+        for place in faults.indices { faults[place].evaluate(heard, clock, baselineEnd: moment(baselineEnd)) }
         let known = faults.map(\.record) + missing
         let rest = scenario.steps.filter { step in !known.contains { $0.number == step.number } }
         run.faults = (known + rest.map { missed($0, "the run was over before it began") })

@@ -21,7 +21,7 @@ final class ChaosRun {
     let sampler: ClusterSampler
     /// With the nodes that were hit, instead of targets such as `leader:busiest`.
     private(set) var scenario: Scenario
-    var faults: [CausedFault] = []
+    var faults: [InjectedFault] = []
     /// Faults that could not be caused.
     private(set) var missing: [RunRecord.Fault] = []
     /// Why some shard accepts no payments after the last fault.
@@ -69,7 +69,7 @@ final class ChaosRun {
     var baselineEnd: Double { min(scenario.load.steady, faults.map(\.record.begin).min() ?? .infinity) }
 
     /// Causes the faults, one after the other or at the same time, until the last one is over.
-    func causeFaults() throws {
+    func injectFaults() throws {
         while !timeline.isOver || lateLimit == nil {
             guard !isInterrupted, standstill == nil, try load.isRunning() else { return }
             let now = clock.now
@@ -105,12 +105,12 @@ final class ChaosRun {
                 if tries[step.number] == 20 { throw error }
                 return timeline.postpone(step.number, to: now + 0.1)
             }
-            let caused = try CausedFault(fixed, cluster.launcher, state, status, clock)
-            if step.fault.kind == .powerOff { sampler.powerOff(caused.active.nodes) }
-            faults.append(caused)
+            let injected = try InjectedFault(fixed, cluster.launcher, state, status, clock)
+            if step.fault.kind == .powerOff { sampler.powerOff(injected.active.nodes) }
+            faults.append(injected)
             if let place = scenario.steps.firstIndex(of: step) { scenario.steps[place] = fixed }
-            timeline.begin(step.number, at: caused.record.begin)
-            tellEvent("fault \(step.number) begins: \(caused.record.text)")
+            timeline.begin(step.number, at: injected.record.begin)
+            tellEvent("fault \(step.number) begins: \(injected.record.text)")
         } catch {
             miss(step, "\(error)")
             timeline.finish(step.number, at: now)

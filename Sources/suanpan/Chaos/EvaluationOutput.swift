@@ -34,7 +34,7 @@ struct EvaluationOutput: ParsableArguments {
     private static func object(_ run: RunRecord, _ evaluation: Evaluation, _ folder: RunFolder) -> JSONObject {
         let faults = evaluation.rows.map { row -> JSONObject in
             [
-                "number": row.number, "text": row.text, "struck": row.hasStruck, "outagesMs": row.outages,
+                "number": row.number, "text": row.text, "struck": row.isEffective, "outagesMs": row.outages,
                 "recoverySeconds": row.recoveryTime, "recoveryAfterHealingSeconds": row.recoveryTimeAfterHealing, "late": row.late,
             ]
         }

@@ -53,19 +53,19 @@ extension PlanStage {
         let late = 1 - limit.quantile
         return try run(.rate(rate, seconds: RunLoad.longestSeconds), limit) { load, clock -> PlanRecord.Outage in
             while clock.now < steady { try pause() }
-            var caused = try lose(loss, clock)
-            let begin = caused.record.begin
+            var injected = try lose(loss, clock)
+            let begin = injected.record.begin
             while clock.now < begin + timeout {
                 try pause()
                 guard load.tenths.steadySecond(after: begin, late: late) != nil else { continue }
                 // A shard with few payments may still stand still.
-                caused.judge(load.heard(), clock, baselineEnd: caused.begin)
-                if caused.outageSeconds != nil { break }
+                injected.evaluate(load.heard(), clock, baselineEnd: injected.begin)
+                if injected.outageSeconds != nil { break }
             }
             _ = try load.finish()
-            caused.judge(load.heard(), clock, baselineEnd: caused.begin)
+            injected.evaluate(load.heard(), clock, baselineEnd: injected.begin)
             let slow = load.tenths.filter { $0.end > begin }.reduce(0) { $0 + $1.slow + $1.refused + $1.unknown }
-            return PlanRecord.Outage(loss: loss, rate: rate, seconds: caused.outageSeconds, latePayments: slow)
+            return PlanRecord.Outage(loss: loss, rate: rate, seconds: injected.outageSeconds, latePayments: slow)
         }.value
     }
 
@@ -92,7 +92,7 @@ extension PlanStage {
     }
 }
 
-extension CausedFault {
+extension InjectedFault {
     /// The longest time in which a shard accepted nothing. `nil` = some shard accepts nothing more.
     fileprivate var outageSeconds: Double? {
         let outages = record.shards.filter(\.hadPayments).map(\.milliseconds)

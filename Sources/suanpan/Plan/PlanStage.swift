@@ -156,7 +156,7 @@ final class PlanStage {
     }
 
     /// Switches off the machines of these nodes.
-    func lose(_ loss: Trial.Loss, _ clock: RunClock) throws -> CausedFault {
+    func lose(_ loss: Trial.Loss, _ clock: RunClock) throws -> InjectedFault {
         guard let nodes = try nodes(of: loss) else {
             throw LaunchError.failed(
                 "shards would stop without this \(loss.rawValue): 'suanpan cluster status\(directory.flag)' shows why")
@@ -164,9 +164,9 @@ final class PlanStage {
         let state = try directory.state()
         let step = Scenario.Step(1, .at(0), .powerOff(.list(nodes)), seconds: 0)
         let status = ClusterStatus.take(state: state, topology: cluster.topology)
-        let caused = try CausedFault(step, cluster.launcher, state, status, clock)
-        (self.loss, fault) = (loss, caused.active)
-        return caused
+        let injected = try InjectedFault(step, cluster.launcher, state, status, clock)
+        (self.loss, fault) = (loss, injected.active)
+        return injected
     }
 
     /// Makes the cluster whole again.

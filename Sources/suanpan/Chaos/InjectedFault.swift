@@ -6,7 +6,7 @@ import LocalCluster
 import Workload
 
 /// A fault that a run has caused, and what the run knows about it.
-struct CausedFault {
+struct InjectedFault {
     let active: ActiveFault
     /// Just before the fault, and just after it.
     let begin: MonotonicTime
@@ -26,10 +26,10 @@ struct CausedFault {
         let fault = step.fault
         let all = state.nodes.map(\.id)
         evidence = FaultEvidence(fault.kind, of: fault.fixedNodes(of: all), state, status)
-        let touched = status.shards.filter { shard in
-            shard.leader.map { fault.touches(leader: $0, replicas: shard.replicas, of: all) } ?? false
+        let affected = status.shards.filter { shard in
+            shard.leader.map { fault.affects(leader: $0, replicas: shard.replicas, of: all) } ?? false
         }
-        shards = touched.map { ShardID($0.id) }
+        shards = affected.map { ShardID($0.id) }
         active = try launcher.begin(fault)
         decided = Clocks.wall()
         // Not the moment of the call: it writes files first, and a busy disk takes its time.
@@ -37,7 +37,7 @@ struct CausedFault {
         var text = active.text
         // A leader that stands still for a moment only is not replaced. So the reader must know the time.
         if ![.kill, .wipe, .restart].contains(fault.kind) { text += " for \(step.seconds.timeText)" }
-        if fault.kind.stopsLeaders { text += ", which led \(touched.count)" }
+        if fault.kind.stopsLeaders { text += ", which led \(affected.count)" }
         record = RunRecord.Fault(
             number: step.number, kind: fault.kind, text: text, way: active.way, nodes: active.nodes,
             begin: clock.seconds(at: begin))
@@ -46,7 +46,7 @@ struct CausedFault {
     /// Fills in how long each shard that the fault could touch accepted nothing.
     ///
     /// - Parameter baselineEnd: the end of the time in which everything was normal.
-    mutating func judge(_ heard: Acceptances, _ clock: RunClock, baselineEnd: MonotonicTime) {
+    mutating func evaluate(_ heard: Acceptances, _ clock: RunClock, baselineEnd: MonotonicTime) {
         record.evidence = evidence.texts
         record.shards = shards.map { shard in
             let silence: Double?
