@@ -80,7 +80,7 @@ struct PayCommand: ParsableCommand {
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
         if given == nil { Terminal.note("\(id)  wants to pay \(amount) to participant \(creditor)") }
         let result = try client.pay(payment, maximumWait: maximumWait)
-        try PaymentText.tell(id, result, isRepeated: given != nil, json: json, in: directory)
+        try PaymentText.report(id, result, isRepeated: given != nil, json: json, in: directory)
     }
 
     /// The id from the command line, or `nil` if the user gives the debtor and the instructing participant instead.
@@ -286,7 +286,7 @@ struct PaymentShow: ParsableCommand {
             Terminal.out(json ? fields.json : "\(id)  \(PaymentText.describe(decision))\nPaid by \(other)")
             throw ExitCode(ExitStatus.failed)
         }
-        try PaymentText.tell(id, result, isRepeated: true, json: json, in: directory)
+        try PaymentText.report(id, result, isRepeated: true, json: json, in: directory)
         // The outcome is known. So no error may follow it.
         guard !json, case .decided(let decision) = result, let windows = try? client.windows().windows else { return }
         // Not every payment has money: a signing may only make an agreement. So this is about the window.

@@ -151,7 +151,7 @@ enum PaymentText {
     private static func answer(_ decision: Decision) -> String { decision.status.map { "\($0)" } ?? "unknown" }
 
     /// Prints the result, and ends the command with the right exit code.
-    static func tell(
+    static func report(
         _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, json: Bool, in directory: Workspace
     ) throws {
         Terminal.out(

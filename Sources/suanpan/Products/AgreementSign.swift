@@ -79,7 +79,7 @@ struct AgreementSign: ParsableCommand {
                 if end.decision.outcome == .accepted { agreement = end.payment.agreement }
             }
         }
-        tell(id, result, agreement)
+        report(id, result, agreement)
         let status = PaymentText.exitStatus(result, isRepeated: given != nil)
         if status != ExitStatus.ok { throw ExitCode(status) }
     }
@@ -92,7 +92,7 @@ struct AgreementSign: ParsableCommand {
         return day
     }
 
-    private func tell(_ id: TransactionID, _ result: RecordResult, _ agreement: UInt64?) {
+    private func report(_ id: TransactionID, _ result: RecordResult, _ agreement: UInt64?) {
         let isRepeated = self.id != nil
         if json {
             let fields = PaymentText.object(id, result, isRepeated: isRepeated, in: location.directory)

@@ -63,13 +63,13 @@ struct ExchangePay: ParsableCommand {
             // The usual advice is to confirm the payment. But it asks the provider, so it cannot ask the bank too.
             Terminal.note(
                 "nothing was paid: participant \(debtor) must send the payment itself, with --instructing \(debtor)")
-            return try tell(payment.id, result)
+            return try report(payment.id, result)
         }
         let isRepeated = given != nil
         if PaymentText.exitStatus(result, isRepeated: isRepeated) == ExitStatus.failed {
             Terminal.note("nothing was paid")
         }
-        try PaymentText.tell(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
+        try PaymentText.report(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
 
         let destinationLeg = payment.id.destinationLeg(by: order.provider)
         let end = reader.outcome(of: destinationLeg, within: maximumWait)
@@ -79,7 +79,7 @@ struct ExchangePay: ParsableCommand {
                     + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(directory.flag)' pays "
                     + "participant \(creditor), or gives the price back")
         }
-        try tell(destinationLeg, end.map { RecordResult.decided($0) } ?? .unknown)
+        try report(destinationLeg, end.map { RecordResult.decided($0) } ?? .unknown)
     }
 
     /// Which participant of the FX provider gets the price, and what the payee gets from whom.
@@ -107,9 +107,9 @@ struct ExchangePay: ParsableCommand {
 
     /// Prints what became of a payment, without the usual advice. For example, the payer can do nothing about the
     /// payment to the payee.
-    private func tell(_ id: TransactionID, _ result: RecordResult) throws {
+    private func report(_ id: TransactionID, _ result: RecordResult) throws {
         let directory = location.directory
-        if json { return try PaymentText.tell(id, result, isRepeated: true, json: true, in: directory) }
+        if json { return try PaymentText.report(id, result, isRepeated: true, json: true, in: directory) }
         Terminal.out("\(id)  \(PaymentText.describe(id, result, isRepeated: true, in: directory))")
         let status = PaymentText.exitStatus(result, isRepeated: true)
         if status != ExitStatus.ok { throw ExitCode(status) }

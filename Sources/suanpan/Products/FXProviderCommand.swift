@@ -36,7 +36,7 @@ struct FXProviderCommand: ParsableCommand {
             let records = watch.takeSteps().compactMap { record(of: $0, watch) }
             for (record, completion) in zip(records, try watch.client.submit(records)) {
                 watch.receive(completion.result, of: record)
-                tell(record, completion.result)
+                report(record, completion.result)
             }
             if records.isEmpty { Deadline.pause(milliseconds: 10) }
         }
@@ -54,7 +54,7 @@ struct FXProviderCommand: ParsableCommand {
         }
     }
 
-    private func tell(_ record: Instruction, _ result: RecordResult) {
+    private func report(_ record: Instruction, _ result: RecordResult) {
         let deed =
             switch record.act {
             case .accept: "yes to"

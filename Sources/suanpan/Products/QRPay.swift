@@ -129,7 +129,7 @@ struct QRPay: ParsableCommand {
         if isTooLate, payment.acceptBy != 0 {
             Terminal.note("this code is too old: the payer's wallet must make a new one")
         }
-        try PaymentText.tell(
+        try PaymentText.report(
             payment.id, result, isRepeated: isForOnePurchase || given != nil, json: json, in: location.directory)
     }
 }

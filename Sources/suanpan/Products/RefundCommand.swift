@@ -54,10 +54,10 @@ struct RefundCommand: ParsableCommand {
         let refund = Instruction.refund(amount ?? original.amount, of: original, id: refundID)
         let plan = "wants to give back \(refund.amount) to participant \(refund.creditor)"
         let result = try payOnce(refund.id, plan, in: directory) { try client.pay(refund) }
-        try tell(refund, result, in: directory)
+        try report(refund, result, in: directory)
     }
 
-    private func tell(_ refund: Instruction, _ result: RecordResult, in directory: Workspace) throws {
+    private func report(_ refund: Instruction, _ result: RecordResult, in directory: Workspace) throws {
         if case .decided(let decision) = result,
             decision.outcome == .refundExceeded || decision.outcome == .insufficientFunds
         {
@@ -74,7 +74,7 @@ struct RefundCommand: ParsableCommand {
                 throw ExitCode(ExitStatus.failed)
             }
         }
-        try PaymentText.tell(refund.id, result, isRepeated: id != nil, json: json, in: directory)
+        try PaymentText.report(refund.id, result, isRepeated: id != nil, json: json, in: directory)
     }
 
     private func checkNumbers() throws(FlagError) {

@@ -35,7 +35,7 @@ struct ResumeCommand: ParsableCommand {
         let client = try Access.asParticipant(first.instructing, directory, timeoutSeconds: timeout)
         defer { client.close() }
         let purchase = Purchase(first: first, client: client, directory: directory, maximumWait: maximumWait)
-        if let result = try purchase.hope(for: first) { return try tell(first, earlier: result) }
+        if let result = try purchase.hope(for: first) { return try report(first, earlier: result) }
         let failed = try findRecord(of: first, in: directory)
         guard failed.payment.kind?.isPayment == true else {
             throw LaunchError.failed("\(first) was cancelled, or is no payment: nothing can take its place")
@@ -58,19 +58,19 @@ struct ResumeCommand: ParsableCommand {
             }
             payment.askBank()
         }
-        if let (last, result) = try purchase.name(next) { return try tell(last, earlier: result) }
+        if let (last, result) = try purchase.name(next) { return try report(last, earlier: result) }
         let result = try client.pay(payment, maximumWait: maximumWait)
-        try PaymentText.tell(next, result, isRepeated: false, json: json, in: directory)
+        try PaymentText.report(next, result, isRepeated: false, json: json, in: directory)
         if payment.kind == .sign {
             Terminal.note("'suanpan agreement show\(directory.flag)' has the number of the agreement")
         }
     }
 
     /// Tells of a payment that this command has not sent.
-    private func tell(_ id: TransactionID, earlier result: RecordResult) throws {
+    private func report(_ id: TransactionID, earlier result: RecordResult) throws {
         if case .decided(let decision) = result, decision.outcome == .accepted {
             Terminal.note("This was paid before. Nothing was paid now.")
         }
-        try PaymentText.tell(id, result, isRepeated: true, json: json, in: location.directory)
+        try PaymentText.report(id, result, isRepeated: true, json: json, in: location.directory)
     }
 }

@@ -78,7 +78,7 @@ struct SettleCommand: ParsableCommand {
                     }
                     Deadline.pause(milliseconds: 200)
                 case .settled(let settlement, let booking):
-                    tell(settlement, booking)
+                    report(settlement, booking)
                     hasSettled = true
                     maximumWait = Deadline(seconds: timeout)
                 }
@@ -100,7 +100,7 @@ struct SettleCommand: ParsableCommand {
         }
     }
 
-    private func tell(_ settlement: Settlement, _ booking: CentralBank.Booking) {
+    private func report(_ settlement: Settlement, _ booking: CentralBank.Booking) {
         let sums = settlement.sums
         let payments = sums.reduce(0) { $0 + $1.debitCount }
         if json {
