@@ -97,7 +97,7 @@ extension Evaluation {
             for row in rows {
                 switch row.effect {
                 case .effective: break
-                case .idle(let why):
+                case .ineffective(let why):
                     findings.append(Finding(.unknown, "met no payments: \(why)", fault: row.number, isIneffective: true))
                 case .notInjected(let why):
                     findings.append(Finding(.unknown, "could not be caused: \(why)", fault: row.number))

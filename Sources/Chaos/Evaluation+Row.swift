@@ -7,7 +7,7 @@ extension Evaluation {
         public enum Effect: Hashable, Sendable {
             /// The fault was there, and at least one payment was under way to a shard that it could touch.
             case effective
-            case idle(why: String)
+            case ineffective(why: String)
             case notInjected(why: String)
         }
 
@@ -52,7 +52,7 @@ extension Evaluation {
         public var kind: Fault.Kind { fault.kind }
         public var text: String { fault.text }
         public var isEffective: Bool { effect == .effective }
-        var isIneffective: Bool { if case .idle = effect { true } else { false } }
+        var isIneffective: Bool { if case .ineffective = effect { true } else { false } }
 
         /// How long each struck shard accepted nothing, in milliseconds, the shortest first. `silentShards` are not
         /// among them.
@@ -75,9 +75,9 @@ extension Evaluation {
 
         private static func effect(of fault: RunRecord.Fault) -> Effect {
             if let failure = fault.failure { return .notInjected(why: failure) }
-            if fault.evidence.isEmpty { return .idle(why: "nothing shows that it was there") }
-            if fault.shards.isEmpty { return .idle(why: "it could touch no shard") }
-            return affected(fault).isEmpty ? .idle(why: "no payment was under way to its shards") : .effective
+            if fault.evidence.isEmpty { return .ineffective(why: "nothing shows that it was there") }
+            if fault.shards.isEmpty { return .ineffective(why: "it could touch no shard") }
+            return affected(fault).isEmpty ? .ineffective(why: "no payment was under way to its shards") : .effective
         }
     }
 }

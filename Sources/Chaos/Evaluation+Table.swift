@@ -29,7 +29,7 @@ extension Evaluation.Row {
     var cells: [String] {
         switch effect {
         case .notInjected: return ["-", "-", "-", "-", "-"]
-        case .idle: return ["IDLE", "-", "-", "-", "0"]
+        case .ineffective: return ["IDLE", "-", "-", "-", "0"]
         case .effective:
             return [
                 "\(figures.values.count)", Evaluation.Outages.text(figures.median),

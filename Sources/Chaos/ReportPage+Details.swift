@@ -18,7 +18,7 @@ extension ReportPage {
         var times = "Began at \(Readable.seconds(fault.begin)), \(end)"
         if let caughtUp = fault.caughtUp { times += "; the nodes had caught up at \(Readable.seconds(caughtUp))" }
         var facts = ["\(times)."]
-        if case .idle(let why) = row.effect { facts.append("The fault met no payments: \(why).") }
+        if case .ineffective(let why) = row.effect { facts.append("The fault met no payments: \(why).") }
         if !fault.evidence.isEmpty { facts.append("Evidence: \(fault.evidence.joined(separator: "; ")).") }
         return facts
     }

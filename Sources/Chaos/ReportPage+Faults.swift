@@ -39,7 +39,7 @@ extension ReportPage {
     private static func effect(of row: Evaluation.Row) -> Markup {
         switch row.effect {
         case .effective: "yes"
-        case .idle: "<b class='doubt'>IDLE</b>"
+        case .ineffective: "<b class='doubt'>IDLE</b>"
         case .notInjected: "<b class='bad'>not caused</b>"
         }
     }

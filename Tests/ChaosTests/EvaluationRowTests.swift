@@ -68,16 +68,16 @@ struct EvaluationRowTests {
     @Test("a fault has struck if something shows it, and payments were under way to its shards")
     func effective() {
         #expect(row { _ in }.effect == .effective)
-        let idle = [
+        let ineffective = [
             row { $0.faults[0].evidence = [] }, row { $0.faults[0].shards = [] },
             row { $0.faults[0].shards[0].hadPayments = false },
         ]
         #expect(
-            idle.map(\.effect) == [
-                .idle(why: "nothing shows that it was there"), .idle(why: "it could touch no shard"),
-                .idle(why: "no payment was under way to its shards"),
+            ineffective.map(\.effect) == [
+                .ineffective(why: "nothing shows that it was there"), .ineffective(why: "it could touch no shard"),
+                .ineffective(why: "no payment was under way to its shards"),
             ])
-        #expect(idle.allSatisfy { !$0.isEffective && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
+        #expect(ineffective.allSatisfy { !$0.isEffective && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
         let failed = row { $0.faults[0].failure = "no permission" }
         #expect(failed.effect == .notInjected(why: "no permission") && !failed.isEffective)
     }

@@ -80,12 +80,12 @@ struct EvaluationSummaryTests {
 
     @Test("an idle fault of a drawn schedule is named, but is no reason against the run")
     func ineffectiveFaults() {
-        var idle = EvaluationSample.fault(3, .clock)
-        idle.shards = []
-        let drawn = summary([idle]) { $0.seed = 9 }
+        var ineffective = EvaluationSample.fault(3, .clock)
+        ineffective.shards = []
+        let drawn = summary([ineffective]) { $0.seed = 9 }
         #expect(drawn.verdict == .valid && line("clock", of: drawn) == "clock 0 1 0 - - -")
         #expect(drawn.text.contains("  seed 9, fault 3: clock of node 3\n"))
-        #expect(summary([idle]).verdict == .unknown)
+        #expect(summary([ineffective]).verdict == .unknown)
     }
 
     @Test func widthOfTheLines() {

@@ -109,13 +109,13 @@ struct EvaluationTextTests {
         run.limits["kill"] = Scenario.Limit(outage: 0.05)
         let name = "a&lt;b &amp; &quot;c&quot;"
         let missed = "stopped a shard for 0.066 s; the limit is 0.050 s"
-        let idle = "met no payments: it could touch no shard"
+        let ineffective = "met no payments: it could touch no shard"
         #expect(
             Evaluation(run).junit == """
                 <?xml version="1.0" encoding="UTF-8"?>
                 <testsuite name="\(name)" tests="3" failures="2" errors="0" skipped="1">
                   <testcase classname="\(name)" name="1 kill"><failure message="\(missed)"/></testcase>
-                  <testcase classname="\(name)" name="2 a?&#10;b"><skipped message="\(idle)"/></testcase>
+                  <testcase classname="\(name)" name="2 a?&#10;b"><skipped message="\(ineffective)"/></testcase>
                   <testcase classname="\(name)" name="books"><failure message="payments lost: 3"/></testcase>
                 </testsuite>
 
