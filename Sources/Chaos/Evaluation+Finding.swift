@@ -57,8 +57,8 @@ extension Evaluation {
             let missed = (run.interrupted ? [] : rows).flatMap { row in
                 missedLimits(row, run.limits[row.kind.rawValue]).map { Finding(.failed, $0, fault: row.number) }
             }
-            guard let standstill = run.standstill else { return missed }
-            return [Finding(.failed, "the cluster did not recover after the last fault: \(standstill)")] + missed
+            guard let lastingOutage = run.lastingOutage else { return missed }
+            return [Finding(.failed, "the cluster did not recover after the last fault: \(lastingOutage)")] + missed
         }
 
         private static func missedLimits(_ row: Row, _ limit: Scenario.Limit?) -> [String] {
@@ -89,7 +89,7 @@ extension Evaluation {
                 findings.append(Finding(.unknown, "the books were not checked"))
             }
             // A shard that has stopped cannot be asked again.
-            let mayBeUnknown = run.mayStop && run.standstill != nil
+            let mayBeUnknown = run.mayStop && run.lastingOutage != nil
             if run.unknown > 0, !mayBeUnknown {
                 findings.append(
                     Finding(.unknown, "payments without an outcome, though asked for again: \(run.unknown.grouped)"))

@@ -12,8 +12,8 @@ extension Evaluation {
             facts.append(["", "\(run.unknownFirst.grouped) of them had no answer at first, and were asked for again"])
         }
         facts += [["checked", checked], ["verdict", verdict.rawValue]] + reasons.map { ["", $0] }
-        if let standstill = run.standstill, run.mayStop {
-            facts.append(["", "the cluster did not recover, which the scenario allows: \(standstill)"])
+        if let lastingOutage = run.lastingOutage, run.mayStop {
+            facts.append(["", "the cluster did not recover, which the scenario allows: \(lastingOutage)"])
         }
         if verdict != .valid { facts.append(["again", repetition(of: directory) + flag]) }
         facts += [

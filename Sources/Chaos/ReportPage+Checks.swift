@@ -67,8 +67,8 @@ extension ReportPage {
                 result: "\(run.unknown.grouped) without an answer", isGood: run.unknown == 0))
         var liveness = Check(
             what: "Every shard takes payments after the last fault.", howOften: run.shards.counted("shard"),
-            result: run.standstill ?? "yes", isGood: run.standstill == nil)
-        if run.standstill != nil, run.mayStop { liveness.isGood = nil }
+            result: run.lastingOutage ?? "yes", isGood: run.lastingOutage == nil)
+        if run.lastingOutage != nil, run.mayStop { liveness.isGood = nil }
         checks.append(liveness)
         return checks
     }

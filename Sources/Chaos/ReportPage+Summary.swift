@@ -21,7 +21,7 @@ extension ReportPage {
 
     private static func answer(_ run: RunRecord) -> String {
         let answer = "No payment was lost or duplicated."
-        return run.standstill == nil ? "\(answer) In the end, every shard took payments again." : answer
+        return run.lastingOutage == nil ? "\(answer) In the end, every shard took payments again." : answer
     }
 
     private static func sentence(_ reason: String) -> String {

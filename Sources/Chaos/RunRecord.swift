@@ -178,7 +178,7 @@ public struct RunRecord: Codable, Sendable {
     public var unknownFirst: UInt64 = 0
     public var unknown: UInt64 = 0
     /// What was wrong in the end, if a shard took no payments, or a node did not come back. `nil` = all went on.
-    public var standstill: String?
+    public var lastingOutage: String?
     public var audit: Audit?
     public var generatorLimited = false
     public var interrupted = false

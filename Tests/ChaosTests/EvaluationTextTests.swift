@@ -82,7 +82,7 @@ struct EvaluationTextTests {
                 })
             run.name = long
             run.shards = shards
-            run.standstill = "shard 7 has no leader, and " + String(repeating: "more ", count: 30)
+            run.lastingOutage = "shard 7 has no leader, and " + String(repeating: "more ", count: 30)
             EvaluationSample.disturb(&run, 50..<150, late: 123_456)
             for line in Evaluation(run).text(in: "RUN").split(separator: "\n") {
                 #expect(line.count < 80, "\(line)")

@@ -26,7 +26,7 @@ struct EvaluationVerdictTests {
     }
 
     @Test func aShardThatDoesNotGoOnFails() {
-        let evaluation = evaluated { $0.standstill = "shard 3 has no leader" }
+        let evaluation = evaluated { $0.lastingOutage = "shard 3 has no leader" }
         #expect(evaluation.verdict == .failed)
         #expect(evaluation.reasons == ["the cluster did not recover after the last fault: shard 3 has no leader"])
     }
@@ -66,7 +66,7 @@ struct EvaluationVerdictTests {
     func mayStop() {
         let stopped = { (run: inout RunRecord) in
             run.mayStop = true
-            run.standstill = "shard 3 has no leader"
+            run.lastingOutage = "shard 3 has no leader"
             run.unknown = 40
             run.faults = [EvaluationSample.fault(outages: [nil])]
             run.limits["kill"] = Scenario.Limit(outage: 1, steady: 1)

@@ -52,7 +52,7 @@ extension ChaosRun {
             for place in open { noteEnd(of: place, at: moment) }
         } catch {
             let problem = "the faults could not be ended: \(error)"
-            standstill = problem
+            lastingOutage = problem
             // A cluster of the run's own stops now. Another one goes on.
             if !cluster.isOwn { Terminal.note("\(problem)\nto end them: suanpan cluster heal\(cluster.directory.flag)") }
         }
@@ -71,7 +71,7 @@ extension ChaosRun {
             steady.count(of: shard, from: clock.start, to: baselineEnd) > 0
         }
         var isWhole = false
-        while !isInterrupted, standstill == nil, try load.isRunning() {
+        while !isInterrupted, lastingOutage == nil, try load.isRunning() {
             look()
             let seconds = clock.now - healed
             if !silent.isEmpty {
@@ -85,19 +85,19 @@ extension ChaosRun {
             if isWhole {
                 if seconds > steadyStateTimeout || load.isSteady(since: healed, limit: lateLimit ?? 20) { return }
             } else if seconds > Self.timeout {
-                return noteStandstill(silent)
+                return noteOutage(silent)
             }
             Deadline.pause(milliseconds: 20)
         }
     }
 
-    private func noteStandstill(_ silent: [ShardID]) {
+    private func noteOutage(_ silent: [ShardID]) {
         let stopped = sampler.last.status.nodes.filter { $0.state == .stopped }.map { NodeID($0.id) }
         var reasons: [String] = []
         if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.timeout)) s") }
         if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(cluster.directory.logFile(stopped[0]))") }
         if reasons.isEmpty { reasons = ["some nodes did not catch up within \(Int(Self.timeout)) s"] }
-        standstill = reasons.joined(separator: "; ")
+        lastingOutage = reasons.joined(separator: "; ")
     }
 
     private func moment(_ seconds: Double) -> MonotonicTime { clock.start + .milliseconds(UInt64(seconds * 1_000)) }
@@ -137,7 +137,7 @@ extension ChaosRun {
         run.refused = result.refused.reduce(0) { $0 + $1.count } + asked.undecided
         run.unknownFirst = result.unknown
         run.unknown = result.unknown - asked.accepted - asked.rejected - asked.undecided
-        run.standstill = standstill
+        run.lastingOutage = lastingOutage
         run.generatorLimited = result.generatorLimited
         run.interrupted = isInterrupted
         return run

@@ -25,7 +25,7 @@ final class ChaosRun {
     /// Faults that could not be caused.
     private(set) var missing: [RunRecord.Fault] = []
     /// Why some shard accepts no payments after the last fault.
-    var standstill: String?
+    var lastingOutage: String?
     /// In milliseconds; payments that take longer are late. `nil` until the calm time is over.
     private(set) var lateLimit: Double?
     var logs: [(node: NodeID, lines: NodeLogs)]
@@ -71,7 +71,7 @@ final class ChaosRun {
     /// Causes the faults, one after the other or at the same time, until the last one is over.
     func injectFaults() throws {
         while !timeline.isOver || lateLimit == nil {
-            guard !isInterrupted, standstill == nil, try load.isRunning() else { return }
+            guard !isInterrupted, lastingOutage == nil, try load.isRunning() else { return }
             let now = clock.now
             if lateLimit == nil, now >= scenario.load.steady { lateLimit = load.endBaseline() }
             guard let due = timeline.due(at: now) else {
@@ -168,14 +168,14 @@ final class ChaosRun {
         load.tellSeconds()
         let sample = sampler.last
         guard sample.time > lastLook else {
-            if clock.now - lastLook > Self.timeout { standstill = "\(cluster.directory.root) cannot be read any more" }
+            if clock.now - lastLook > Self.timeout { lastingOutage = "\(cluster.directory.root) cannot be read any more" }
             return
         }
         lastLook = sample.time
         for place in faults.indices where !faults[place].isOver { look(at: place, sample) }
         let isExpected = faults.contains { !$0.isOver }
         if !isExpected, sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
-            standstill = "all nodes have ended: see \(cluster.directory.logFile(cluster.topology.nodes[0].id))"
+            lastingOutage = "all nodes have ended: see \(cluster.directory.logFile(cluster.topology.nodes[0].id))"
         }
     }
 
