@@ -17,7 +17,7 @@ final class BenchRun {
     var meter = ProcessMeter()
     /// The processes of the banks that answer questions, or the one that settles windows.
     var helpers: [HelperProcess] = []
-    private var nextLook: UInt64 = 0
+    private var nextPoll: UInt64 = 0
 
     /// Values that the load's event loop passes to the main thread, and `isDone` for the other direction.
     final class Shared: Sendable {
@@ -142,8 +142,8 @@ final class BenchRun {
     func supervise(except killed: NodeID? = nil) throws {
         if Interrupts.count > 0 { throw LaunchError.interrupted }
         let now = Deadline.now()
-        guard now >= nextLook else { return }
-        nextLook = now + 250_000_000
+        guard now >= nextPoll else { return }
+        nextPoll = now + 250_000_000
         for helper in helpers { try helper.requireAlive() }
         try cluster.directory.requireNodes(except: killed.map { [$0] } ?? [], during: "'\(one.name)'")
     }

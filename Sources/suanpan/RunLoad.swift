@@ -39,11 +39,11 @@ final class RunLoad {
 
     private let shared = Shared()
     private let thread: BackgroundLoad
-    private let tell: (String) -> Void
-    private var toldSeconds = 0
+    private let log: (String) -> Void
+    private var loggedSeconds = 0
 
-    /// - Parameter tell: is called with a line for every second, by `tellSeconds`.
-    init(_ load: LoadConfiguration, tell: @escaping (String) -> Void = { _ in }) {
+    /// - Parameter log: is called with a line for every second, by `logSeconds`.
+    init(_ load: LoadConfiguration, log: @escaping (String) -> Void = { _ in }) {
         var configuration = load
         configuration.intervalSeconds = 0.1
         configuration.acceptances = shared.acceptances
@@ -55,8 +55,8 @@ final class RunLoad {
         }
         configuration.interval = { interval in shared.tenths.withLock { $0.append(interval) } }
         configuration.stops = { shared.stops.load(ordering: .relaxed) }
-        self.tell = tell
-        tell(LoadInterval.heading)
+        self.log = log
+        log(LoadInterval.heading)
         thread = BackgroundLoad(configuration)
     }
 
@@ -103,12 +103,12 @@ final class RunLoad {
     func heard(since time: MonotonicTime = .zero) -> Acceptances { shared.acceptances.heard(since: time) }
 
     /// Tells the figures of every second that is over.
-    func tellSeconds() {
-        let from = toldSeconds * 10
+    func logSeconds() {
+        let from = loggedSeconds * 10
         let new = shared.tenths.withLock { $0.count >= from + 10 ? Array($0[from..<from + 10]) : [] }
         guard !new.isEmpty else { return }
-        toldSeconds += 1
-        tell(LoadInterval(joining: new, number: toldSeconds).text)
+        loggedSeconds += 1
+        log(LoadInterval(joining: new, number: loggedSeconds).text)
     }
 
     /// From now on, payments that take longer than this are late: `LoadInterval.slow` counts them.

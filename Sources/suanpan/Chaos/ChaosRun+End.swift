@@ -26,10 +26,10 @@ extension ChaosRun {
             sampler.stop()
             throw error
         }
-        load.tellSeconds()
+        load.logSeconds()
         // After an interruption, nobody has waited for these nodes.
         let status = sampler.last.status
-        for place in faults.indices where !faults[place].isOver { faults[place].evidence.lookAfter(status) }
+        for place in faults.indices where !faults[place].isOver { faults[place].evidence.collectAfter(status) }
         sampler.stop()
         var run = try record(result)
         (run.command, run.seed) = (command, seed)
@@ -44,7 +44,7 @@ extension ChaosRun {
     private func heal() {
         let status = sampler.last.status
         let open = faults.indices.filter { faults[$0].record.end == nil }
-        for place in open { faults[place].evidence.lookDuring(status) }
+        for place in open { faults[place].evidence.collectDuring(status) }
         let moment = Clocks.monotonic()
         do {
             // After an interruption, a cluster of the run's own only stops. That ends its faults, and starts no node.
@@ -105,7 +105,7 @@ extension ChaosRun {
     /// Everything that was measured. Stops the cluster if it belongs to the run.
     private func record(_ result: LoadResult) throws -> RunRecord {
         let end = Clocks.monotonic()
-        let asked = PendingAuthorisations(result.unanswered, cluster)
+        let asked = UnknownOutcomes(result.unanswered, cluster)
         try cluster.stop()
 
         var run = RunRecord(

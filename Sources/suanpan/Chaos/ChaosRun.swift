@@ -32,16 +32,16 @@ final class ChaosRun {
     private var timeline: RunTimeline
     /// How often a step could not begin, because a shard had no leader.
     private var tries: [Int: Int] = [:]
-    private var lastLook = 0.0
-    private let tell: (String) -> Void
+    private var lastPoll = 0.0
+    private let log: (String) -> Void
 
     /// Starts the load.
     ///
-    /// - Parameter tell: is called with a line for every second, and for every fault that begins or ends.
-    init(_ scenario: Scenario, _ cluster: RunCluster, journal: String, tell: @escaping (String) -> Void) throws {
+    /// - Parameter log: is called with a line for every second, and for every fault that begins or ends.
+    init(_ scenario: Scenario, _ cluster: RunCluster, journal: String, log: @escaping (String) -> Void) throws {
         self.scenario = scenario
         self.cluster = cluster
-        self.tell = tell
+        self.log = log
         timeline = RunTimeline(scenario.steps)
         logs = cluster.topology.nodes.map { node -> (node: NodeID, lines: NodeLogs) in
             var lines = NodeLogs([node.id], in: cluster.directory, lines: 0)
@@ -53,7 +53,7 @@ final class ChaosRun {
         var configuration = try LoadSetup.configuration(cluster.directory, plan: plan, asBureau: true)
         configuration.mix = LoadMix(rawValue: scenario.load.mix) ?? .transfers
         configuration.journalPath = journal
-        let load = RunLoad(configuration, tell: tell)
+        let load = RunLoad(configuration, log: log)
         do {
             clock = try load.awaitStart()
             sampler = try ClusterSampler(cluster.directory, cluster.topology, clock)
@@ -110,7 +110,7 @@ final class ChaosRun {
             faults.append(injected)
             if let place = scenario.steps.firstIndex(of: step) { scenario.steps[place] = fixed }
             timeline.begin(step.number, at: injected.record.begin)
-            tellEvent("fault \(step.number) begins: \(injected.record.text)")
+            logEvent("fault \(step.number) begins: \(injected.record.text)")
         } catch {
             miss(step, "\(error)")
             timeline.finish(step.number, at: now)
@@ -120,15 +120,15 @@ final class ChaosRun {
     private func end(_ number: Int) {
         timeline.end(number)
         guard let place = faults.firstIndex(where: { $0.record.number == number }) else { return }
-        faults[place].evidence.lookDuring(sampler.last.status)
+        faults[place].evidence.collectDuring(sampler.last.status)
         let moment = Clocks.monotonic()
         do {
             try cluster.launcher.end(faults[place].active)
             noteEnd(of: place, at: moment)
-            tellEvent("fault \(number) ends")
+            logEvent("fault \(number) ends")
         } catch {
             // When the run ends, it tries again to end this fault.
-            tellEvent("fault \(number) does not end: \(error)")
+            logEvent("fault \(number) does not end: \(error)")
             giveUp(number, "fault \(number) did not end")
         }
     }
@@ -147,7 +147,7 @@ final class ChaosRun {
 
     private func miss(_ step: Scenario.Step, _ why: String) {
         missing.append(missed(step, why))
-        tellEvent("fault \(step.number) cannot be caused: \(why)")
+        logEvent("fault \(step.number) cannot be caused: \(why)")
     }
 
     /// The record of a step that was not caused.
@@ -159,19 +159,19 @@ final class ChaosRun {
         return fault
     }
 
-    private func tellEvent(_ text: String) { tell("    \(Int(clock.now)) s: \(text)") }
+    private func logEvent(_ text: String) { log("    \(Int(clock.now)) s: \(text)") }
 
     // MARK: - The nodes
 
     /// Tells the figures of the last second. Finds out which nodes are back, and whether any node is left.
     func look() {
-        load.tellSeconds()
+        load.logSeconds()
         let sample = sampler.last
-        guard sample.time > lastLook else {
-            if clock.now - lastLook > Self.timeout { lastingOutage = "\(cluster.directory.root) cannot be read any more" }
+        guard sample.time > lastPoll else {
+            if clock.now - lastPoll > Self.timeout { lastingOutage = "\(cluster.directory.root) cannot be read any more" }
             return
         }
-        lastLook = sample.time
+        lastPoll = sample.time
         for place in faults.indices where !faults[place].isOver { look(at: place, sample) }
         let isExpected = faults.contains { !$0.isOver }
         if !isExpected, sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
@@ -191,13 +191,13 @@ final class ChaosRun {
         if fault.end != nil, sample.status.areBack(fault.nodes) {
             faults[place].record.caughtUp = sample.time
             timeline.finish(fault.number, at: clock.now)
-            tellEvent("fault \(fault.number) is over: its nodes have caught up")
+            logEvent("fault \(fault.number) is over: its nodes have caught up")
         } else if sample.time - since > limit {
             giveUp(fault.number, "the nodes of fault \(fault.number) did not catch up within \(Int(limit)) s")
         } else {
             return
         }
-        faults[place].evidence.lookAfter(sample.status)
+        faults[place].evidence.collectAfter(sample.status)
         faults[place].isOver = true
     }
 

@@ -90,13 +90,13 @@ struct ChaosRunCommand: ParsableCommand {
         let folder: RunFolder
     }
 
-    private func run(_ scenario: Scenario, seed: UInt64, tell: @escaping (String) -> Void) throws -> End {
+    private func run(_ scenario: Scenario, seed: UInt64, log: @escaping (String) -> Void) throws -> End {
         let folder = try RunFolder(new: out, name: scenario.name)
         do {
             let cluster = try RunCluster(scenario, folder, existing: location.directory)
             defer { cluster.endWatch() }
             do {
-                let run = try ChaosRun(scenario, cluster, journal: folder.journal, tell: tell)
+                let run = try ChaosRun(scenario, cluster, journal: folder.journal, log: log)
                 // The scenario in the folder names the nodes that were hit.
                 let flag = cluster.isOwn ? "" : location.directory.flag
                 let record = try run.run(

@@ -26,7 +26,7 @@ struct FaultEvidence {
     }
 
     /// Call this just before the fault ends.
-    mutating func lookDuring(_ status: ClusterStatus) {
+    mutating func collectDuring(_ status: ClusterStatus) {
         switch kind {
         case .kill, .wipe: note("process gone") { !$0.isAlive }
         case .pause, .powerOff: note("stood still") { $0.isPaused }
@@ -41,7 +41,7 @@ struct FaultEvidence {
     }
 
     /// Call this when the nodes are back.
-    mutating func lookAfter(_ status: ClusterStatus) {
+    mutating func collectAfter(_ status: ClusterStatus) {
         switch kind {
         case .partition, .slow: count(\.delayedBytes, "bytes delayed", status)
         case .reset: count(\.brokenConnections, "connections broken", status)

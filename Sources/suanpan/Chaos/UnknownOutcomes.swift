@@ -4,7 +4,7 @@ import CommandSupport
 import LocalCluster
 
 /// Asks a cluster how payments have ended to which a load has got no answer.
-struct PendingAuthorisations {
+struct UnknownOutcomes {
     private(set) var accepted: UInt64 = 0
     private(set) var rejected: UInt64 = 0
     /// The cluster does not know them, so nothing was paid.
