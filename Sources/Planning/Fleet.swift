@@ -33,8 +33,8 @@ struct Fleet: Sendable {
     static let openDays = 2
 
     let record: PlanRecord
-    let question: PlanQuestion
-    let survival: PlanQuestion.Survival
+    let requirements: PlanRequirements
+    let survival: PlanRequirements.Survival
     /// Payments a second in the busiest hour of the busiest day.
     let peak: Double
     /// Payments a second over a whole day.
@@ -47,16 +47,16 @@ struct Fleet: Sendable {
     private let ratePerMachine: Double
 
     /// `nil` if nobody asks for a forecast, or the run has found no rate.
-    init?(_ record: PlanRecord, _ question: PlanQuestion, _ survival: PlanQuestion.Survival) {
-        guard let peak = question.peak, let rate = record.ratePerNode(after: survival.measured) else { return nil }
+    init?(_ record: PlanRecord, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival) {
+        guard let peak = requirements.peak, let rate = record.ratePerNode(after: survival.measured) else { return nil }
         self.record = record
-        self.question = question
+        self.requirements = requirements
         self.survival = survival
-        self.peak = peak * question.events
-        average = question.average ?? peak / 4
+        self.peak = peak * requirements.events
+        average = requirements.average ?? peak / 4
         let measured = record.coresPerNode
         // One thread does most of the work of a node. So more than one core counts only if it was measured.
-        cores = min(question.machine.cores ?? measured, max(measured, 1), measured * Self.mostCores)
+        cores = min(requirements.machine.cores ?? measured, max(measured, 1), measured * Self.mostCores)
         speed = cores / measured
         ratePerMachine = rate * speed * Self.usableSpeed / record.imbalance
     }
@@ -67,8 +67,8 @@ struct Fleet: Sendable {
         case .speed:
             let left = survival.machinesLeft(of: machines, cities: record.cluster.cities)
             return Double(left) * ratePerMachine / peak
-        case .memory: return space(question.machine.memoryBytes, record.memoryBytesPerPayment, machines)
-        case .disk: return space(question.machine.diskBytes, record.diskBytesPerPayment, machines)
+        case .memory: return space(requirements.machine.memoryBytes, record.memoryBytesPerPayment, machines)
+        case .disk: return space(requirements.machine.diskBytes, record.diskBytesPerPayment, machines)
         case .debtor: return record.debtor.map { $0.shardRate * speed / $0.share / peak }
         }
     }
@@ -80,7 +80,7 @@ struct Fleet: Sendable {
 
     /// Payments that the fullest machine keeps.
     func paymentsKept(machines: Int, growth: Double) -> Double {
-        let days = Double(question.retainedDays + Self.openDays)
+        let days = Double(requirements.retainedDays + Self.openDays)
         let copies = average * growth * 86_400 * days * Double(record.cluster.replicas)
         return copies * record.imbalance / Double(machines)
     }
@@ -108,10 +108,10 @@ struct Fleet: Sendable {
     }
 
     /// The machines to buy: enough until the end of the planned years, or as many as a cluster can have.
-    var planned: Int { machines(for: growth(after: question.years)) ?? sizes.last ?? record.cluster.nodes }
+    var planned: Int { machines(for: growth(after: requirements.years)) ?? sizes.last ?? record.cluster.nodes }
 
     /// The middle growth after so many years.
-    func growth(after years: Int) -> Double { pow(1 + question.growth.middle, Double(years)) }
+    func growth(after years: Int) -> Double { pow(1 + requirements.growth.middle, Double(years)) }
 
     /// - Parameter rate: the growth in a year.
     func peak(after years: Double, rate: Double) -> Double { peak * pow(1 + rate, years) }
@@ -124,6 +124,6 @@ struct Fleet: Sendable {
 
     /// The price of a million payments.
     func price(ofMillion machines: Int, growth: Double) -> Double? {
-        question.machine.price.map { Double(machines) * $0 / (3_600 * average * growth) * 1e6 }
+        requirements.machine.price.map { Double(machines) * $0 / (3_600 * average * growth) * 1e6 }
     }
 }

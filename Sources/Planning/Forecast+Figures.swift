@@ -61,14 +61,14 @@ extension Forecast {
     }
 
     func years(_ fleet: Fleet) -> [Year] {
-        (0...question.years).map { count -> Year in
+        (0...requirements.years).map { count -> Year in
             let growth = fleet.growth(after: count)
             let needs = [Resource.speed, .memory, .disk].map { resource -> String in
                 guard fleet.growth(resource, machines: 1) != nil else { return "-" }
                 return fleet.machines(for: growth, [resource]).map { "\($0)" } ?? ">\(Limits.maximumNodes)"
             }
             let machines = fleet.machines(for: growth) ?? fleet.planned
-            let peaks = [question.growth.low, question.growth.middle, question.growth.high].map { rate in
+            let peaks = [requirements.growth.low, requirements.growth.middle, requirements.growth.high].map { rate in
                 fleet.peak(after: Double(count), rate: rate).rate
             }
             return Year(

@@ -13,7 +13,7 @@ extension Forecast {
 
     /// What the fullest of the planned machines has to do at the end of the planned years.
     func load(_ fleet: Fleet) -> [(name: String, text: String)] {
-        let growth = fleet.growth(after: question.years)
+        let growth = fleet.growth(after: requirements.years)
         let payments = fleet.paymentsKept(machines: fleet.planned, growth: growth)
         func space(_ name: String, _ bytes: Double?, _ size: Double?) -> (name: String, text: String)? {
             bytes.map { (name: name, text: ($0 * payments).bytes + (size.map { " of \($0.bytes)" } ?? "")) }
@@ -24,8 +24,8 @@ extension Forecast {
         }
         let restart = record.restartMicrosPerPayment.map { (name: "restart", text: ($0 * payments / 1e6).duration) }
         let facts = [
-            debtor, space("memory", record.memoryBytesPerPayment, question.machine.memoryBytes),
-            space("disk", record.diskBytesPerPayment, question.machine.diskBytes), restart,
+            debtor, space("memory", record.memoryBytesPerPayment, requirements.machine.memoryBytes),
+            space("disk", record.diskBytesPerPayment, requirements.machine.diskBytes), restart,
         ]
         return facts.compactMap { $0 }
     }
@@ -34,7 +34,7 @@ extension Forecast {
     var remarks: [String] { [quorum, availability, cost].compactMap { $0 } + doubts }
 
     private var quorum: String? {
-        let both = PlanQuestion.Survival.both
+        let both = PlanRequirements.Survival.both
         let cluster = record.cluster
         let isPossible = both.isPossible(replicas: cluster.replicas, cities: cluster.cities)
         guard survival == .city, !isPossible else { return nil }
@@ -46,7 +46,7 @@ extension Forecast {
     /// of machines does not matter: more machines fail more often, but each of them concerns fewer payments.
     private var availability: String? {
         let parts: [(loss: Trial.Loss, faults: Double, name: String)] = [
-            (.node, question.faults.node, "machines"), (.city, question.faults.city, "cities"),
+            (.node, requirements.faults.node, "machines"), (.city, requirements.faults.city, "cities"),
         ]
         // Without an end, a single outage is longer than everything else.
         guard record.outages.allSatisfy({ $0.seconds != nil }) else { return nil }
@@ -88,15 +88,15 @@ extension Forecast {
         if !unmeasured.isEmpty {
             doubts.append("Not measured: \(unmeasured.joined(separator: ", ")). So the forecast may be too good.")
         }
-        if question.machine.memoryBytes == nil || question.machine.diskBytes == nil {
+        if requirements.machine.memoryBytes == nil || requirements.machine.diskBytes == nil {
             doubts.append("Memory and disk count only if --machine says how much of them a machine has.")
         }
-        if let cores = question.machine.cores, cores > fleet.cores {
+        if let cores = requirements.machine.cores, cores > fleet.cores {
             doubts.append(
                 "Only \(fleet.cores.rounded(places: 2).json) of the \(cores.json) cores of a machine count. A measured "
                     + "node had \(record.coresPerNode.rounded(places: 2).json), and one thread does most of its work.")
         }
-        if fleet.machines(for: fleet.growth(after: question.years)) == nil {
+        if fleet.machines(for: fleet.growth(after: requirements.years)) == nil {
             doubts.append("The planned years need more than \(Limits.maximumNodes) machines. No cluster can have them.")
         }
         if fleet.planned > 2 * nodes {
@@ -125,19 +125,19 @@ extension Forecast {
 extension Forecast {
     var assumptions: [Assumption] {
         guard let fleet else { return [] }
-        let growth = question.growth
+        let growth = requirements.growth
         let rates = [growth.low, growth.middle, growth.high].map(\.percent).joined(separator: ", ")
-        let kept = question.retainedDays + Fleet.openDays
+        let kept = requirements.retainedDays + Fleet.openDays
         let (speed, space) = (Fleet.usableSpeed.percent, Fleet.usableSpace.percent)
         return [
-            Assumption(name: "usual peak", value: "\((fleet.peak / question.events).rate)/s", flag: "--peak"),
-            Assumption(name: "busiest day", value: "\(question.events.json) × the usual peak", flag: "--events"),
+            Assumption(name: "usual peak", value: "\((fleet.peak / requirements.events).rate)/s", flag: "--peak"),
+            Assumption(name: "busiest day", value: "\(requirements.events.json) × the usual peak", flag: "--events"),
             Assumption(name: "average", value: "\(fleet.average.rate)/s", flag: "--average"),
             Assumption(name: "growth in a year", value: rates, flag: "--growth"),
             Assumption(name: "must survive", value: survival.name, flag: "--survive"),
             Assumption(name: "a machine has", value: machine, flag: "--machine"),
-            Assumption(name: "a machine falls silent", value: Self.often(question.faults.node), flag: "--faults"),
-            Assumption(name: "a city falls silent", value: Self.often(question.faults.city), flag: "--faults"),
+            Assumption(name: "a machine falls silent", value: Self.often(requirements.faults.node), flag: "--faults"),
+            Assumption(name: "a city falls silent", value: Self.often(requirements.faults.city), flag: "--faults"),
             Assumption(name: "payments are kept for", value: "\(kept) days", flag: "--retain"),
             Assumption(name: "a machine does at most", value: "\(speed) of what was measured", flag: ""),
             Assumption(name: "memory and disk are at most", value: "\(space) full", flag: ""),
@@ -146,7 +146,7 @@ extension Forecast {
     }
 
     private var machine: String {
-        let machine = question.machine
+        let machine = requirements.machine
         let parts = [
             machine.cores.map { "\($0.json) cores" }, machine.memoryBytes.map { "\($0.bytes) of memory" },
             machine.diskBytes.map { "\($0.bytes) of disk" }, machine.price.map { "$\(Fixed($0, 2)) an hour" },

@@ -32,7 +32,7 @@ extension Forecast {
 
     /// What the planned machines do at the end of the planned years.
     private func limits(_ fleet: Fleet) -> String {
-        let year = time(after: 0).year + question.years
+        let year = time(after: 0).year + requirements.years
         let facts = ["\(fleet.planned.machines)"] + load(fleet).map { "\($0.name) \($0.text)" }
         return "derived for \(year): \(facts.joined(separator: " · "))"
     }

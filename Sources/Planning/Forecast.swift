@@ -10,21 +10,21 @@ public struct Forecast: Sendable {
     }
 
     let record: PlanRecord
-    let question: PlanQuestion
-    let survival: PlanQuestion.Survival
+    let requirements: PlanRequirements
+    let survival: PlanRequirements.Survival
     /// `nil` = there is no forecast: nobody has asked for one, or something is in the way.
     let fleet: Fleet?
     private let obstacle: Obstacle?
 
-    public init(_ record: PlanRecord, _ question: PlanQuestion) {
+    public init(_ record: PlanRecord, _ requirements: PlanRequirements) {
         self.record = record
-        self.question = question
+        self.requirements = requirements
         let cluster = record.cluster
-        let losses: [PlanQuestion.Survival] = [.city, .node]
+        let losses: [PlanRequirements.Survival] = [.city, .node]
         let worst = losses.first { $0.isPossible(replicas: cluster.replicas, cities: cluster.cities) }
-        survival = question.survive ?? worst ?? .nothing
-        obstacle = Self.obstacle(record, question, survival)
-        fleet = obstacle == nil ? Fleet(record, question, survival) : nil
+        survival = requirements.survive ?? worst ?? .nothing
+        obstacle = Self.obstacle(record, requirements, survival)
+        fleet = obstacle == nil ? Fleet(record, requirements, survival) : nil
     }
 
     /// 0 = enough, 1 = not enough for the peak, 2 = too noisy, or not measured to the end, 3 = only a lower bound.
@@ -73,13 +73,13 @@ public struct Forecast: Sendable {
     ///
     /// - Parameter rate: the growth in a year; `nil` = the middle one.
     func month(of growth: Double, rate: Double? = nil) -> String? {
-        let years = Fleet.years(until: growth, rate: rate ?? question.growth.middle)
+        let years = Fleet.years(until: growth, rate: rate ?? requirements.growth.middle)
         return years < 50 ? time(after: years).month : nil
     }
 
     func time(after years: Double) -> WallTime {
         // The mean year of the calendar has 365.2425 days.
-        WallTime(milliseconds: question.asked + UInt64(years * 365.2425 * 86_400_000))
+        WallTime(milliseconds: requirements.date + UInt64(years * 365.2425 * 86_400_000))
     }
 }
 
@@ -89,14 +89,14 @@ extension Forecast {
     /// The searches on which the answer rests.
     private var searches: [PlanRecord.Search] { Self.searches(record, survival) }
 
-    private static func searches(_ record: PlanRecord, _ survival: PlanQuestion.Survival) -> [PlanRecord.Search] {
+    private static func searches(_ record: PlanRecord, _ survival: PlanRequirements.Survival) -> [PlanRecord.Search] {
         record.searches.filter { $0.loss == .nothing || $0.loss == survival.measured }
     }
 
     private var isLowerBound: Bool { searches.contains { $0.found.verdict == .atLeast } }
 
     private static func obstacle(
-        _ record: PlanRecord, _ question: PlanQuestion, _ survival: PlanQuestion.Survival
+        _ record: PlanRecord, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival
     ) -> Obstacle? {
         let (cluster, limit) = (record.cluster, record.limit)
         if !survival.isPossible(replicas: cluster.replicas, cities: cluster.cities) {
@@ -105,7 +105,7 @@ extension Forecast {
                 text: "No number of machines survives \(survival.name) with \(cluster.text). That takes "
                     + "\(survival.remedy).")
         }
-        if question.limit(usual: limit) != limit {
+        if requirements.limit(usual: limit) != limit {
             return Obstacle(
                 code: 2,
                 text: "The run has measured another limit: \(limit.name), and \(limit.errors.percent) errors. "

@@ -51,8 +51,8 @@ extension PlanPage {
     /// How the peak grows, and when it is more than the planned machines take.
     static func growth(_ forecast: Forecast) -> Markup {
         guard let fleet = forecast.fleet, let first = fleet.ends(machines: fleet.planned).first else { return "" }
-        let growth = forecast.question.growth
-        let planned = Double(forecast.question.years)
+        let growth = forecast.requirements.growth
+        let planned = Double(forecast.requirements.years)
         let crossing = Fleet.years(until: first.growth, rate: growth.middle)
         // The chart shows the crossing if it is not far away.
         let end = max(planned, min(1.2 * crossing, 2 * planned))

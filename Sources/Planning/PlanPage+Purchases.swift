@@ -4,7 +4,7 @@ extension PlanPage {
     /// What ends first, and what to buy.
     static func purchases(_ forecast: Forecast) -> Markup {
         guard let fleet = forecast.fleet else { return "" }
-        let growth = forecast.question.growth
+        let growth = forecast.requirements.growth
         let ends = fleet.ends(machines: fleet.planned).map { end -> [String] in
             let months = [growth.low, growth.middle, growth.high].map { rate in
                 end.growth < 1 ? "now" : forecast.month(of: end.growth, rate: rate) ?? "not within 50 years"

@@ -10,8 +10,8 @@ import Text
 ///     assumptions  everything that nobody has measured, and how to change it
 ///     trials       the figures of every trial, and the conditions of the run
 public enum PlanPage {
-    public static func html(_ record: PlanRecord, _ question: PlanQuestion) -> String {
-        let forecast = Forecast(record, question)
+    public static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
+        let forecast = Forecast(record, requirements)
         let body: Markup = """
             \(summary(forecast))\(latencies("Time to an answer", record))\(growth(forecast))\(purchases(forecast))\
             \(assumptions(forecast))\(trials(record))\(conditions(record))

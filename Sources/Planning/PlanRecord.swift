@@ -110,9 +110,9 @@ public struct PlanRecord: Codable, Hashable, Sendable {
     public var machine: Machine
     public var cluster: Cluster
     /// What was asked when the run began. `suanpan plan --from` changes parts of it.
-    public var question: PlanQuestion
+    public var requirements: PlanRequirements
     /// The limit that was measured.
-    public var limit: ServiceLimit { question.limit() }
+    public var limit: ServiceLimit { requirements.limit() }
 
     /// In the order in which they ran.
     public var trials: [Trial] = []
@@ -133,7 +133,7 @@ public struct PlanRecord: Codable, Hashable, Sendable {
 
     public init(
         command: String, commit: String, started: UInt64, load: String, machine: Machine, cluster: Cluster,
-        question: PlanQuestion
+        requirements: PlanRequirements
     ) {
         self.command = command
         self.commit = commit
@@ -141,6 +141,6 @@ public struct PlanRecord: Codable, Hashable, Sendable {
         self.load = load
         self.machine = machine
         self.cluster = cluster
-        self.question = question
+        self.requirements = requirements
     }
 }

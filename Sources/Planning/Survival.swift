@@ -1,6 +1,6 @@
 import ClearingModel
 
-extension PlanQuestion.Survival {
+extension PlanRequirements.Survival {
     /// What was lost in the trials that tell most about this loss.
     var measured: Trial.Loss {
         switch self {

@@ -5,11 +5,11 @@ import Testing
 struct ForecastTests {
     /// The exit code and the first sentence.
     private static func answer(
-        _ change: (inout PlanRecord) -> Void = { _ in }, _ ask: (inout PlanQuestion) -> Void = { _ in }
+        _ change: (inout PlanRecord) -> Void = { _ in }, _ ask: (inout PlanRequirements) -> Void = { _ in }
     ) -> (code: Int32, text: String) {
-        var question = PlanSample.question
-        ask(&question)
-        let forecast = Forecast(PlanSample.record(change), question)
+        var requirements = PlanSample.requirements
+        ask(&requirements)
+        let forecast = Forecast(PlanSample.record(change), requirements)
         return (forecast.exitCode, forecast.text)
     }
 
@@ -20,7 +20,7 @@ struct ForecastTests {
 
     @Test func text() {
         #expect(
-            Forecast(PlanSample.record(), PlanSample.question).text == """
+            Forecast(PlanSample.record(), PlanSample.requirements).text == """
                 21 machines are enough until February 2028: memory ends first, the largest
                     debtor's shard in June 2028.
                 Six machines, as in the measurement, are enough until April 2026: memory ends
@@ -156,11 +156,11 @@ struct ForecastTests {
                     record.machine.coresPerNode = nil
                     record.searches = [PlanSample.search(.nothing, nodes, 9_000_000, verdict)]
                 },
-                { question in
-                    question.peak = peak
-                    question.average = peak
-                    question.growth.high = 3
-                    question.years = 5
+                { requirements in
+                    requirements.peak = peak
+                    requirements.average = peak
+                    requirements.growth.high = 3
+                    requirements.years = 5
                 }
             ).text
             for line in text.split(separator: "\n") { #expect(line.count < 80, "\(line)") }

@@ -13,7 +13,7 @@ struct PlanPageTests {
     }
 
     @Test func thePageShowsAllParts() {
-        let html = PlanPage.html(Self.record(), PlanSample.question)
+        let html = PlanPage.html(Self.record(), PlanSample.requirements)
         #expect(PageTags.problems(ofReport: html) == [])
         #expect(html.contains("<h1>21 machines are enough until February 2028"))
         // Three charts of latency, with dots in two colours, and the forecast.
@@ -32,13 +32,13 @@ struct PlanPageTests {
             record.overload = nil
             record.references = []
         }
-        let html = PlanPage.html(record, PlanSample.question)
+        let html = PlanPage.html(record, PlanSample.requirements)
         #expect(PageTags.problems(ofReport: html) == [] && !html.contains("What to buy"))
     }
 
     @Test func textsFromOutsideStayTexts() {
         let record = Self.record { $0.command = "</code><script src='http://x'>'\"&\u{1b}" }
-        for html in [PlanPage.html(record, PlanSample.question), PlanPage.html(old: record, new: record)] {
+        for html in [PlanPage.html(record, PlanSample.requirements), PlanPage.html(old: record, new: record)] {
             #expect(PageTags.problems(ofReport: html) == [])
         }
     }

@@ -2,27 +2,27 @@ import Planning
 
 /// A run on six nodes in three cities, with figures that are easy to calculate with.
 enum PlanSample {
-    static let question: PlanQuestion = {
+    static let requirements: PlanRequirements = {
         // 2026-01-01
-        var question = PlanQuestion(asked: 1_767_225_600_000)
-        question.peak = 90_000
-        question.average = 10_000
-        question.events = 1.5
-        question.growth.low = 0.5
-        question.growth.middle = 1
-        question.growth.high = 2
-        question.years = 2
-        question.machine.memoryBytes = 64e9
-        question.machine.diskBytes = 4e12
-        question.machine.price = 0.4
-        return question
+        var requirements = PlanRequirements(date: 1_767_225_600_000)
+        requirements.peak = 90_000
+        requirements.average = 10_000
+        requirements.events = 1.5
+        requirements.growth.low = 0.5
+        requirements.growth.middle = 1
+        requirements.growth.high = 2
+        requirements.years = 2
+        requirements.machine.memoryBytes = 64e9
+        requirements.machine.diskBytes = 4e12
+        requirements.machine.price = 0.4
+        return requirements
     }()
 
     static func record(_ change: (inout PlanRecord) -> Void = { _ in }) -> PlanRecord {
         var record = PlanRecord(
-            command: "suanpan plan --peak 90000", commit: "1a2b3c", started: question.asked, load: "single payments",
+            command: "suanpan plan --peak 90000", commit: "1a2b3c", started: requirements.date, load: "single payments",
             machine: .init(name: "A processor", cores: 12, memoryBytes: 64_000_000_000, coresPerNode: 2),
-            cluster: .init(nodes: 6, cities: 3, shards: 12, replicas: 3), question: question)
+            cluster: .init(nodes: 6, cities: 3, shards: 12, replicas: 3), requirements: requirements)
         record.references = [1_000_000, 1_050_000, 1_020_000]
         record.searches = [search(.nothing, 6, 600_000), search(.node, 5, 500_000), search(.city, 4, 400_000)]
         record.outages = [

@@ -24,7 +24,7 @@ struct PlanCommand: ParsableCommand {
             Exit codes: 0 enough for --peak, 1 not enough, 2 the results differ too much or the run ended early, \
             3 void (the cluster carries at least this much), 130 interrupted. Ctrl-C prints what is known so far.
             """)
-    @OptionGroup var question: PlanFlags
+    @OptionGroup var requirements: PlanFlags
     @Option(help: "How long to measure. Under 10m, only the whole cluster is measured. Default: 30m.")
     var budget: String?
     @Option(
@@ -55,7 +55,7 @@ struct PlanCommand: ParsableCommand {
         let code: Int32
         if let from {
             let run = try PlanFile(path: from).read()
-            code = try answer(run, try question.read(run.question))
+            code = try answer(run, try requirements.read(run.requirements))
         } else {
             code = try measure()
         }
@@ -72,9 +72,9 @@ struct PlanCommand: ParsableCommand {
     }
 
     /// Returns the exit code.
-    private func answer(_ run: PlanRecord, _ question: PlanQuestion) throws -> Int32 {
-        let forecast = Forecast(run, question)
-        if let report { try LoadSetup.write(PlanPage.html(run, question), to: report) }
+    private func answer(_ run: PlanRecord, _ requirements: PlanRequirements) throws -> Int32 {
+        let forecast = Forecast(run, requirements)
+        if let report { try LoadSetup.write(PlanPage.html(run, requirements), to: report) }
         Terminal.out(try json ? ResultFile.json(run) : forecast.text)
         return forecast.exitCode
     }
@@ -84,11 +84,11 @@ struct PlanCommand: ParsableCommand {
         guard let seconds = LoadPlan.seconds(text), (10...86_400).contains(seconds) else {
             throw FlagError("--budget '\(text)': give 10s to 24h, as in 30m")
         }
-        let question = try self.question.read()
+        let requirements = try self.requirements.read()
         let existing = dir.map { Workspace(path: $0) }
-        var record = try record(question, existing)
+        var record = try record(requirements, existing)
         // Before the first trial, only one thing can be certain: no such cluster survives what it should.
-        if Forecast(record, question).exitCode == ExitStatus.failed { return try answer(record, question) }
+        if Forecast(record, requirements).exitCode == ExitStatus.failed { return try answer(record, requirements) }
 
         let file = try PlanFile(new: out)
         let disk = existing?.root ?? file.folder
@@ -104,7 +104,7 @@ struct PlanCommand: ParsableCommand {
         stage.end()
         if let failure, run.record.trials.isEmpty { throw failure }
         try file.write(run.record)
-        let code = try answer(run.record, question)
+        let code = try answer(run.record, requirements)
         Terminal.note("to ask again without measuring: suanpan plan --from \(file.path.shellWord)")
         if Interrupts.count > 0 { return ExitStatus.interrupted }
         if let failure { throw failure }
@@ -112,15 +112,15 @@ struct PlanCommand: ParsableCommand {
     }
 
     /// The record of a run that has measured nothing yet.
-    private func record(_ question: PlanQuestion, _ existing: Workspace?) throws -> PlanRecord {
+    private func record(_ requirements: PlanRequirements, _ existing: Workspace?) throws -> PlanRecord {
         let machine = PlanRecord.Machine(
             name: Host.processorName, cores: Host.processors, memoryBytes: UInt64(Host.memoryBytes), coresPerNode: nil)
         let words = ["suanpan"] + CommandLine.arguments.dropFirst()
         return PlanRecord(
             command: words.map(\.shellWord).joined(separator: " "), commit: BenchCommand.commit,
-            started: question.asked, load: "", machine: machine,
+            started: requirements.date, load: "", machine: machine,
             cluster: try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanStage.shape),
-            question: question)
+            requirements: requirements)
     }
 }
 

@@ -3,7 +3,7 @@ import ClientConnection
 import LocalCluster
 import Planning
 
-/// What a planner wants to know. `PlanQuestion` reads and checks the values.
+/// What a planner wants to know. `PlanRequirements` reads and checks the values.
 struct PlanFlags: ParsableArguments {
     @Option(help: "How quick answers must be. Default: p99=20ms, which means 99% within 20 ms.") var slo: String?
     @Option(help: "How many payments may be declined, or stay without an answer. Default: 0.01%") var errors: String?
@@ -16,7 +16,7 @@ struct PlanFlags: ParsableArguments {
     @Option(help: "How many years the machines must be enough. Default: 3") var years: String?
     @Option(
         help: "What the cluster must survive. Default: a city, if the replicas allow it.",
-        completion: .list(PlanQuestion.Survival.allCases.map(\.rawValue)))
+        completion: .list(PlanRequirements.Survival.allCases.map(\.rawValue)))
     var survive: String?
     @Option(help: "A machine that you can buy, and its price an hour: cores=8,memory=64G,disk=16T,price=0.40")
     var machine: String?
@@ -24,9 +24,9 @@ struct PlanFlags: ParsableArguments {
     @Option(help: "How often a machine and a city fall silent in a year. Default: node=1,city=0.1") var faults: String?
 
     /// - Parameter earlier: the question of an earlier run. It stays where no flag changes it.
-    func read(_ earlier: PlanQuestion? = nil) throws(FlagError) -> PlanQuestion {
-        try PlanQuestion(
-            earlier, asked: Clocks.wall().milliseconds, slo: slo, errors: errors, peak: peak, average: average,
+    func read(_ earlier: PlanRequirements? = nil) throws(FlagError) -> PlanRequirements {
+        try PlanRequirements(
+            earlier, date: Clocks.wall().milliseconds, slo: slo, errors: errors, peak: peak, average: average,
             events: events, growth: growth, years: years, survive: survive, machine: machine, retain: retain,
             faults: faults)
     }

@@ -1,7 +1,7 @@
 /// What a planner wants to know: the flags of `suanpan plan` that need no measurement.
 ///
 /// Everything here is an assumption: nobody has measured how many payments people will make.
-public struct PlanQuestion: Codable, Hashable, Sendable {
+public struct PlanRequirements: Codable, Hashable, Sendable {
     /// What the cluster may lose without missing the limit for long.
     public enum Survival: String, Codable, CaseIterable, Sendable {
         case nothing
@@ -41,7 +41,7 @@ public struct PlanQuestion: Codable, Hashable, Sendable {
     public var errors: Double?
 
     /// Milliseconds since 1970. `peak` and `average` are the rates of this time.
-    public var asked: UInt64
+    public var date: UInt64
     /// Payments a second in the busiest hour of a usual day. `nil` = no forecast is wanted.
     public var peak: Double?
     /// Payments a second over a whole day. `nil` = a quarter of the peak.
@@ -57,7 +57,7 @@ public struct PlanQuestion: Codable, Hashable, Sendable {
     /// Closed business days whose payments are kept.
     public var retainedDays = 2
 
-    public init(asked: UInt64) { self.asked = asked }
+    public init(date: UInt64) { self.date = date }
 
     /// What people accept.
     ///

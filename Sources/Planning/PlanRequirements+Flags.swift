@@ -2,7 +2,7 @@ import ClearingModel
 import LocalCluster
 import Text
 
-extension PlanQuestion {
+extension PlanRequirements {
     /// The quantiles that a load measures.
     private static let quantiles = ["p50", "p90", "p99", "p99.9", "p99.99"]
 
@@ -10,19 +10,19 @@ extension PlanQuestion {
     ///
     /// - Parameters:
     ///   - earlier: the question of an earlier run, for `--from`. Its answers stay where no flag changes them.
-    ///   - asked: now, in milliseconds since 1970.
+    ///   - date: now, in milliseconds since 1970.
     public init(
-        _ earlier: PlanQuestion? = nil, asked: UInt64, slo: String? = nil, errors: String? = nil, peak: String? = nil,
+        _ earlier: PlanRequirements? = nil, date: UInt64, slo: String? = nil, errors: String? = nil, peak: String? = nil,
         average: String? = nil, events: String? = nil, growth: String? = nil, years: String? = nil,
         survive: String? = nil, machine: String? = nil, retain: String? = nil, faults: String? = nil
     ) throws(FlagError) {
-        self = earlier ?? PlanQuestion(asked: asked)
+        self = earlier ?? PlanRequirements(date: date)
         if let slo { try read(slo: slo) }
         if let errors { self.errors = try Self.percent(errors, flag: "errors", most: 0.1) }
         if let peak {
             self.peak = try Self.number(peak, flag: "peak", in: 1...1e7)
             // The user gives the rate of today, and not that of the day of the earlier run.
-            self.asked = asked
+            self.date = date
         }
         if let average { self.average = try Self.number(average, flag: "average", in: 1...1e7) }
         if let one = self.average, let other = self.peak, one > other {
