@@ -13,7 +13,7 @@ extension Forecast {
 
     private var measuredTable: String {
         Table(
-            ["", "payments/s", "within \(record.limit.name)", "source"],
+            ["", "payments/s", "within \(record.slo.name)", "source"],
             rows: measured.map { [$0.name, $0.rate, $0.detail, "measured"] }, right: [1]
         ).text
     }

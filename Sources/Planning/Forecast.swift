@@ -46,7 +46,7 @@ public struct Forecast: Sendable {
     private var sentences: [String] {
         guard let fleet else {
             let rate = (record.safeRate ?? 0).rate
-            return ["The cluster carries \(rate) payments a second within \(record.limit.name)."]
+            return ["The cluster carries \(rate) payments a second within \(record.slo.name)."]
         }
         let (planned, measured) = (fleet.planned, record.cluster.nodes)
         let verdict = fate(of: planned, planned.machines.sentence, fleet)
@@ -98,17 +98,17 @@ extension Forecast {
     private static func obstacle(
         _ record: PlanRecord, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival
     ) -> Obstacle? {
-        let (cluster, limit) = (record.cluster, record.limit)
+        let (cluster, slo) = (record.cluster, record.slo)
         if !survival.isPossible(replicas: cluster.replicas, cities: cluster.cities) {
             return Obstacle(
                 code: 1,
                 text: "No number of machines survives \(survival.name) with \(cluster.text). That takes "
                     + "\(survival.remedy).")
         }
-        if requirements.limit(usual: limit) != limit {
+        if requirements.slo(usual: slo) != slo {
             return Obstacle(
                 code: 2,
-                text: "The run has measured another limit: \(limit.name), and \(limit.errors.percent) errors. "
+                text: "The run has measured another limit: \(slo.name), and \(slo.errors.percent) errors. "
                     + "Measure again, without --from.")
         }
         guard let whole = record.search(.nothing)?.found, let safeRate = record.safeRate else {
@@ -124,13 +124,13 @@ extension Forecast {
             let rate = search.found.range.upperBound.rate
             return Obstacle(
                 code: 1,
-                text: "\(state(search))not even \(rate) payments a second keep \(limit.name).".sentence
+                text: "\(state(search))not even \(rate) payments a second keep \(slo.name).".sentence
                     + " Allow more time with --slo.")
         }
         for search in searches {
             guard let flaw = record.flaw(of: search.found) else { continue }
             let range = record.range(of: search.found)
-            let rate = "\(state(search))the cluster carries \(range) payments a second within \(limit.name).".sentence
+            let rate = "\(state(search))the cluster carries \(range) payments a second within \(slo.name).".sentence
             return Obstacle(code: 2, text: "\(rate) \(flaw)")
         }
         if whole.rate == 0 {

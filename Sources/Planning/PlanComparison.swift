@@ -55,7 +55,7 @@ public struct PlanComparison {
             (name: "cores", text: "\(machine.cores), \(share ?? "shared by all nodes")"),
             (name: "memory", text: Double(machine.memoryBytes).bytes), (name: "nodes", text: "\(cluster.nodes)"),
             (name: "shards", text: "\(cluster.shards), with \(cluster.text)"), (name: "load", text: record.load),
-            (name: "limit", text: "\(record.limit.name), \(record.limit.errors.percent) errors"),
+            (name: "limit", text: "\(record.slo.name), \(record.slo.errors.percent) errors"),
         ]
     }
 

@@ -4,16 +4,16 @@ extension PlanPage {
     /// Latency over rate, with everything, without a machine, and without a city. The charts have the same ends.
     static func latencies(_ title: String, _ record: PlanRecord) -> Markup {
         guard !record.trials.isEmpty else { return "" }
-        let limit = record.limit
+        let slo = record.slo
         let rates = Scale.linear(to: 1.05 * (record.trials.map(\.rate).max() ?? 1))
-        let latencies = Scale.logarithmic(for: record.trials.map(\.latencyMs) + [limit.milliseconds])
+        let latencies = Scale.logarithmic(for: record.trials.map(\.latencyMs) + [slo.milliseconds])
         let charts = Trial.Loss.allCases.compactMap { loss -> Markup? in
             let trials = record.trials.filter { $0.loss == loss }
             guard !trials.isEmpty else { return nil }
             let chart = CurveChart(
-                loss.name(nodes: record.cluster.nodes).sentence, dots(trials, limit),
+                loss.name(nodes: record.cluster.nodes).sentence, dots(trials, slo),
                 x: .init(rates, text: Readable.whole), y: .init(latencies, text: Readable.milliseconds)
-            ).with(limit: limit.milliseconds, name: "limit: \(limit.name)")
+            ).with(slo: slo.milliseconds, name: "limit: \(slo.name)")
             guard let rate = record.search(loss)?.found.rate, rate > 0 else { return chart.markup }
             return chart.with(mark: rate, name: "\(rate.rate)/s").markup
         }
@@ -27,12 +27,12 @@ extension PlanPage {
             """
     }
 
-    private static func dots(_ trials: [Trial], _ limit: ServiceLimit) -> [CurveChart.Series] {
+    private static func dots(_ trials: [Trial], _ slo: ServiceLevelObjective) -> [CurveChart.Series] {
         let looks: [(look: CurveChart.Series.Look, name: String)] = [
             (.dots, "passed"), (.orangeDots, "failed"), (.blackDots, "void: the load generator was the limit"),
         ]
         return looks.map { look, name -> CurveChart.Series in
-            let points = trials.filter { self.look(of: $0, limit) == look }.map { trial in
+            let points = trials.filter { self.look(of: $0, slo) == look }.map { trial in
                 // A trial without an answer has no latency.
                 CurveChart.Point(trial.rate, trial.latencyMs > 0 ? trial.latencyMs : .infinity)
             }
@@ -40,8 +40,8 @@ extension PlanPage {
         }.filter { !$0.points.isEmpty }
     }
 
-    private static func look(of trial: Trial, _ limit: ServiceLimit) -> CurveChart.Series.Look {
-        switch trial.passes(limit) {
+    private static func look(of trial: Trial, _ slo: ServiceLevelObjective) -> CurveChart.Series.Look {
+        switch trial.passes(slo) {
         case .passes: .dots
         case .fails: .orangeDots
         case .inconclusive: .blackDots
@@ -72,7 +72,7 @@ extension PlanPage {
             ],
             x: .init(.linear(to: end), text: { forecast.time(after: $0).month }),
             y: .init(.linear(to: max(highest, min(capacity, 2 * highest)) * 1.05), text: Readable.whole)
-        ).with(limit: capacity, name: "\(fleet.planned.machines): \(capacity.rate)/s")
+        ).with(slo: capacity, name: "\(fleet.planned.machines): \(capacity.rate)/s")
         for (name, rate) in [("high growth", growth.high), ("middle", growth.middle), ("low", growth.low)] {
             let years = Fleet.years(until: first.growth, rate: rate)
             if years <= end { chart = chart.with(mark: years, name: "\(name): \(forecast.time(after: years).month)") }

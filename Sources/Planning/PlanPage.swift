@@ -23,7 +23,7 @@ public enum PlanPage {
         let answers: [Markup] = forecast.answer.dropFirst().map { "<p class='lead'>\($0)</p>\n" }
         let remarks: [Markup] = forecast.remarks.map { "<p>\($0.sentence)</p>\n" }
         let rates = forecast.measured.map { [$0.name, $0.rate, $0.detail, "measured"] }
-        let header = ["", "payments a second", "within \(forecast.record.limit.name)", "source"]
+        let header = ["", "payments a second", "within \(forecast.record.slo.name)", "source"]
         return """
             <h1>\(forecast.answer[0])</h1>
             \(answers)<code class='command'>\(forecast.record.command)</code>
@@ -48,7 +48,7 @@ public enum PlanPage {
                 trial.loss.name(nodes: record.cluster.nodes), trial.rate.rate, Readable.seconds(trial.seconds),
                 Readable.milliseconds(trial.latencyMs), Readable.milliseconds(trial.p50Ms),
                 Readable.milliseconds(trial.p99Ms), Readable.seconds(trial.nodeSeconds),
-                Readable.seconds(trial.throttledSeconds), trial.passes(record.limit).text,
+                Readable.seconds(trial.throttledSeconds), trial.passes(record.slo).text,
             ]
         }
         guard !rows.isEmpty else { return "" }

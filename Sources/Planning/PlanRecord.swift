@@ -112,7 +112,7 @@ public struct PlanRecord: Codable, Hashable, Sendable {
     /// What was asked when the run began. `suanpan plan --from` changes parts of it.
     public var requirements: PlanRequirements
     /// The limit that was measured.
-    public var limit: ServiceLimit { requirements.limit() }
+    public var slo: ServiceLevelObjective { requirements.slo() }
 
     /// In the order in which they ran.
     public var trials: [Trial] = []

@@ -62,8 +62,8 @@ public struct PlanRequirements: Codable, Hashable, Sendable {
     /// What people accept.
     ///
     /// - Parameter usual: what counts if no flag says anything. For an earlier run, this is the limit that it measured.
-    public func limit(usual: ServiceLimit = ServiceLimit()) -> ServiceLimit {
-        ServiceLimit(
+    public func slo(usual: ServiceLevelObjective = ServiceLevelObjective()) -> ServiceLevelObjective {
+        ServiceLevelObjective(
             quantile: quantile ?? usual.quantile, milliseconds: milliseconds ?? usual.milliseconds,
             errors: errors ?? usual.errors)
     }

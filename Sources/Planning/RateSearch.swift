@@ -58,7 +58,7 @@ public struct RateSearch: Sendable {
     /// The trials contradict each other if they confirm only a lower part of the best rate.
     private static let leastConfirmed = 0.5
 
-    private let limit: ServiceLimit
+    private let slo: ServiceLevelObjective
     private let start: Double
     private let seconds: Double
     private let isQuick: Bool
@@ -83,9 +83,9 @@ public struct RateSearch: Sendable {
     ///   - start: the first rate: half of what the cluster takes as fast as possible.
     ///   - seconds: the length of the shortest trial.
     ///   - isQuick: leaves out the long trials that confirm the rate.
-    public init(limit: ServiceLimit, start: Double, seconds: Double = 20, isQuick: Bool = false) {
+    public init(slo: ServiceLevelObjective, start: Double, seconds: Double = 20, isQuick: Bool = false) {
         precondition(start > 0, "a search needs a rate to begin with")
-        self.limit = limit
+        self.slo = slo
         self.start = start
         self.seconds = seconds
         self.isQuick = isQuick
@@ -95,7 +95,7 @@ public struct RateSearch: Sendable {
     /// What the runner does now. The answer stays the same until a trial is observed.
     public func next() -> Step {
         if let found { return .done(found) }
-        let seconds = limit.trialSeconds(at: rate, least: self.seconds)
+        let seconds = slo.trialSeconds(at: rate, least: self.seconds)
         return .trial(rate: rate, seconds: confirmed == nil ? seconds : 3 * seconds)
     }
 
@@ -110,7 +110,7 @@ public struct RateSearch: Sendable {
 
     public mutating func observe(_ trial: Trial) {
         guard found == nil else { return }
-        let verdict = trial.passes(limit)
+        let verdict = trial.passes(slo)
         if case .fails = verdict, trial.isPause, confirmed == nil, !isRepeating {
             isRepeating = true
             return

@@ -16,7 +16,7 @@ public enum TrialVerdict: Hashable, Sendable {
     }
 }
 
-extension ServiceLimit {
+extension ServiceLevelObjective {
     /// How long a trial measures, in seconds. So at least 100 payments are slower than the quantile.
     ///
     /// - Parameter least: the length of the shortest trial.
@@ -35,21 +35,21 @@ extension Trial {
     /// Whether only a short pause was too slow. It may have been the machine's disk, and not the rate.
     var isPause: Bool { shareWithinSLO >= 0.9 }
 
-    public func passes(_ limit: ServiceLimit) -> TrialVerdict {
+    public func passes(_ slo: ServiceLevelObjective) -> TrialVerdict {
         // Latency counts from the moment when a payment was due. So a load that was sent late cannot make it better.
-        guard let miss = miss(of: limit) else { return .passes }
+        guard let miss = miss(of: slo) else { return .passes }
         if generatorBusy > 0.95 { return .inconclusive(why: "the load generator was busy all the time") }
         if late >= 0.01 { return .inconclusive(why: "the load generator sent \(late.percent) of the payments too late") }
         return .fails(why: miss)
     }
 
     /// Which part of the limit the trial did not keep. `nil` = it kept all of it.
-    private func miss(of limit: ServiceLimit) -> String? {
+    private func miss(of slo: ServiceLevelObjective) -> String? {
         let errors = declined + unknown
-        if inFlight > limit.mostInFlight(at: rate) { return "\(inFlight.rate) payments waited for an answer" }
-        if errors > limit.errors { return "\(errors.percent) declined or without an answer" }
+        if inFlight > slo.mostInFlight(at: rate) { return "\(inFlight.rate) payments waited for an answer" }
+        if errors > slo.errors { return "\(errors.percent) declined or without an answer" }
         if decidedPerSecond < 0.99 * rate { return "only \((decidedPerSecond / rate).percent) decided" }
-        if latencyMs > limit.milliseconds { return "too slow" }
+        if latencyMs > slo.milliseconds { return "too slow" }
         if growthPerSecond >= 0.001 * rate { return "more and more payments waited for an answer" }
         return nil
     }

@@ -53,7 +53,7 @@ public struct Trial: Codable, Hashable, Sendable {
 }
 
 /// What people accept: `p99=20ms`, and how many payments may be declined or stay unknown.
-public struct ServiceLimit: Codable, Hashable, Sendable {
+public struct ServiceLevelObjective: Codable, Hashable, Sendable {
     /// For example 0.99.
     public var quantile: Double
     public var milliseconds: Double

@@ -55,7 +55,7 @@ struct MadeUpCluster {
 
     /// Runs a whole search on the cluster.
     mutating func search(from start: Double, isQuick: Bool = false) -> (found: RateSearch.Found, seconds: [Double]) {
-        var search = RateSearch(limit: ServiceLimit(), start: start, isQuick: isQuick)
+        var search = RateSearch(slo: ServiceLevelObjective(), start: start, isQuick: isQuick)
         var lengths: [Double] = []
         while true {
             switch search.next() {

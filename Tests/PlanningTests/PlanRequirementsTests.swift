@@ -8,7 +8,7 @@ struct PlanRequirementsTests {
             date: 7, slo: "p99.9=50ms", errors: "0.01%", peak: "80000", average: "20000", events: "1.5",
             growth: "60%,30%,40%", years: "2", survive: "city+node",
             machine: "cores=8,memory=64G,disk=16T,price=0.40", retain: "30d", faults: "city=0.5")
-        #expect(requirements.limit() == ServiceLimit(quantile: 0.999, milliseconds: 50, errors: 0.0001))
+        #expect(requirements.slo() == ServiceLevelObjective(quantile: 0.999, milliseconds: 50, errors: 0.0001))
         #expect(requirements.peak == 80_000 && requirements.average == 20_000 && requirements.events == 1.5)
         #expect([requirements.growth.low, requirements.growth.middle, requirements.growth.high] == [0.3, 0.4, 0.6])
         #expect(requirements.years == 2 && requirements.survive == .both && requirements.retainedDays == 30)
@@ -21,7 +21,7 @@ struct PlanRequirementsTests {
         let old = try PlanRequirements(date: 7, slo: "p50=5ms", peak: "80000")
         let other = try PlanRequirements(old, date: 9, growth: "50%")
         #expect(other.peak == 80_000 && other.growth.low == 0.5 && other.growth.high == 0.5)
-        #expect(other.limit() == old.limit())
+        #expect(other.slo() == old.slo())
         // The old peak is of the old time.
         #expect(other.date == 7)
         #expect(try PlanRequirements(old, date: 9, peak: "90000").date == 9)

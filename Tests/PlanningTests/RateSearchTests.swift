@@ -82,7 +82,7 @@ struct RateSearchTests {
 
     @Test("a search without more time says what its trials say")
     func cutShort() {
-        var search = RateSearch(limit: ServiceLimit(), start: 100_000)
+        var search = RateSearch(slo: ServiceLevelObjective(), start: 100_000)
         #expect(search.result == nil)
         func observe(_ latencyMs: Double) {
             guard case .trial(let rate, let seconds) = search.next() else { return }

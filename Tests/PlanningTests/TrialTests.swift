@@ -13,7 +13,7 @@ struct TrialTests {
         trial.generatorBusy = 0.95
         trial.late = 0.009
         change(&trial)
-        return trial.passes(ServiceLimit())
+        return trial.passes(ServiceLevelObjective())
     }
 
     @Test func aTrialAtTheLimitPasses() { #expect(Self.verdict() == .passes) }
@@ -46,8 +46,8 @@ struct TrialTests {
     }
 
     @Test func rarePaymentsNeedLongTrials() {
-        #expect(ServiceLimit().trialSeconds(at: 20_000) == 20)
-        let long = ServiceLimit(quantile: 0.999).trialSeconds(at: 1_000)
+        #expect(ServiceLevelObjective().trialSeconds(at: 20_000) == 20)
+        let long = ServiceLevelObjective(quantile: 0.999).trialSeconds(at: 1_000)
         #expect(abs(long - 100) < 0.001)
     }
 }

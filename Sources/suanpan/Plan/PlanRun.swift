@@ -27,7 +27,7 @@ final class PlanRun {
     /// What is known so far, also after an error.
     private(set) var record: PlanRecord
     private let stage: PlanStage
-    private let limit: ServiceLimit
+    private let slo: ServiceLevelObjective
     private let isShort: Bool
     /// The length of a usual trial.
     private let seconds: Double
@@ -39,7 +39,7 @@ final class PlanRun {
         record.machine.coresPerNode = stage.shares?.cpus
         self.record = record
         self.stage = stage
-        limit = record.limit
+        slo = record.slo
         isShort = seconds < Self.shortSeconds
         self.seconds = min(Self.longestTrial, seconds * Self.trialPart)
         end = Deadline.now() + UInt64(seconds * 1e9)
@@ -59,7 +59,7 @@ final class PlanRun {
         record.imbalance = stage.footprint.imbalance
         if !isShort, let rate = record.searches.first?.found.rate, rate > 0 {
             Terminal.note("overload: \(Readable.whole(1.3 * rate)) payments a second for 10 s, then fewer")
-            record.overload = try stage.overload(rate, limit)
+            record.overload = try stage.overload(rate, slo)
             if record.overload == nil { Terminal.note("    void: the load generator was the limit; \(timeLeft)") }
             try measureDebtor(rate)
             if let emptyStart { try measureRestart(emptyStart) }
@@ -91,7 +91,7 @@ final class PlanRun {
     }
 
     private func search(_ loss: Trial.Loss, from start: Double) throws {
-        var search = RateSearch(limit: limit, start: start, seconds: seconds, isQuick: isShort)
+        var search = RateSearch(slo: slo, start: start, seconds: seconds, isQuick: isShort)
         let nodes = try stage.directory.status(stage.cluster.topology).nodes.count { $0.state == .running }
         // Also after an error: the trials until then say something.
         defer {
@@ -112,11 +112,11 @@ final class PlanRun {
         while case .trial(let rate, let seconds) = search.next() {
             guard left >= seconds else { return Terminal.note("\(name): no time is left for another trial") }
             Terminal.note("\(name): \(Readable.whole(rate)) payments a second for \(Readable.seconds(seconds))")
-            let trial = try stage.trial(at: rate, seconds: seconds, limit, population)
+            let trial = try stage.trial(at: rate, seconds: seconds, slo, population)
             keep(trial)
             search.observe(trial)
             let latency = Readable.milliseconds(trial.latencyMs)
-            Terminal.note("    latency \(latency), \(trial.passes(limit).text); \(timeLeft)")
+            Terminal.note("    latency \(latency), \(trial.passes(slo).text); \(timeLeft)")
         }
     }
 
@@ -125,7 +125,7 @@ final class PlanRun {
         var population = try stage.load(.rate(rate, seconds: 1)).population
         guard let debtor = population.banks.first else { return }
         population.banks = [Population.Share(participant: debtor.participant, share: 1)]
-        var search = RateSearch(limit: limit, start: rate / 4, seconds: seconds / 2, isQuick: true)
+        var search = RateSearch(slo: slo, start: rate / 4, seconds: seconds / 2, isQuick: true)
         // The other figures are about usual payments, so these trials stay out of the record.
         try run(&search, "only the largest debtor", population) { _ in }
         guard let found = search.result, found.verdict != .atLeast, found.isNarrow else { return }
@@ -163,7 +163,7 @@ final class PlanRun {
             return false
         }
         Terminal.note("one \(loss.rawValue) falls silent, at \(Readable.whole(rate)) payments a second")
-        let outage = try stage.outage(loss, at: rate, limit)
+        let outage = try stage.outage(loss, at: rate, slo)
         record.outages.append(outage)
         let time = outage.seconds.map { "for \(Readable.milliseconds($0 * 1_000))" } ?? "until the end"
         Terminal.note("    some shard accepted nothing \(time); \(timeLeft)")

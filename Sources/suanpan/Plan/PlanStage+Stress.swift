@@ -16,7 +16,7 @@ extension PlanStage {
     /// Returns `nil` if the load generator could not send so much.
     ///
     /// - Parameter rate: X, the highest rate within the limit.
-    func overload(_ rate: Double, _ limit: ServiceLimit) throws -> PlanRecord.Overload? {
+    func overload(_ rate: Double, _ slo: ServiceLevelObjective) throws -> PlanRecord.Overload? {
         let (steady, crowded, timeout) = (3.0, 10.0, 5.0)
         let most = 1.3 * rate
         let rates = stride(from: 9, through: 1, by: -1).map { Double($0) / 10 * rate }
@@ -27,8 +27,8 @@ extension PlanStage {
         let end = begin + timeout * Double(rates.count)
         try makeRoom(for: steps.dropLast().reduce(0) { $0 + ($1.rate ?? 0) * $1.seconds })
 
-        let late = 1 - limit.quantile
-        let (second, result) = try run(LoadPlan(steps: steps), limit) { load, clock -> (begin: Double, end: Double)? in
+        let late = 1 - slo.quantile
+        let (second, result) = try run(LoadPlan(steps: steps), slo) { load, clock -> (begin: Double, end: Double)? in
             var second: (begin: Double, end: Double)?
             while second == nil, clock.now < end {
                 try pause()
@@ -47,11 +47,11 @@ extension PlanStage {
     }
 
     /// Switches off the busiest node, or all in its city, while all payments are still offered. They stay off.
-    func outage(_ loss: Trial.Loss, at rate: Double, _ limit: ServiceLimit) throws -> PlanRecord.Outage {
+    func outage(_ loss: Trial.Loss, at rate: Double, _ slo: ServiceLevelObjective) throws -> PlanRecord.Outage {
         let (steady, timeout) = (5.0, 30.0)
         try makeRoom(for: rate * (steady + timeout))
-        let late = 1 - limit.quantile
-        return try run(.rate(rate, seconds: RunLoad.longestSeconds), limit) { load, clock -> PlanRecord.Outage in
+        let late = 1 - slo.quantile
+        return try run(.rate(rate, seconds: RunLoad.longestSeconds), slo) { load, clock -> PlanRecord.Outage in
             while clock.now < steady { try pause() }
             var injected = try lose(loss, clock)
             let begin = injected.record.begin
@@ -71,10 +71,10 @@ extension PlanStage {
 
     /// Runs a load until `body` returns.
     private func run<Value>(
-        _ plan: LoadPlan, _ limit: ServiceLimit, _ body: (RunLoad, RunClock) throws -> Value
+        _ plan: LoadPlan, _ slo: ServiceLevelObjective, _ body: (RunLoad, RunClock) throws -> Value
     ) throws -> (value: Value, result: LoadResult) {
         let running = RunLoad(try load(plan))
-        running.setLateLimit(milliseconds: limit.milliseconds)
+        running.setLateLimit(milliseconds: slo.milliseconds)
         do {
             let value = try body(running, try running.awaitStart())
             let result = try running.finish()

@@ -17,28 +17,28 @@ extension PlanStage {
     ///
     /// - Parameter population: who pays; `nil` = as usual.
     func trial(
-        at rate: Double, seconds: Double, _ limit: ServiceLimit, _ population: Population? = nil
+        at rate: Double, seconds: Double, _ slo: ServiceLevelObjective, _ population: Population? = nil
     ) throws -> Trial {
         try makeRoom(for: rate * (seconds + Self.warmUp(seconds)))
         var load = try load(.rate(rate, seconds: RunLoad.longestSeconds))
         if let population { load.population = population }
-        let most = limit.mostInFlight(at: rate)
-        let mostSlow = (1 - limit.quantile) * rate * seconds
+        let most = slo.mostInFlight(at: rate)
+        let mostSlow = (1 - slo.quantile) * rate * seconds
         // For so many seconds, too many payments waited. All payments of these seconds are late.
         let crowdedSeconds = { (tenths: [LoadInterval]) in
             Double(tenths.count { Double($0.inFlight) > most }) / 10
         }
-        let run = try measure(load, seconds: seconds, limit) { tenths in
+        let run = try measure(load, seconds: seconds, slo) { tenths in
             tenths.isSteady || tenths.count >= 20 && crowdedSeconds(Array(tenths.suffix(10))) == 1
         } isHopeless: { tenths in
-            crowdedSeconds(tenths) > max(0.2, (1 - limit.quantile) * seconds)
+            crowdedSeconds(tenths) > max(0.2, (1 - slo.quantile) * seconds)
                 || Double(tenths.reduce(0) { $0 + $1.slow }) > mostSlow
         }
         let result = run.result
         var trial = Trial(loss: loss, rate: rate, seconds: result.seconds)
         trial.decidedPerSecond = Double(result.decidedInTime) / result.seconds
-        (trial.latencyMs, trial.p50Ms, trial.p99Ms) = (result.latencyMs(limit.quantile), result.p50Ms, result.p99Ms)
-        let steady = run.tenths.count { (limit.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= limit.milliseconds }
+        (trial.latencyMs, trial.p50Ms, trial.p99Ms) = (result.latencyMs(slo.quantile), result.p50Ms, result.p99Ms)
+        let steady = run.tenths.count { (slo.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= slo.milliseconds }
         trial.shareWithinSLO = Double(steady) / Double(max(run.tenths.count, 1))
         let due = Double(max(result.sent + result.notSent, 1))
         trial.declined = Double(result.refused.reduce(result.notSent) { $0 + $1.count }) / due
@@ -66,13 +66,13 @@ extension PlanStage {
     ///   - isWarm: looks at all tenths of a second until now, and ends the warm-up.
     ///   - isHopeless: looks at the tenths of the measurement, and ends it.
     private func measure(
-        _ load: LoadConfiguration, seconds: Double, _ limit: ServiceLimit?, isWarm: ([LoadInterval]) -> Bool,
+        _ load: LoadConfiguration, seconds: Double, _ slo: ServiceLevelObjective?, isWarm: ([LoadInterval]) -> Bool,
         isHopeless: ([LoadInterval]) -> Bool
     ) throws -> (result: LoadResult, tenths: [LoadInterval], throttledSeconds: Double) {
         var load = load
         load.warmUpSeconds = Self.warmUp(seconds)
         let running = RunLoad(load)
-        if let limit { running.setLateLimit(milliseconds: limit.milliseconds) }
+        if let slo { running.setLateLimit(milliseconds: slo.milliseconds) }
         do {
             let clock = try running.awaitStart { isWarm(running.tenths) }
             let throttledBefore = shares?.throttledSeconds ?? 0
