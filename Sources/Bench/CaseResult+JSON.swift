@@ -57,8 +57,8 @@ extension FailoverFigures {
     fileprivate var fields: JSONObject {
         [
             "kills": kills, "medianMs": medianMs, "maximumMs": maximumMs, "unanswered": unanswered,
-            "pauses": pauses.map { pause -> JSONObject in
-                ["kill": pause.kill, "node": pause.node, "shard": pause.shard, "pauseMs": pause.milliseconds]
+            "pauses": failovers.map { pause -> JSONObject in
+                ["kill": pause.kill, "node": pause.node, "shard": pause.shard, "failoverMs": pause.milliseconds]
             },
         ]
     }

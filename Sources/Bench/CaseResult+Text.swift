@@ -57,7 +57,7 @@ extension CaseResult {
         }
         if let failover {
             lines.append(
-                "\(failover.kills) kills, \(failover.pauses.count) affected shards: pause median "
+                "\(failover.kills) kills, \(failover.failovers.count) affected shards: pause median "
                     + "\(failover.medianMs.map(Figure.text) ?? "-") ms, maximum "
                     + "\(failover.maximumMs.map(Figure.text) ?? "-") ms, \(failover.unanswered) never answered")
         }

@@ -143,7 +143,7 @@ public struct StepFigures: Hashable, Sendable {
 /// How long shards were interrupted when their leaders were killed.
 public struct FailoverFigures: Hashable, Sendable {
     /// The interruption of one shard that the killed node led.
-    public struct Pause: Hashable, Sendable {
+    public struct ShardFailover: Hashable, Sendable {
         public var kill: Int
         public var node: UInt32
         public var shard: UInt16
@@ -158,13 +158,13 @@ public struct FailoverFigures: Hashable, Sendable {
     }
 
     public var kills: Int
-    public var pauses: [Pause]
-    public init(kills: Int, pauses: [Pause]) {
+    public var failovers: [ShardFailover]
+    public init(kills: Int, failovers: [ShardFailover]) {
         self.kills = kills
-        self.pauses = pauses
+        self.failovers = failovers
     }
 
-    private var sorted: [Double] { pauses.compactMap(\.milliseconds).sorted() }
+    private var sorted: [Double] { failovers.compactMap(\.milliseconds).sorted() }
     public var medianMs: Double? {
         let values = sorted
         guard !values.isEmpty else { return nil }
@@ -173,5 +173,5 @@ public struct FailoverFigures: Hashable, Sendable {
     }
     public var maximumMs: Double? { sorted.last }
     /// The number of interruptions after which the shard did not answer again.
-    public var unanswered: Int { pauses.filter { $0.milliseconds == nil }.count }
+    public var unanswered: Int { failovers.filter { $0.milliseconds == nil }.count }
 }

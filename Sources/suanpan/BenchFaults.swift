@@ -10,12 +10,12 @@ extension BenchRun {
     /// Kills the node that leads the most shards. Waits until its shards answer again and the node has caught up.
     /// Repeats this for every planned kill.
     func kill(_ load: BackgroundLoad) throws -> FailoverFigures {
-        let pauses = try (1...plan.kills).flatMap { try killOnce($0, load) }
+        let failovers = try (1...plan.kills).flatMap { try killOnce($0, load) }
         shared.isDone.store(true, ordering: .relaxed)
-        return FailoverFigures(kills: plan.kills, pauses: pauses)
+        return FailoverFigures(kills: plan.kills, failovers: failovers)
     }
 
-    private func killOnce(_ number: Int, _ load: BackgroundLoad) throws -> [FailoverFigures.Pause] {
+    private func killOnce(_ number: Int, _ load: BackgroundLoad) throws -> [FailoverFigures.ShardFailover] {
         try cluster.launcher.awaitLeaders()
         let status = try cluster.status()
         guard let busiest = status.busiest else { throw LaunchError.failed("no node leads a shard") }
@@ -38,17 +38,17 @@ extension BenchRun {
             return heard.count == led.count
         }
         try bringBack(victim, load)
-        let pauses = led.map { shard in
+        let failovers = led.map { shard in
             let at = heard[shard]?.rawValue
-            return FailoverFigures.Pause(
+            return FailoverFigures.ShardFailover(
                 kill: number, node: victim.rawValue, shard: shard,
                 milliseconds: at.map { Double($0 - min(killed, $0)) / 1e6 })
         }
-        let texts = pauses.map { pause in
+        let texts = failovers.map { pause in
             "\(pause.shard): " + (pause.milliseconds.map { "\($0.rounded(places: 1)) ms" } ?? "never")
         }
         Terminal.note("  kill \(number) of node \(victim), pause of shard \(texts.joined(separator: ", "))")
-        return pauses
+        return failovers
     }
 
     private func bringBack(_ node: NodeID, _ load: BackgroundLoad) throws {

@@ -199,7 +199,7 @@ final class DemoFailover {
 
     /// For each affected shard, the milliseconds from the kill until the load received the first payment that the shard
     /// accepted afterwards.
-    var pauses: [(shard: UInt16, milliseconds: Double)] {
+    var failovers: [(shard: UInt16, milliseconds: Double)] {
         guard let killed else { return [] }
         let heard = acceptances.heard(since: MonotonicTime(killed))
         return takeovers.compactMap { one in

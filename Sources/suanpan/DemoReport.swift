@@ -23,7 +23,7 @@ extension DemoLoad {
                     + "+ in flight \(balance.inFlight.money)   (currency \(balance.currency), window \(balance.window))"
             )
         }
-        let pauses = failover.pauses
+        let failovers = failover.failovers
         var rows = [
             ["acknowledged", "\(report.acknowledged)"], ["lost", "\(report.missing)"],
             ["duplicated", "\(report.duplicated)"],
@@ -37,8 +37,8 @@ extension DemoLoad {
             ["longest gap of a shard, ms", "\(Int(result.longestGapMs))"],
             ["CPU per payment, all processes, µs", "\(result.cpuMicrosPerTransaction.rounded(places: 1))"],
         ]
-        if !pauses.isEmpty {
-            let text = pauses.map { "\($0.shard): \(Int($0.milliseconds))" }.joined(separator: ", ")
+        if !failovers.isEmpty {
+            let text = failovers.map { "\($0.shard): \(Int($0.milliseconds))" }.joined(separator: ", ")
             rows.append(["kill to the next accepted payment by shard, ms", text])
         }
         rows.append(["audit of six disks", "\(report.verdict)"])

@@ -50,7 +50,7 @@ struct ResultTests {
         var failover = Self.result(name: "failover")
         failover.failover = FailoverFigures(
             kills: 1,
-            pauses: [40, 80, nil].enumerated().map {
+            failovers: [40, 80, nil].enumerated().map {
                 .init(kill: 1, node: 2, shard: UInt16($0.offset), milliseconds: $0.element)
             })
         var subscribed = Self.result(name: "subscribed-80k")
@@ -82,9 +82,9 @@ struct ResultTests {
         #expect((one["machine"] as? [String: Double])?["otherMicros"] == 1.5)
         #expect(one["bytesWrittenPerTransaction"] as? Double == 600 && one["syncs"] as? Int == 3_000)
         #expect(one["void"] as? Bool == false && one["verdict"] as? String == "valid")
-        let pauses = try #require(cases[1]["failover"] as? [String: Any])
-        #expect(pauses["medianMs"] as? Double == 60 && pauses["maximumMs"] as? Double == 80)
-        #expect(pauses["unanswered"] as? Int == 1)
+        let failovers = try #require(cases[1]["failover"] as? [String: Any])
+        #expect(failovers["medianMs"] as? Double == 60 && failovers["maximumMs"] as? Double == 80)
+        #expect(failovers["unanswered"] as? Int == 1)
     }
 
     @Test("void, failed and unknown, and the worst decides how the run ends")
