@@ -68,7 +68,7 @@ public struct BenchCase: Hashable, Sendable {
             name: "unread-80k", summary: "as single-80k, and 10 subscribers to all payments read nothing",
             offer: .rate(80_000), subscribers: .unread(10), isStandard: false),
         BenchCase(
-            name: "asked-80k", summary: "as single-80k, and the debtor's bank is asked for each payment",
+            name: "authorised-80k", summary: "as single-80k, and the debtor's bank is asked for each payment",
             offer: .rate(80_000), banks: .answering),
         BenchCase(
             name: "windows-1s", summary: "as single-80k, and every second a settlement window closes and is settled",
@@ -77,7 +77,7 @@ public struct BenchCase: Hashable, Sendable {
             name: "batch-max", summary: "8,000 payments a request, 4 requests in flight per shard", offer: .maximum,
             batch: 8_000, requestsPerShard: 4),
         BenchCase(
-            name: "asked-max", summary: "as batch-max, and the debtor's bank is asked for each payment",
+            name: "authorised-max", summary: "as batch-max, and the debtor's bank is asked for each payment",
             offer: .maximum, batch: 8_000, requestsPerShard: 4, banks: .answering),
         BenchCase(
             name: "batch-64", summary: "64 payments a request, 32 connections, one request in flight on each",
@@ -98,7 +98,7 @@ public struct BenchCase: Hashable, Sendable {
             name: "failover", summary: "80,000/s while the node that leads most is killed, again and again",
             offer: .kills(rate: 80_000)),
         BenchCase(
-            name: "asked-dead-bank", summary: "40,000/s that ask their banks; the largest bank dies in the middle",
+            name: "authorised-dead-bank", summary: "40,000/s that ask their banks; the largest bank dies in the middle",
             offer: .rate(40_000), banks: .dying),
         BenchCase(
             name: "long", summary: "50 million payments as batch-max; needs \(LongRun.diskGigabytes) GB of disk",

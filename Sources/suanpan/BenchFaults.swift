@@ -5,7 +5,7 @@ import CommandSupport
 import Glibc
 import LocalCluster
 
-/// What the main thread does during the load of the cases `failover`, `long` and `asked-dead-bank`.
+/// What the main thread does during the load of the cases `failover`, `long` and `authorised-dead-bank`.
 extension BenchRun {
     /// Kills the node that leads the most shards. Waits until its shards answer again and the node has caught up.
     /// Repeats this for every planned kill.

@@ -17,8 +17,8 @@ struct CaseTests {
         let names = try BenchCase.chosen([]).map(\.name)
         #expect(
             names == [
-                "single-max", "single-80k", "subscribed-80k", "asked-80k", "windows-1s", "batch-max", "asked-max",
-                "batch-64", "lone", "cross-0", "cross-100", "step", "failover", "asked-dead-bank",
+                "single-max", "single-80k", "subscribed-80k", "authorised-80k", "windows-1s", "batch-max", "authorised-max",
+                "batch-64", "lone", "cross-0", "cross-100", "step", "failover", "authorised-dead-bank",
             ])
         #expect(try BenchCase.chosen(["long", "lone"]).map(\.name) == ["lone", "long"])
         #expect(Set(BenchCase.all.map(\.name)).count == BenchCase.all.count)
@@ -67,9 +67,9 @@ struct CaseTests {
                 #expect(load.plan == alone.plan && load.connections == alone.connections)
                 #expect(one.subscribers != .nobody)
             case "windows-1s": #expect(load.plan == .rate(80_000, seconds: 25) && one.settles)
-            case "asked-80k": #expect(load.plan == .rate(80_000, seconds: 25) && load.questions == .always)
-            case "asked-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4 && load.questions == .always)
-            case "asked-dead-bank":
+            case "authorised-80k": #expect(load.plan == .rate(80_000, seconds: 25) && load.questions == .always)
+            case "authorised-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4 && load.questions == .always)
+            case "authorised-dead-bank":
                 #expect(load.plan == .rate(40_000, seconds: 25) && load.questions == .always)
                 #expect(load.apart == load.population.banks[0].participant)
             case "batch-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4)

@@ -165,7 +165,7 @@ struct ResultTests {
     func banks() throws {
         var use = ProcessUse()
         use.cpu = ProcessCPU(user: 2_000_000_000, system: 500_000_000)
-        var result = Self.result(name: "asked-80k")
+        var result = Self.result(name: "authorised-80k")
         result.processes.append(ProcessFigures(name: "banks", use: use))
         let json = try Self.object(result.json)
         #expect((json["cpu"] as? [String: [String: Double]])?["banks"] == ["userMicros": 2, "systemMicros": 0.5])
@@ -192,7 +192,7 @@ struct ResultTests {
         // In the last two seconds, the load waits for the dead bank only.
         let figures = Self.deathFigures([90, 5, 7, 6, 50, 8, 9, 0, 0])
         #expect(figures.ratio == 1.5 && figures.failure == nil)
-        var result = Self.result(name: "asked-dead-bank")
+        var result = Self.result(name: "authorised-dead-bank")
         result.deadBank = figures
         let json = try Self.object(result.json)["deadBank"] as? [String: Double]
         #expect(
