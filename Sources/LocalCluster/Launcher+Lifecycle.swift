@@ -178,7 +178,7 @@ extension Launcher {
         // If a full disk cannot take this, the next start does it.
         try? directory.update { state in
             guard state.owner == nil || state.owner == stopped.owner else { return }
-            state.endShares()
+            state.removeCPULimits()
             for index in state.nodes.indices where !state.nodes[index].isRunning { state.nodes[index].process = nil }
             if state.running.isEmpty { state.launcher = nil }
         }

@@ -12,7 +12,7 @@ extension Launcher {
             state.owner = ProcessIdentity.current
             state.stops = (state.stops ?? 0) + 1
             // A launcher that was killed may have left its shares of the processors.
-            state.endShares()
+            state.removeCPULimits()
         }
     }
 

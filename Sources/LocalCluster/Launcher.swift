@@ -184,7 +184,7 @@ public struct Launcher {
                 }
                 let process = try program.spawn(
                     in: directory, binary: binary, parent: foreground ? getpid() : nil,
-                    group: try program.processorGroup(in: state))
+                    group: try program.cpuCgroup(in: state))
                 started = process
                 state[program] = process
             }

@@ -94,7 +94,7 @@ struct ClusterUp: ParsableCommand {
 
     private func bringUp(_ launcher: Launcher) throws {
         let directory = launcher.directory
-        if let cpus { try launcher.shareProcessors(cpus: cpus, onlyOwn: true) }
+        if let cpus { try launcher.limitCPU(cpus: cpus, onlyOwn: true) }
         try launcher.start(foreground: !detach)
         try launcher.awaitLeaders()
         try DirectoryImport.generated(in: directory, launcher: launcher)

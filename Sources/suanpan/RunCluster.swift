@@ -45,7 +45,7 @@ struct RunCluster {
             topology = new.topology
             watchdog = try Watchdog(launcher, purges: true)
             do {
-                if let cpus { try launcher.shareProcessors(cpus: cpus) }
+                if let cpus { try launcher.limitCPU(cpus: cpus) }
                 // The nodes have no parent, so that every fault can start them again.
                 try new.start(foreground: false)
                 try new.launcher.awaitBanks()

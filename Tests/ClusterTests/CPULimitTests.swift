@@ -3,15 +3,15 @@ import Testing
 
 extension TimedProcesses {
     /// Whether the kernel lets this test make a control group that can limit processor time.
-    private static let canLimitProcessors = ["/sys/fs/cgroup/cpu", "/sys/fs/cgroup"].contains { top in
+    private static let canLimitCPU = ["/sys/fs/cgroup/cpu", "/sys/fs/cgroup"].contains { top in
         let group = "\(top)/suanpan-test-\(getpid())"
         guard mkdir(group, 0o755) == 0 else { return false }
         defer { rmdir(group) }
         return ["cpu.max", "cpu.cfs_quota_us"].contains { access("\(group)/\($0)", W_OK) == 0 }
     }
 
-    @Test(.enabled(if: canLimitProcessors, "only root can limit processors, and most containers forbid it"))
-    func aNodeUsesNoMoreThanItsShare() throws {
+    @Test(.enabled(if: canLimitCPU, "only root can limit processors, and most containers forbid it"))
+    func aNodeUsesNoMoreThanItsCPULimit() throws {
         let share = 0.25
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1", "--cpus", "\(share)")
         defer { cluster.end() }

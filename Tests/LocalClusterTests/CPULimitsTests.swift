@@ -56,19 +56,19 @@ struct CPULimitsTests {
         let group = "/suanpan-\(id)/node-1\n"
 
         #expect(try !start(launcher).contains(group))
-        try launcher.shareProcessors(cpus: 0.5)
+        try launcher.limitCPU(cpus: 0.5)
         #expect(try groups().contains(group), "a running node moves")
         #expect(try directory.status(directory.topology()).processors?.cpus == 0.5)
         _ = try launcher.kill([one])
         #expect(try start(launcher).contains(group))
 
-        try directory.endShares()
+        try directory.removeCPULimits()
         #expect(try !groups().contains(group), "the node goes on without a limit")
         #expect(try directory.state().cpus == nil)
         #expect(!FileManager.default.fileExists(atPath: folder))
 
         // The shares end with the cluster.
-        try launcher.shareProcessors(cpus: 0.2)
+        try launcher.limitCPU(cpus: 0.2)
         #expect(FileManager.default.fileExists(atPath: folder))
         #expect(try launcher.down())
         #expect(try directory.state().cpus == nil)

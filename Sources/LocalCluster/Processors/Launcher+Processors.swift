@@ -5,10 +5,10 @@
 /// is killed leaves groups behind that the next `up`, `down` or `purge` does not find.
 extension Launcher {
     /// Limits all nodes, those that run and those that start later. Replaces earlier shares. They last until
-    /// `Workspace.endShares`, or until the cluster stops.
+    /// `Workspace.removeCPULimits`, or until the cluster stops.
     ///
     /// - Parameter onlyOwn: whether this process must be the cluster's owner.
-    public func shareProcessors(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
+    public func limitCPU(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
         let quota = try CPUQuota(cpus: cpus)
         let machine = try CPUCgroups.usable()
         try directory.update { state throws(LaunchError) in
@@ -22,7 +22,7 @@ extension Launcher {
                 if let process = node.process, process.isAlive { try machine.move(process.pid, to: group) }
             }
         } catch {
-            try? directory.endShares()
+            try? directory.removeCPULimits()
             throw error
         }
         if quota.microseconds * state.nodes.count > CPUQuota.period * CPUQuota.processors {
@@ -35,11 +35,11 @@ extension Launcher {
 
 extension Workspace {
     /// Removes the limits of all nodes, and their groups. Nodes that run continue without limits.
-    public func endShares() throws(LaunchError) { try update { $0.endShares() } }
+    public func removeCPULimits() throws(LaunchError) { try update { $0.removeCPULimits() } }
 }
 
 extension ClusterState {
-    mutating func endShares() {
+    mutating func removeCPULimits() {
         guard cpus != nil else { return }
         CPUCgroups.ofThisMachine?.remove(cluster)
         cpus = nil
@@ -49,7 +49,7 @@ extension ClusterState {
 extension ClusterProgram {
     /// The control group in which the program must start; `nil` if it has no fixed share of the processors. Makes the
     /// group if it is missing, for example because the machine was restarted.
-    func processorGroup(in state: ClusterState) throws(LaunchError) -> String? {
+    func cpuCgroup(in state: ClusterState) throws(LaunchError) -> String? {
         guard case .node(let node) = self, let cpus = state.cpus else { return nil }
         return try CPUCgroups.usable().limit(node, of: state.cluster, to: CPUQuota(cpus: cpus))
     }

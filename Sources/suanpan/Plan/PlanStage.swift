@@ -195,7 +195,7 @@ final class PlanStage {
         launcher.shouldStop = { Interrupts.count > 0 }
         _ = try launcher.drain { Interrupts.count > 0 }
         // The shares have ended with the nodes.
-        if let cpus { try launcher.shareProcessors(cpus: cpus) }
+        if let cpus { try launcher.limitCPU(cpus: cpus) }
         footprint.nodesStart()
         let began = Deadline.now()
         try launcher.start(foreground: false)
