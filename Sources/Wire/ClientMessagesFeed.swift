@@ -12,13 +12,13 @@ public struct FeedFilter: OptionSet, Hashable, Sendable {
     /// Everything that the participant has instructed, rejections too.
     public static let instructed = FeedFilter(rawValue: 4)
     /// Payments that wait for the participant's answer, and how they ended if they were not accepted.
-    public static let questions = FeedFilter(rawValue: 8)
+    public static let authorisations = FeedFilter(rawValue: 8)
     /// Every reservation of the participant's money, whomever it asks, and how it ended if it was not accepted. As with
     /// questions, an end by the sender's `queryOrVoid` is not told.
     public static let reservations = FeedFilter(rawValue: 16)
     /// What became of payments.
     public static let results: FeedFilter = [.debits, .credits, .instructed]
-    public static let all: FeedFilter = [.results, .questions, .reservations]
+    public static let all: FeedFilter = [.results, .authorisations, .reservations]
 }
 
 /// Asks a replica of a shard to tell what the shard decides, from a payment on. `feed` frames follow.

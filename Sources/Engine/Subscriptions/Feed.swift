@@ -136,9 +136,9 @@ final class ShardFeeds {
         }
         let ofDebtor: FeedFilter = [.debits, .reservations]
         findAudiences(
-            of: payment.id.debtor, payment.flags == Instruction.debtorAuthorises ? ofDebtor.union(.questions) : ofDebtor)
+            of: payment.id.debtor, payment.flags == Instruction.debtorAuthorises ? ofDebtor.union(.authorisations) : ofDebtor)
         findAudiences(
-            of: payment.creditor, payment.flags == Instruction.creditorAuthorises ? [.credits, .questions] : .credits)
+            of: payment.creditor, payment.flags == Instruction.creditorAuthorises ? [.credits, .authorisations] : .credits)
         findAudiences(of: payment.id.instructing, .instructed)
     }
 

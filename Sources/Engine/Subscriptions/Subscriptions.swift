@@ -259,8 +259,8 @@ extension FeedLine {
     fileprivate var hearers: FeedFilter {
         switch decision.outcome {
         case .accepted: .results
-        case .reserved: [.questions, .reservations]
-        default: payment.act?.isEnd == true ? [.instructed, .questions, .reservations] : .instructed
+        case .reserved: [.authorisations, .reservations]
+        default: payment.act?.isEnd == true ? [.instructed, .authorisations, .reservations] : .instructed
         }
     }
 }

@@ -19,7 +19,7 @@ struct SimulatedListener {
         random = SeededRandom(seed: seed ^ 0x5B5C)
         if role == .bank {
             participant = .none
-            filter = [.questions, .reservations]
+            filter = [.authorisations, .reservations]
             authority = random.oneIn(2) ? parameters.everybody : parameters.half(random.below(2))
         } else {
             // The first participants have the most payments.

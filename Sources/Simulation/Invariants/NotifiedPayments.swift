@@ -24,11 +24,11 @@ public struct FeedInterest: Sendable, CustomStringConvertible {
     /// Whether the subscriber hears of a record with this outcome.
     func includes(_ record: Instruction, _ outcome: Outcome) -> Bool {
         let watches = wants(.reservations, record.id.debtor)
-        if outcome == .reserved { return watches || wants(.questions, record.authoriser) }
+        if outcome == .reserved { return watches || wants(.authorisations, record.authoriser) }
         if wants(.instructed, record.id.instructing) { return true }
         if outcome.isAccepted { return wants(.debits, record.id.debtor) || wants(.credits, record.creditor) }
         // The asked party does not hear of voided payments, because a `queryOrVoid` does not name it.
-        return record.act?.isEnd == true && (watches || wants(.questions, record.authoriser))
+        return record.act?.isEnd == true && (watches || wants(.authorisations, record.authoriser))
     }
 
     private func wants(_ event: FeedFilter, _ participant: ParticipantID?) -> Bool {

@@ -134,7 +134,7 @@ struct AuthorisationTests {
     func leaderDies() throws {
         let leader = try #require(cluster.leader(of: shard))
         let banks = cluster.machines.map(\.node).filter { $0 != leader }.map { node in
-            Listener(scenario, [.participant(payer)], filter: .questions, from: Subscribe.now, at: node)
+            Listener(scenario, [.participant(payer)], filter: .authorisations, from: Subscribe.now, at: node)
         }
         let question = debit(1)
         #expect(scenario.decide(question)?.outcome == .reserved)
@@ -145,7 +145,7 @@ struct AuthorisationTests {
         let bank = try #require(banks.first { $0.node == next })
         #expect(bank.lines.map(\.payment) == [question])
         // A bank that was away hears it too.
-        let late = Listener(scenario, [.participant(payer)], filter: .questions, from: .zero, at: next)
+        let late = Listener(scenario, [.participant(payer)], filter: .authorisations, from: .zero, at: next)
         cluster.run(milliseconds: 50)
         #expect(late.lines == bank.lines)
         #expect(try send(question.accepting, as: payer).decision?.outcome == .accepted)

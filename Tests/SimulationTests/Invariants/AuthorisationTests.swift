@@ -57,7 +57,7 @@ struct AuthorisationTests {
         let payment = question(payments, 1)
         let decision = try #require(payments.decide(payment))
         if isOver { payments.decide(payment.rejecting(.debitDeclined)) }
-        let bank = FeedInterest(filter: .questions, participants: [payment.id.debtor])
+        let bank = FeedInterest(filter: .authorisations, participants: [payment.id.debtor])
         func hear(_ lines: [FeedLine]) {
             payments.checker.told(
                 lines, of: ShardID(1), to: bank, from: .zero, next: Ordinal(1), isExpired: false)
