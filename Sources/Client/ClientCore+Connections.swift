@@ -81,7 +81,7 @@ extension ClientCore {
         connections[index].phase = .idle
         connections[index].isSuspect = false
         connections[index].failures += 1
-        connections[index].retryAt = now + pause(connections[index].failures, atMost: configuration.reconnectMaximum)
+        connections[index].retryAt = now + backoff(connections[index].failures, atMost: configuration.reconnectMaximum)
         decoders[index] = FrameDecoder()
         outputs[index].bytes.removeAll(keepingCapacity: true)
         let isReachable = connections.contains { $0.node == node && $0.phase == .ready && !$0.isSuspect }
@@ -129,7 +129,7 @@ extension ClientCore {
     }
 
     /// The pause after this many failures in a row. It doubles each time and varies randomly by a quarter.
-    mutating func pause(_ failures: Int, atMost limit: MonotonicTime.Span? = nil) -> MonotonicTime.Span {
+    mutating func backoff(_ failures: Int, atMost limit: MonotonicTime.Span? = nil) -> MonotonicTime.Span {
         let longest = (limit ?? configuration.backoffMaximum).nanoseconds
         let duplicated = configuration.backoffMinimum.nanoseconds << UInt64(min(max(failures - 1, 0), 10))
         let span = min(duplicated, longest)

@@ -12,24 +12,24 @@ extension ClientCore {
         _ decisions: Decisions, of slot: Int32, on connection: Int, _ now: MonotonicTime, _ out: inout ClientOutput
     ) -> Bool {
         let index = Int(slot)
-        guard (0..<decisions.count).contains(where: { !decisions[$0].isLastWord }) else { return true }
+        guard (0..<decisions.count).contains(where: { !decisions[$0].isFinal }) else { return true }
         // This is the answer to an earlier try. The current try will get its own answer.
         guard slab.entries[index].state == .sent, slab.entries[index].connection == Int32(connection) else {
             return false
         }
-        answered(slot, by: connection, now, &out)
+        replied(slot, by: connection, now, &out)
         unsend(slot)
         slab.entries[index].state = .parked
-        if slab.entries[index].isBatch { tellLastWords(decisions, of: slot, &out) }
+        if slab.entries[index].isBatch { reportFinalDecisions(decisions, of: slot, &out) }
         return false
     }
 
     /// Reports the records of a batch that have a final outcome. The other records stay in the batch.
-    private mutating func tellLastWords(_ decisions: Decisions, of slot: Int32, _ out: inout ClientOutput) {
+    private mutating func reportFinalDecisions(_ decisions: Decisions, of slot: Int32, _ out: inout ClientOutput) {
         let index = Int(slot)
         var left = 0
         for record in 0..<decisions.count {
-            if decisions[record].isLastWord {
+            if decisions[record].isFinal {
                 out.completions.append(slab.completion(index, record, RecordResult(decisions[record])))
             } else {
                 slab.batches[index].records[left] = slab.batches[index].records[record]
@@ -37,17 +37,17 @@ extension ClientCore {
                 left += 1
             }
         }
-        let told = decisions.count - left
-        guard told > 0 else { return }
-        slab.batches[index].records.removeLast(told)
-        slab.batches[index].positions.removeLast(told)
+        let reported = decisions.count - left
+        guard reported > 0 else { return }
+        slab.batches[index].records.removeLast(reported)
+        slab.batches[index].positions.removeLast(reported)
         slab.entries[index].count = Int32(left)
-        slab.entries[index].bytes -= Int32(told * Instruction.size)
+        slab.entries[index].bytes -= Int32(reported * Instruction.size)
         slab.renew(slot)
     }
 }
 
 extension Decision {
     /// Whether every other try of the same id gets the same outcome.
-    fileprivate var isLastWord: Bool { answer != .decided || outcome != .dayNotOpen }
+    fileprivate var isFinal: Bool { status != .decided || outcome != .dayNotOpen }
 }

@@ -24,10 +24,10 @@ extension ClientCore {
     ) {
         precondition(identity >= 0 && identity < identityCount, "an identity of this client")
         for placement in topology.placements where !placement.shard.isDirectory {
-            let wish = Subscribe(
+            let subscription = Subscribe(
                 shard: placement.shard, filter: filter, participant: participant, cluster: cursor.cluster,
                 next: cursor[placement.shard])
-            streams.append(FeedStream(wish: wish, identity: identity, token: token, retryAt: now))
+            streams.append(FeedStream(subscription: subscription, identity: identity, token: token, retryAt: now))
         }
         followFeeds(now, &out)
     }
@@ -43,13 +43,13 @@ extension ClientCore {
                 // A node sends something for each subscription every second. So a longer silence is a failure.
                 if now - connections[connection].lastProgress > configuration.silentFeed { drop(connection, now, &out) }
             } else if now >= streams[at].retryAt {
-                askReplica(at, now, &out)
+                subscribeAtReplica(at, now, &out)
             }
         }
     }
 
-    private mutating func askReplica(_ at: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
-        let route = Int(streams[at].wish.shard.rawValue)
+    private mutating func subscribeAtReplica(_ at: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
+        let route = Int(streams[at].subscription.shard.rawValue)
         let replicas = routes[route].replicas
         let node = replicas[streams[at].replica % replicas.count]
         let bundle = bundles[streams[at].identity * nodes.count + node]
@@ -63,8 +63,8 @@ extension ClientCore {
         if connections[index].inflight == 0 { connections[index].lastProgress = now }
         streams[at].connection = index
         streams[at].attempt += 1
-        let (wish, request) = (streams[at].wish, request(of: at))
-        wish.encode(request: request, into: &outputs[index])
+        let (subscription, request) = (streams[at].subscription, request(of: at))
+        subscription.encode(request: request, into: &outputs[index])
         markDirty(index)
     }
 
@@ -78,7 +78,7 @@ extension ClientCore {
         streams[at].replica += 1
         streams[at].failures += 1
         // Thousands of subscribers may ask for a shard that has no leader.
-        streams[at].retryAt = now + pause(streams[at].failures, atMost: configuration.reconnectMaximum)
+        streams[at].retryAt = now + backoff(streams[at].failures, atMost: configuration.reconnectMaximum)
     }
 
     /// A connection has ended, or its node is about to stop.
@@ -96,22 +96,22 @@ extension ClientCore {
     }
 
     /// Handles a `feed` frame.
-    mutating func heard(
+    mutating func receiveFeed(
         _ request: UInt64, _ body: UnsafeRawBufferPointer, on connection: Int, _ out: inout ClientOutput
     ) {
         // No stream: the client has asked another replica since then.
         guard let at = stream(of: request, on: connection) else { return }
-        let wish = streams[at].wish
-        guard let frame = try? FeedFrame.decode(body), frame.shard == wish.shard,
-            wish.next == Subscribe.now || frame.next >= wish.next
+        let subscription = streams[at].subscription
+        guard let frame = try? FeedFrame.decode(body), frame.shard == subscription.shard,
+            subscription.next == Subscribe.now || frame.next >= subscription.next
         else {
             connections[connection].isBroken = true
             return
         }
-        streams[at].wish.next = frame.next
+        streams[at].subscription.next = frame.next
         streams[at].failures = 0
         let part = FeedPart(shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired)
-        out.feeds.append((streams[at].token, .told(part)))
+        out.feeds.append((streams[at].token, .received(part)))
     }
 
     /// A node has refused a subscription, or has ended it.
@@ -128,11 +128,11 @@ extension ClientCore {
         }
         leaveReplica(at, now)
         // A cursor that is ahead of a replica can only be judged by the leader.
-        let replicas = routes[Int(streams[at].wish.shard.rawValue)].replicas
+        let replicas = routes[Int(streams[at].subscription.shard.rawValue)].replicas
         if refusal.code == .notLeader, let leader = refusal.leader,
-            let place = replicas.firstIndex(where: { topology.nodes[$0].id == leader })
+            let position = replicas.firstIndex(where: { topology.nodes[$0].id == leader })
         {
-            streams[at].replica = place
+            streams[at].replica = position
         }
     }
 }

@@ -37,12 +37,12 @@ extension ClientCore {
             connections[connection].phase = .draining
             forgetLeader(connections[connection].node)
             leaveFeeds(of: connection, now)
-        case .feed: heard(header.request, body, on: connection, &out)
+        case .feed: receiveFeed(header.request, body, on: connection, &out)
         case .queryReply, .positionReply, .clusterReply, .directoryChangeReply, .directoryListReply, .operateReply,
             .windowReply, .reportReply:
             guard let slot = slab.slot(of: header.request) else { return }
             guard slab.entries[Int(slot)].type.reply == header.type else { return fail(connection) }
-            answered(slot, by: connection, now, &out)
+            replied(slot, by: connection, now, &out)
             end(slot, call: .reply(header.type, Array(body)), &out)
         default: fail(connection)
         }
@@ -91,7 +91,7 @@ extension ClientCore {
         {
             return
         }
-        answered(slot, by: connection, now, &out)
+        replied(slot, by: connection, now, &out)
         for record in 0..<decisions.count {
             out.completions.append(slab.completion(index, record, RecordResult(decisions[record])))
         }
@@ -100,7 +100,7 @@ extension ClientCore {
 
     /// A node answered a request of a route, so it leads the group, or did until now.
     @inline(__always)
-    mutating func answered(_ slot: Int32, by connection: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
+    mutating func replied(_ slot: Int32, by connection: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let route = Int(slab.entries[Int(slot)].route)
         endProbe(slot)
         if routes[route].leader == Route.unknown { setLeader(route, connections[connection].node, now, &out) }
@@ -136,9 +136,9 @@ extension ClientCore {
         if refusal.inDoubt { slab.entries[Int(slot)].mayBeLogged = true }
         if refusal.code == .diskFull { routes[route].fullDisk = (connections[connection].node, now) }
         enqueue(slot, front: true)
-        let asked = Int(refusal.retryAfterMilliseconds)
+        let retryAfter = Int(refusal.retryAfterMilliseconds)
         if refusal.code == .overloaded || refusal.code == .dateNotConfirmed || routes[route].isFixed {
-            let wait = asked > 0 ? MonotonicTime.Span.milliseconds(UInt64(min(asked, 10_000))) : pause(1)
+            let wait = retryAfter > 0 ? MonotonicTime.Span.milliseconds(UInt64(min(retryAfter, 10_000))) : backoff(1)
             routes[route].holdUntil = max(routes[route].holdUntil, now + wait)
         } else if routes[route].leader == Route.unknown || routes[route].leader == connections[connection].node {
             follow(refusal, of: slot, now, &out)
@@ -160,13 +160,13 @@ extension ClientCore {
             // The node names itself if it has just won the election.
             setLeader(route, hint, now, &out)
             // Two nodes may name each other as the leader. The pause keeps a request from going back and forth.
-            if routes[route].failures > 2 { routes[route].holdUntil = now + pause(routes[route].failures - 2) }
+            if routes[route].failures > 2 { routes[route].holdUntil = now + backoff(routes[route].failures - 2) }
         } else {
-            let asked = MonotonicTime.Span.milliseconds(UInt64(min(refusal.retryAfterMilliseconds, 10_000)))
-            let wait = pause(routes[route].failures)
+            let retryAfter = MonotonicTime.Span.milliseconds(UInt64(min(refusal.retryAfterMilliseconds, 10_000)))
+            let wait = backoff(routes[route].failures)
             // A replica may ask for a longer pause. The client follows that only after it has asked all others once.
             let isFirstRound = routes[route].failures < routes[route].replicas.count
-            routes[route].holdUntil = now + (isFirstRound ? wait : max(wait, min(asked, configuration.silence)))
+            routes[route].holdUntil = now + (isFirstRound ? wait : max(wait, min(retryAfter, configuration.silence)))
         }
     }
 

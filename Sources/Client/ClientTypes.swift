@@ -105,7 +105,7 @@ public struct ClientOutput: Sendable {
     public var completions: [Completion] = []
     public var calls: [CallCompletion] = []
     /// What subscriptions have heard. The tokens are those of `subscribe`.
-    public var feeds: [(token: UInt64, news: FeedEvent)] = []
+    public var feeds: [(token: UInt64, event: FeedEvent)] = []
 
     public init() {}
     public var isEmpty: Bool { actions.isEmpty && completions.isEmpty && calls.isEmpty && feeds.isEmpty }

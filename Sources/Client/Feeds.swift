@@ -20,14 +20,14 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 
     /// For a shard that the cursor does not know, the start.
     public subscript(shard: ShardID) -> Ordinal {
-        let place = Int(shard.rawValue) - 1
-        return next.indices.contains(place) ? next[place] : .zero
+        let position = Int(shard.rawValue) - 1
+        return next.indices.contains(position) ? next[position] : .zero
     }
 
     /// Moves the cursor behind what was heard. Keep it together with what you have booked.
     public mutating func pass(_ part: FeedPart) {
-        let place = Int(part.shard.rawValue) - 1
-        if next.indices.contains(place) { next[place] = part.next }
+        let position = Int(part.shard.rawValue) - 1
+        if next.indices.contains(position) { next[position] = part.next }
     }
 
     public var description: String {
@@ -71,7 +71,7 @@ public struct FeedPart: Sendable {
 }
 
 public enum FeedEvent: Sendable {
-    case told(FeedPart)
+    case received(FeedPart)
     /// The subscription has ended. It would be refused again.
     case refused(Refusal)
 }
@@ -79,7 +79,7 @@ public enum FeedEvent: Sendable {
 /// One shard of a subscription: its cursor, and who tells it.
 struct FeedStream {
     /// Contains the cursor.
-    var wish: Subscribe
+    var subscription: Subscribe
     var identity: Int
     var token: UInt64
     /// The connection over which a node tells; `nil` while the client looks for a replica.

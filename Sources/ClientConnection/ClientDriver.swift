@@ -32,10 +32,10 @@ public final class ClientDriver {
     private var dialled: [NodeID: Set<ConnectionID>] = [:]
     private var undialled: [ConnectionID] = []
     private static let dialsOfNode = 32
-    private var turnIsScheduled = false
+    private var isIterationScheduled = false
     private var isClosed = false
     /// The reasons why connections ended or were refused, as text. Each stands here once, the newest last.
-    public private(set) var troubles: [String] = []
+    public private(set) var errors: [String] = []
     /// Why connections with one of the certificates are refused at the moment. `nil` = they are not.
     public var refusal: String? {
         core.readyConnections == core.connectionCount ? nil : identities.compactMap(\.refusal).first
@@ -111,21 +111,21 @@ public final class ClientDriver {
     private func tick() {
         guard !isClosed else { return }
         core.tick(now: Clocks.monotonic(), &out)
-        turn(isTick: true)
+        iterate(isTick: true)
         let driver = NIOLoopBound(self, eventLoop: loop)
         loop.scheduleTask(in: .milliseconds(1)) { driver.value.tick() }
     }
 
     /// Runs a turn after all ready sockets have been read.
-    public func scheduleTurn() {
-        guard !turnIsScheduled else { return }
-        turnIsScheduled = true
+    public func scheduleIteration() {
+        guard !isIterationScheduled else { return }
+        isIterationScheduled = true
         let driver = NIOLoopBound(self, eventLoop: loop)
-        loop.execute { driver.value.turn(isTick: false) }
+        loop.execute { driver.value.iterate(isTick: false) }
     }
 
-    private func turn(isTick: Bool) {
-        turnIsScheduled = false
+    private func iterate(isTick: Bool) {
+        isIterationScheduled = false
         guard !isClosed else { return }
         act()
         owner?.driverTurn(self, now: Clocks.monotonic(), isTick: isTick)
@@ -167,17 +167,17 @@ public final class ClientDriver {
             link?.abort()
         case .connectionRefused(let connection, let refusal):
             let (node, code) = (core.node(of: connection).id, refusal.code)
-            let trouble = "node \(node) refused the connection: \(code.name): \(refusal.message)"
-            if code == .unauthorised { identities[core.identity(of: connection)].refused(trouble) }
-            note(trouble)
+            let message = "node \(node) refused the connection: \(code.name): \(refusal.message)"
+            if code == .unauthorised { identities[core.identity(of: connection)].refused(message) }
+            note(message)
         }
     }
 
-    private func note(_ trouble: String) {
-        if troubles.last == trouble { return }
-        troubles.removeAll { $0 == trouble }
-        if troubles.count == 100 { troubles.removeFirst() }
-        troubles.append(trouble)
+    private func note(_ message: String) {
+        if errors.last == message { return }
+        errors.removeAll { $0 == message }
+        if errors.count == 100 { errors.removeFirst() }
+        errors.append(message)
     }
 }
 
@@ -255,7 +255,7 @@ extension ClientDriver: SecureConnectionDelegate {
         links[index] = nil
         core.connectionDown(connection, now: Clocks.monotonic(), &out)
         dialEnded(connection)
-        scheduleTurn()
+        scheduleIteration()
     }
 
     private func isCurrent(_ link: SecureConnection) -> Bool { links[Int(link.token)] === link }
@@ -270,7 +270,7 @@ extension ClientDriver: SecureConnectionDelegate {
         }
         core.connectionUp(id, now: Clocks.monotonic(), &out)
         dialEnded(id)
-        scheduleTurn()
+        scheduleIteration()
     }
 
     public func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
@@ -278,7 +278,7 @@ extension ClientDriver: SecureConnectionDelegate {
         core.received(bytes, on: ConnectionID(UInt32(connection.token)), now: Clocks.monotonic(), &out)
     }
 
-    public func connectionReadComplete(_ connection: SecureConnection) { scheduleTurn() }
+    public func connectionReadComplete(_ connection: SecureConnection) { scheduleIteration() }
 
     public func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
 
@@ -287,9 +287,9 @@ extension ClientDriver: SecureConnectionDelegate {
         // A node checks the certificate only after this side has finished its handshake. So its refusal may end a
         // connection that was established.
         if case .tls(let error) = reason, error != .truncated {
-            let trouble = "node \(core.node(of: id).id): \(error)"
-            identities[core.identity(of: id)].refused(trouble)
-            note(trouble)
+            let message = "node \(core.node(of: id).id): \(error)"
+            identities[core.identity(of: id)].refused(message)
+            note(message)
         }
         ended(id, link: connection)
     }

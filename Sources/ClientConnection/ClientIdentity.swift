@@ -22,7 +22,7 @@ public struct ClientIdentity: Sendable {
 /// The TLS context of one identity. After a refusal, the next connection uses credentials that were loaded again.
 struct IdentityContext {
     /// Shortest time between two loads. A node may refuse hundreds of connections at the same time.
-    private static let pause = MonotonicTime.Span.seconds(1)
+    private static let reloadInterval = MonotonicTime.Span.seconds(1)
 
     let tls: TLSContext
     private let renew: (@Sendable () throws -> TLSCredentials)?
@@ -41,7 +41,7 @@ struct IdentityContext {
     /// Call this before each connection. After an error, the old credentials stay in use.
     mutating func prepare(now: MonotonicTime) throws {
         guard refusal != nil, let renew else { return }
-        if let loadedAt, now - loadedAt < Self.pause { return }
+        if let loadedAt, now - loadedAt < Self.reloadInterval { return }
         loadedAt = now
         try tls.reload(renew())
         refusal = nil

@@ -18,8 +18,8 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .refused(let refusal): "refused: \(refusal.message.isEmpty ? refusal.code.reason : refusal.message)"
-        case .noReply(let troubles):
-            "no reply within the time given; it may have been carried out" + (troubles.last.map { " (\($0))" } ?? "")
+        case .noReply(let errors):
+            "no reply within the time given; it may have been carried out" + (errors.last.map { " (\($0))" } ?? "")
         case .badReply(let error): "a reply that cannot be read: \(error)"
         case .notTaken: "the request was not taken"
         }
@@ -92,7 +92,7 @@ public final class SuanpanClient: Sendable {
     ///
     /// - Parameter seconds: the longest time for each shard; `nil` = `timeoutSeconds`.
     public func query(_ ids: [TransactionID], within seconds: Double? = nil) throws -> [Decision] {
-        var answers = [Decision?](repeating: nil, count: ids.count)
+        var replies = [Decision?](repeating: nil, count: ids.count)
         let byShard = Dictionary(grouping: ids.indices) { topology.slots.route(ids[$0]) }
         for (shard, positions) in byShard.sorted(by: { $0.key < $1.key }) {
             for start in stride(from: 0, to: positions.count, by: Limits.maximumRecords) {
@@ -105,11 +105,11 @@ public final class SuanpanClient: Sendable {
                     guard decisions.count == part.count else {
                         throw WireError.invalid(field: "decision count", value: UInt64(decisions.count))
                     }
-                    for (position, id) in part.enumerated() { answers[id] = decisions[position] }
+                    for (position, id) in part.enumerated() { replies[id] = decisions[position] }
                 }
             }
         }
-        return answers.map { $0! }
+        return replies.map { $0! }
     }
 
     public func position(of participant: ParticipantID) throws -> PositionReply {
@@ -143,16 +143,16 @@ public final class SuanpanClient: Sendable {
     /// within two seconds. All shards are asked at once.
     ///
     /// - Throws: `ClientError.refused` if a node has no place for this client.
-    public func standings() throws -> [(shard: ShardID, reply: ReportReply?)] {
+    public func windowStatuses() throws -> [(shard: ShardID, reply: ReportReply?)] {
         let shards = topology.placements.map(\.shard).filter { !$0.isDirectory }
-        let answers = shards.map { shard in
+        let replies = shards.map { shard in
             var writer = WireWriter()
             ReportRequest(shard: shard, window: .zero).encode(into: &writer)
             return start(.report, body: writer.bytes, to: .leader(shard), within: 2)
         }
-        return try zip(shards, answers).map { shard, answer -> (shard: ShardID, reply: ReportReply?) in
+        return try zip(shards, replies).map { shard, reply -> (shard: ShardID, reply: ReportReply?) in
             do {
-                return (shard, try Self.read(try answer.wait()) { bytes in try ReportReply.decode(bytes) })
+                return (shard, try Self.read(try reply.wait()) { bytes in try ReportReply.decode(bytes) })
             } catch ClientError.refused(let refusal) where refusal.code == .tooManyConnections {
                 throw ClientError.refused(refusal)
             } catch {
@@ -171,11 +171,11 @@ public final class SuanpanClient: Sendable {
     ///   - hear: is called on the client's event loop. While it works, the client reads nothing more.
     public func subscribe(
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
-        _ hear: @escaping @Sendable (FeedEvent) -> Void
+        _ handler: @escaping @Sendable (FeedEvent) -> Void
     ) {
         let worker = worker
         loop.execute {
-            worker.value.subscribe(to: participant, filter: filter, from: cursor, identity: identity, hear)
+            worker.value.subscribe(to: participant, filter: filter, from: cursor, identity: identity, handler)
         }
     }
 
@@ -301,7 +301,7 @@ private final class Worker: ClientDriverOwner {
         } else {
             promise.fail(ClientError.notTaken)
         }
-        driver.scheduleTurn()
+        driver.scheduleIteration()
         return promise.futureResult
     }
 
@@ -314,24 +314,24 @@ private final class Worker: ClientDriverOwner {
         let taken = driver.call(
             type, body: body, to: target, repeatable: repeatable, deadline: now + span, token: lastToken, now: now)
         if taken { calls[lastToken] = promise } else { promise.fail(ClientError.notTaken) }
-        driver.scheduleTurn()
+        driver.scheduleIteration()
         return promise.futureResult
     }
 
     func subscribe(
         to participant: ParticipantID, filter: FeedFilter, from cursor: FeedCursor, identity: Int,
-        _ hear: @escaping @Sendable (FeedEvent) -> Void
+        _ handler: @escaping @Sendable (FeedEvent) -> Void
     ) {
         lastToken += 1
-        listeners[lastToken] = hear
+        listeners[lastToken] = handler
         driver.subscribe(
             to: participant, filter: filter, from: cursor, identity: identity, token: lastToken,
             now: Clocks.monotonic())
-        driver.scheduleTurn()
+        driver.scheduleIteration()
     }
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {
-        for (token, news) in output.feeds { listeners[token]?(news) }
+        for (token, event) in output.feeds { listeners[token]?(event) }
         for completion in output.completions {
             guard var submit = submits.removeValue(forKey: completion.token) else { continue }
             submit.completions.append(completion)
@@ -353,7 +353,7 @@ private final class Worker: ClientDriverOwner {
             case .refused(let refusal) where refusal.code == .wrongCluster:
                 promise.fail(TopologyMismatch(description: refusal.message))
             case .refused(let refusal): promise.fail(ClientError.refused(refusal))
-            case .unknown: promise.fail(ClientError.noReply(driver.troubles))
+            case .unknown: promise.fail(ClientError.noReply(driver.errors))
             }
         }
     }

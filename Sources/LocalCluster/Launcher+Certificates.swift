@@ -166,7 +166,7 @@ extension Launcher {
                     return false
                 }
                 guard certificates.reloads > before else { return false }
-                if let fault = certificates.fault { faults.append("node \(node.id) keeps the old files: \(fault)") }
+                if let fault = certificates.error { faults.append("node \(node.id) keeps the old files: \(fault)") }
                 return true
             }
             if waiting.isEmpty { break }

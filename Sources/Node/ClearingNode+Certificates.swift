@@ -27,7 +27,7 @@ extension ClearingNode {
             let credentials = try configuration.credentials()
             let isRenewed = try server.reload(credentials)
             try client.reload(credentials)
-            certificateReloads.fault = nil
+            certificateReloads.error = nil
             // The event loop must not wait for the disk.
             Self.keeper.async { [configuration, log] in configuration.keepRevocations(of: credentials, log) }
             log.write(.notice, "certificates reloaded")
@@ -36,7 +36,7 @@ extension ClearingNode {
             let node = NIOLoopBound(self, eventLoop: loop)
             loop.scheduleTask(in: Self.timeout) { node.value.endDistrusted(links: true) }
         } catch {
-            certificateReloads.fault = "\(error)"
+            certificateReloads.error = "\(error)"
             log.write(.error, "certificates not reloaded; the old ones stay", ["error": "\(error)"])
         }
     }

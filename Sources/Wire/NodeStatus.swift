@@ -170,7 +170,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         /// How often the node has read them again since it started, with or without success.
         public var reloads = 0
         /// Why it has kept the old ones the last time; `nil` = it uses what it has read.
-        public var fault: String?
+        public var error: String?
 
         public init() {}
     }

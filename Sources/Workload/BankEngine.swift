@@ -71,7 +71,7 @@ final class BankEngine: ClientDriverOwner {
             for (token, news) in output.feeds {
                 switch news {
                 case .refused(let refusal): end(.failure(ClientError.refused(refusal)))
-                case .told(let part): try hear(part, identity: Int(token), now)
+                case .received(let part): try hear(part, identity: Int(token), now)
                 }
             }
         } catch {
@@ -124,7 +124,7 @@ final class BankEngine: ClientDriverOwner {
             guard desk.waiting == 0 || told > stops else { return }
             var result = desk.result
             result.interrupted = told > 0
-            result.troubles = driver.troubles
+            result.troubles = driver.errors
             end(.success(result))
         case .ended: break
         }
@@ -134,7 +134,7 @@ final class BankEngine: ClientDriverOwner {
         second += 1
         guard phase != .subscribing else {
             let shards = Set(unheard.map { $0 % configuration.topology.shardCount }).count
-            let trouble = driver.troubles.last.map { ": \($0)" } ?? ""
+            let trouble = driver.errors.last.map { ": \($0)" } ?? ""
             return configuration.live("no node tells the questions of \(shards) shards yet\(trouble)")
         }
         // Bookings have no column, so they alone get no line.

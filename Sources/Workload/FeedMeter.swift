@@ -23,7 +23,7 @@ public final class FeedMeter: Sendable {
     public func hear(_ news: FeedEvent) {
         switch news {
         case .refused(let refusal): state.withLock { $0.refusal = refusal }
-        case .told(let part):
+        case .received(let part):
             let now = Clocks.wall().rawValue
             state.withLock { state in
                 for line in part.lines {

@@ -69,7 +69,7 @@ extension LoadEngine {
             if case .ended = phase { return }
             let reason = "\(refusal.code.name): \(refusal.message)"
             end(.failure(LoadError.invalid("the load cannot hear what banks have answered: \(reason)")))
-        case .told(let part):
+        case .received(let part):
             if !silentFeeds.isEmpty { silentFeeds.remove(feed(of: identity, part.shard)) }
             // A line with the act `payment` tells the same as the reply: nobody was asked, or the payment was rejected.
             for line in part.lines where line.payment.act != .payment {
@@ -91,8 +91,8 @@ extension LoadEngine {
     func endOverdue(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
         // The client ends requests without a reply by itself, up to some milliseconds after the time-out.
-        let timeout = (timeout + .milliseconds(100)).nanoseconds
-        while let (id, intended) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, timeout)) {
+        let maximumWait = (timeout + .milliseconds(100)).nanoseconds
+        while let (id, intended) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
             ended(id, .unknown, configuration.topology.slots.route(id), intended: intended, elapsed)
         }
     }

@@ -115,7 +115,7 @@ final class LoadEngine: ClientDriverOwner {
 
     /// How long a load waits for its first connection. A crowded node needs 5 s to close the connections that never say
     /// who they are.
-    private static let timeout = MonotonicTime.Span.seconds(10)
+    private static let maximumWait = MonotonicTime.Span.seconds(10)
 
     // MARK: - Turns
 
@@ -130,8 +130,8 @@ final class LoadEngine: ClientDriverOwner {
             if stopIfTold(now) || isReady {
                 isWaitTold = false
                 run(from: now)
-            } else if now - since > Self.timeout {
-                end(.failure(LoadError.notConnected(driver.troubles)))
+            } else if now - since > Self.maximumWait {
+                end(.failure(LoadError.notConnected(driver.errors)))
             } else {
                 tell("connecting: after 3 s, the load begins without nodes that do not answer", ifLonger: since, now)
             }
@@ -212,7 +212,7 @@ final class LoadEngine: ClientDriverOwner {
         }
         sendLanes(now, all: false)
         isBehind = true
-        driver.scheduleTurn()
+        driver.scheduleIteration()
     }
 
     /// The client limits only the requests without a reply. A payment that waits for its bank has had its reply.

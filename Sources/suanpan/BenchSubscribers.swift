@@ -22,7 +22,7 @@ extension BenchRun {
             return try (0..<count).map { _ in
                 let client = try Access.asRegulator(cluster.directory)
                 client.subscribe(to: .none, from: cursor) { news in
-                    guard case .told(let part) = news, !part.lines.isEmpty else { return }
+                    guard case .received(let part) = news, !part.lines.isEmpty else { return }
                     // While this function works, the client reads nothing more.
                     while !shared.isDone.load(ordering: .relaxed) { Deadline.pause(milliseconds: 100) }
                 }

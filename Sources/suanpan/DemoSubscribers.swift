@@ -39,7 +39,7 @@ final class DemoSubscribers: Sendable {
     private func hear(_ news: FeedEvent, for participants: Set<ParticipantID>) {
         switch news {
         case .refused(let refusal): Terminal.note("a subscription was \(ClientError.refused(refusal))")
-        case .told(let part):
+        case .received(let part):
             let now = Clocks.wall().rawValue
             journal.hear(part, for: participants)
             followed.withLock { followed in

@@ -137,7 +137,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
         guard !silent.isEmpty else { return }
         let client = try Access.asRegulator(directory)
         defer { client.close() }
-        let leaderless = try client.standings().filter { $0.reply == nil && silent.contains($0.shard) }.map(\.shard)
+        let leaderless = try client.windowStatuses().filter { $0.reply == nil && silent.contains($0.shard) }.map(\.shard)
         guard leaderless.isEmpty else { throw LaunchError.noAnswer("no leader in \(leaderless.named)", in: directory) }
     }
 
@@ -161,7 +161,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
 
     /// Notes where a shard's log ends. Later payments do not matter.
     private func mark(_ event: FeedEvent) {
-        guard case .told(let part) = event else { return receive(event) }
+        guard case .received(let part) = event else { return receive(event) }
         state.withLock { state in
             if state.ends[part.shard] == nil { state.ends[part.shard] = part.next }
         }
@@ -175,7 +175,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
                     refusal.message = "too many commands read payments now: type the command again in a minute"
                 }
                 state.refusal = refusal
-            case .told(let part):
+            case .received(let part):
                 state.heard.insert(part.shard)
                 if state.collected != nil { collect(&state.collected!, part.lines) }
                 state.told[part.shard] = part.next

@@ -119,7 +119,7 @@ private final class FeedPage: Sendable {
     func receive(_ event: FeedEvent) {
         switch event {
         case .refused(let refusal): state.withLock { $0.refusal = refusal }
-        case .told(let part):
+        case .received(let part):
             guard state.withLock({ !$0.isOver }) else { return }
             if part.isExpired, state.withLock({ $0.incomplete.insert(part.shard).inserted }) {
                 Terminal.note("shard \(part.shard): old payments may be missing, because their day is no longer kept")

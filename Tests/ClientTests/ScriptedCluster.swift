@@ -24,7 +24,7 @@ final class ScriptedCluster {
         /// Bytes that came while it was frozen.
         var unread: [(UInt32, [UInt8])] = []
         var submits = 0
-        var subscriptions: [(connection: UInt32, request: UInt64, wish: Subscribe)] = []
+        var subscriptions: [(connection: UInt32, request: UInt64, subscription: Subscribe)] = []
     }
 
     let topology: ClusterTopology
@@ -138,11 +138,11 @@ final class ScriptedCluster {
                     request: header.request, into: &$0)
             }
         case .subscribe:
-            guard let wish = try? Subscribe.decode(body) else { preconditionFailure("subscribe") }
+            guard let subscription = try? Subscribe.decode(body) else { preconditionFailure("subscribe") }
             if let refusal = nodes[node].refusal {
                 return reply(connection, at: node) { refusal.encode(request: header.request, into: &$0) }
             }
-            nodes[node].subscriptions.append((connection, header.request, wish))
+            nodes[node].subscriptions.append((connection, header.request, subscription))
         default: preconditionFailure("unexpected \(header.type)")
         }
     }
@@ -150,8 +150,8 @@ final class ScriptedCluster {
     /// The node that tells somebody of a shard, and the cursor with which it was asked.
     func teller(of shard: ShardID) -> (node: Int, next: Ordinal)? {
         for node in nodes.indices where nodes[node].isUp {
-            if let found = nodes[node].subscriptions.last(where: { $0.wish.shard == shard }) {
-                return (node, found.wish.next)
+            if let found = nodes[node].subscriptions.last(where: { $0.subscription.shard == shard }) {
+                return (node, found.subscription.next)
             }
         }
         return nil
@@ -161,7 +161,7 @@ final class ScriptedCluster {
     func tell(_ payments: [Instruction], of shard: ShardID, next: UInt64, isExpired: Bool = false) {
         let lines = payments.map { FeedLine(decide($0, slot: 0, shard: shard), $0) }
         for node in nodes.indices {
-            for (connection, request, wish) in nodes[node].subscriptions where wish.shard == shard {
+            for (connection, request, subscription) in nodes[node].subscriptions where subscription.shard == shard {
                 reply(connection, at: node) { writer in
                     FeedFrame.encode(
                         request: request, shard: shard, isExpired: isExpired, next: Ordinal(next),
@@ -279,9 +279,9 @@ struct World {
             completedAt[completion.token] = now
         }
         calls += out.calls
-        for (_, news) in out.feeds {
-            switch news {
-            case .told(let part): heard.append(part)
+        for (_, event) in out.feeds {
+            switch event {
+            case .received(let part): heard.append(part)
             case .refused(let refusal): refusedFeeds.append(refusal)
             }
         }

@@ -54,7 +54,7 @@ struct SubscriptionTests {
             // The other nodes say every second how far they have looked.
             for node in world.cluster.nodes.indices where node != first {
                 for subscription in world.cluster.nodes[node].subscriptions {
-                    world.cluster.tell([], of: subscription.wish.shard, next: 9)
+                    world.cluster.tell([], of: subscription.subscription.shard, next: 9)
                 }
             }
         }
@@ -69,7 +69,7 @@ struct SubscriptionTests {
         world.now = world.now + .seconds(10)
         world.step(100)
         #expect(world.cluster.teller(of: shard)?.node == first)
-        #expect(world.cluster.nodes[first].subscriptions.filter { $0.wish.shard == shard }.count == 1)
+        #expect(world.cluster.nodes[first].subscriptions.filter { $0.subscription.shard == shard }.count == 1)
     }
 
     @Test("asks the next replica when one cannot tell, and ends when nobody would")

@@ -97,7 +97,7 @@ extension RealProcesses {
         // Node 3 counts too, although it was revoked before.
         let second = try cluster.changeCertificates("--revoke", "node-2")
         #expect(second.error.contains("nodes 2, 3 are cut off from the other nodes"), "\(second)")
-        #expect(second.error.contains("will have no majority"), "\(second)")
+        #expect(second.error.contains("will have no quorum"), "\(second)")
         _ = try cluster.changeCertificates("--renew", "node-2", "node-3", "operator")
         try cluster.awaitCaughtUp()
         _ = try cluster.onlyAuthority()
@@ -131,7 +131,7 @@ extension RealProcesses {
         try FileManager.default.removeItem(atPath: list)
         kill(try #require(node.pid), SIGHUP)
         try eventually("the node misses the file") {
-            try cluster.report(of: node)?.certificates?.fault?.contains("revoked.pem") == true
+            try cluster.report(of: node)?.certificates?.error?.contains("revoked.pem") == true
         }
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0, "the old files stay in use")
         try cluster.down()

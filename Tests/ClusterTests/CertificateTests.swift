@@ -184,7 +184,7 @@ extension LocalCluster {
         let before = try reloads()
         Foundation.kill(try #require(node.pid), SIGHUP)
         try eventually("node \(number) has read its certificates again") { try reloads() > before }
-        #expect(try report(of: node)?.certificates?.fault == nil)
+        #expect(try report(of: node)?.certificates?.error == nil)
     }
 
     /// Revokes a certificate that is not in the cluster's directory. Only this node hears of it.

@@ -35,7 +35,7 @@ extension RealProcesses {
         let node = try cluster.node(1)
         kill(try #require(node.pid), SIGHUP)
         try eventually("the node refuses the list") {
-            try cluster.report(of: node)?.certificates?.fault?.contains("older than the one in use") == true
+            try cluster.report(of: node)?.certificates?.error?.contains("older than the one in use") == true
         }
         try cluster.down()
         let refused = try cluster.run("cluster", "up", "--detach")

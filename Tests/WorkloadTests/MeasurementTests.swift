@@ -139,7 +139,7 @@ struct MeasurementTests {
                 outcome: .accepted, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1),
                 shard: ShardID(1), ledgerTime: WallTime(Clocks.wall().rawValue - milliseconds * 1_000))
             let line = FeedLine(decision, payment(17, 2, 5, sequence: 1))
-            return .told(
+            return .received(
                 FeedPart(
                     shard: ShardID(1), lines: Array(repeating: line, count: count), next: Ordinal(1), isExpired: false))
         }

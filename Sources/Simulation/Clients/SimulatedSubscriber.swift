@@ -86,7 +86,7 @@ extension SimulatedClient {
         switch news {
         case .refused(let refusal):
             world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber for good", refusal.message)
-        case .told(let part):
+        case .received(let part):
             world.checker.told(
                 part.lines, of: part.shard, to: listener.interest, from: listener.cursor[part.shard], next: part.next,
                 isExpired: part.isExpired)

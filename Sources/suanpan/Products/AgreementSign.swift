@@ -127,7 +127,7 @@ private final class SigningListener: Sendable {
         state.withLock { state in
             switch event {
             case .refused(let refusal): state.refusal = refusal
-            case .told(let part):
+            case .received(let part):
                 if part.shard == shard { state.hasBegun = true }
                 if let end = part.lines.first(where: { $0.payment.id == id }) { state.end = end }
             }

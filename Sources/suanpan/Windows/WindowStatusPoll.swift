@@ -22,7 +22,7 @@ struct WindowStatusPoll {
     /// - Parameter known: what the directory has just said. Otherwise it is asked.
     init(_ client: SuanpanClient, _ known: WindowReply? = nil) throws {
         directory = try known ?? client.windows()
-        standings = try client.standings()
+        standings = try client.windowStatuses()
     }
 
     func state(of window: WindowID) -> State {
