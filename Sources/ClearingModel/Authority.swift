@@ -68,8 +68,8 @@ public struct Authority: Hashable, Sendable {
     /// O(log participants): a node asks this for each payment, and a certificate may name thousands of participants.
     @inlinable
     public func mayInstruct(_ participant: ParticipantID) -> Bool {
-        let place = participants.partitionPoint { $0 < participant }
-        return place < participants.count && participants[place] == participant
+        let position = participants.partitionPoint { $0 < participant }
+        return position < participants.count && participants[position] == participant
     }
 
     /// Whether this holder may see a payment's outcome: as debtor, instructing participant, operator or regulator.

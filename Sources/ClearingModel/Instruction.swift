@@ -135,9 +135,9 @@ public struct Instruction: Hashable, Sendable {
 
     /// The answer no. The reason is one of `Outcome.reasonsOfBanks`.
     public func rejecting(_ reason: Outcome) -> Instruction {
-        var answer = with(.reject)
-        answer.timeoutOrReason = UInt16(reason.rawValue)
-        return answer
+        var response = with(.reject)
+        response.timeoutOrReason = UInt16(reason.rawValue)
+        return response
     }
 
     /// The record with which the debtor or an operator cancels this reserved payment.

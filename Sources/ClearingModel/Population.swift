@@ -15,12 +15,20 @@ public struct Population: Hashable, Sendable {
         }
     }
 
+    /// How large the net debit caps are.
+    public enum Caps: Sendable {
+        /// No load reaches them, whoever pays and however fast. For measurements.
+        case ample
+        /// One large payment reaches the cap of a small bank. The usual loads stay below the caps for hours.
+        case realistic
+    }
+
     public static let instructingCount = 16
     public static let minimumCount = instructingCount + 3
     /// Renminbi, ISO 4217.
     public static let currency: UInt16 = 156
-    /// The largest payment that needs no question to the debtor's bank: 200.00. Wallets let people pay about this much
-    /// without a password. Most purchases cost less.
+    /// The floor limit of a cluster with simulated banks: 200.00. Wallets let people pay about this much without a
+    /// password. Most purchases cost less.
     public static let smallAmount: UInt64 = 20_000
     /// The part of all payments that are payouts. The debtor of a payout is the institution itself.
     public static let payoutShare = 12.0 / 89.0
@@ -31,8 +39,7 @@ public struct Population: Hashable, Sendable {
 
     /// In ascending order of ids.
     public var participants: [Participant]
-    /// One permission for each institution: it may debit every bank, with every payment kind. It may keep a tenth of
-    /// the smallest limit reserved.
+    /// One permission for each institution: it may debit every bank, with every payment kind.
     public var permissions: [Permission]
     /// Institutions with their shares of all instructions, largest first.
     public var instructing: [Share]
@@ -42,9 +49,11 @@ public struct Population: Hashable, Sendable {
     /// - Parameters:
     ///   - count: number of participants, at least `minimumCount`.
     ///   - seed: decides the order of the smaller banks.
-    ///   - banksAuthorise: whether institutions must ask the debtor's bank for payments above `smallAmount`. Otherwise they
-    ///     never have to.
-    public static func generate(count: Int = 3_000, seed: UInt64 = 1, banksAuthorise: Bool = false) -> Population {
+    ///   - banksAuthorise: whether payments above `smallAmount` need the authorisation of the debtor's bank. Otherwise
+    ///     no payment needs it.
+    public static func generate(
+        count: Int = 3_000, seed: UInt64 = 1, banksAuthorise: Bool = false, caps: Caps = .ample
+    ) -> Population {
         precondition(
             count >= minimumCount && count <= Limits.maximumParticipants,
             "a generated population has \(minimumCount) to \(Limits.maximumParticipants) participants")
@@ -59,10 +68,10 @@ public struct Population: Hashable, Sendable {
         let banks = shares(ids: bankIDs, largest: largestBanks)
         // An institution pays its own payouts; each bank pays its share of the rest.
         let debits =
-            institutions.map { ($0.participant, $0.share * payoutShare * 20, ParticipantKind.paymentInstitution) }
+            institutions.map { ($0.participant, $0.share, ParticipantKind.paymentInstitution) }
             + banks.map { ($0.participant, $0.share, ParticipantKind.bank) }
         let payers = debits.map { id, share, kind in
-            Participant(id: id, kind: kind, currency: currency, netDebitCap: netDebitCap(share: share))
+            Participant(id: id, kind: kind, currency: currency, netDebitCap: netDebitCap(caps, kind, share: share))
         }
         // It moves money between the participants and the central bank, and makes no payments.
         let agent = Participant(
@@ -91,11 +100,22 @@ public struct Population: Hashable, Sendable {
             .map { (participant: $0.0, share: $0.1) }
     }
 
-    /// Four times what the participant pays in an hour of a million payments a second, at 520.00 on average. It is
-    /// always enough for ten of the largest single amounts.
-    private static func netDebitCap(share: Double) -> UInt64 {
-        let anHour = 1e6 * 3_600 * 52_000 * 4
-        return min(max(UInt64(share * anHour), 10 * Limits.maximumAmount), Limits.maximumNetDebitCap)
+    private static func netDebitCap(_ caps: Caps, _ kind: ParticipantKind, share: Double) -> UInt64 {
+        switch caps {
+        case .ample:
+            // Four times what the participant pays in an hour at a million payments a second, at 520.00 on average.
+            // It is always enough for ten of the largest single amounts.
+            let anHour = 1e6 * 3_600 * 52_000 * 4
+            let part = kind == .bank ? share : share * payoutShare * 20
+            return min(max(UInt64(part * anHour), 10 * Limits.maximumAmount), Limits.maximumNetDebitCap)
+        case .realistic:
+            // The banks share 10 billion, with at least 100,000.00 each. Under load they receive more in payouts than
+            // they pay. The institutions make those payouts, and share 500 billion: over a billion payments.
+            let exact = max(UInt64((share * (kind == .bank ? 1e12 : 5e13)).rounded()), 10_000_000)
+            var unit: UInt64 = 1
+            while exact / unit >= 100 { unit *= 10 }
+            return exact / unit * unit
+        }
     }
 
     /// Gives the first ids the shares in `largest`. The other ids divide the rest by Zipf's law with exponent 1.

@@ -55,9 +55,9 @@ extension Instruction {
 
     /// The answer yes to this signing, with the number that the bank has given to the agreement. The number is not 0.
     public func accepting(agreement: UInt64) -> Instruction {
-        var answer = accepting
-        answer.agreement = agreement
-        return answer
+        var response = accepting
+        response.agreement = agreement
+        return response
     }
 
     /// Says that `successor` takes the place of the payment `failed`. The successor may be sent only after this note is

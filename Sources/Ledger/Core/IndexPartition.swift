@@ -101,20 +101,20 @@ public final class IndexPartition {
     /// Inserts a slot. Returns `false` and changes nothing if the index already has a slot with this fingerprint.
     @discardableResult
     public func insert(_ slot: IndexSlot) -> Bool {
-        let place = reader.probe(slot.fingerprint) ?? makeRoom(slot.fingerprint)
-        guard place.pointee.word == 0 else { return false }
-        place.pointee = slot
+        let target = reader.probe(slot.fingerprint) ?? makeRoom(slot.fingerprint)
+        guard target.pointee.word == 0 else { return false }
+        target.pointee = slot
         inserted(1, digest: slot.digest)
         return true
     }
 
     /// Replaces the slot with the same fingerprint.
     func replace(_ slot: IndexSlot) {
-        guard let place = reader.probe(slot.fingerprint), place.pointee.word != 0 else {
+        guard let target = reader.probe(slot.fingerprint), target.pointee.word != 0 else {
             preconditionFailure("the index has a slot to replace")
         }
-        digest = digest &- place.pointee.digest &+ slot.digest
-        place.pointee = slot
+        digest = digest &- target.pointee.digest &+ slot.digest
+        target.pointee = slot
     }
 
     /// Reads the lines where these fingerprints belong, so that the lines are in the processor's cache when they are

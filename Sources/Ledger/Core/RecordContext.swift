@@ -44,16 +44,16 @@ struct RecordContext {
         let instructingID = parties >> 32
         let tail = record.word(5)
         let kind = UInt8(truncatingIfNeeded: tail >> 48)
-        let question = tail >> 56 | record.word(6) >> 48
+        let authorisation = tail >> 56 | record.word(6) >> 48
         // Notes have the highest bit of the sequence.
         let mustBeZero = record.word(2) | record.word(3) | record.word(1) >> 63
-        return mustBeZero == 0 && (question == 0 || asksRightly(record)) && kind < 64
+        return mustBeZero == 0 && (authorisation == 0 || hasValidAuthorisation(record)) && kind < 64
             && plainKinds &>> UInt64(kind) & 1 == 1 && debtorID != 0 && instructingID != 0
     }
 
     /// Whether a payment asks one party, and gives it a time that is allowed.
     @inline(__always)
-    private func asksRightly(_ record: UnsafeRawPointer) -> Bool {
+    private func hasValidAuthorisation(_ record: UnsafeRawPointer) -> Bool {
         let (flags, time) = (record.word(5) >> 56, record.word(6) >> 48)
         return flags &- 1 < 2 && time &- 1 < UInt64(Limits.longestTimeout)
     }
@@ -89,9 +89,9 @@ struct RecordContext {
         let debtor = accounts + debtorSlot
         let creditor = accounts + creditorSlot
         let kind = UInt8(truncatingIfNeeded: tail >> 48)
-        let standing = checkRights(
+        let rights = checkRights(
             debtor: debtorSlot, creditor: creditorSlot, instructing: instructingSlot, kind: kind, &payment.permission)
-        guard standing == .accepted else { return standing }
+        guard rights == .accepted else { return rights }
         if debtorSlot == creditorSlot { return .sameParticipant }
         let currency = UInt16(truncatingIfNeeded: tail >> 32)
         if debtor.pointee.currency != currency || creditor.pointee.currency != currency { return .currencyNotAccepted }

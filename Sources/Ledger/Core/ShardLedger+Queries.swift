@@ -31,8 +31,8 @@ extension ShardLedger {
     public func lookAhead(count: Int, _ id: (Int) -> TransactionID) {
         guard count > 0, let partition = keptDay(id(0).day)?.partition else { return }
         withUnsafeTemporaryAllocation(of: UInt64.self, capacity: count) { fingerprints in
-            for place in 0..<count {
-                fingerprints.initializeElement(at: place, to: fingerprint(id(place)).littleEndian)
+            for position in 0..<count {
+                fingerprints.initializeElement(at: position, to: fingerprint(id(position)).littleEndian)
             }
             partition.lookAhead(UnsafeRawBufferPointer(fingerprints), distance: 8)
         }

@@ -95,8 +95,8 @@ extension ShardLedger {
                 continue
             }
             let day = days + row
-            let place = day.pointee.reader.probe(fingerprint) ?? self.days[row].partition.makeRoom(fingerprint)
-            let found = place.pointee
+            let target = day.pointee.reader.probe(fingerprint) ?? self.days[row].partition.makeRoom(fingerprint)
+            let found = target.pointee
             if found.word == 0 {
                 let outcome =
                     context.isPlainPayment(record)
@@ -106,19 +106,19 @@ extension ShardLedger {
                 let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: bodyCheck(record))
                 hash = Self.mixed(hash, word)
                 if outcome == .notReserved || outcome == .notFailed { continue }
-                place.pointee = IndexSlot(fingerprint: fingerprint, word: word)
-                day.pointee.add(place.pointee)
+                target.pointee = IndexSlot(fingerprint: fingerprint, word: word)
+                day.pointee.add(target.pointee)
             } else if found.outcomeCode == Outcome.reserved.rawValue,
                 let outcome = end(record.loadUnaligned(as: Instruction.self), ordinal, fingerprint, day: row, context)
             {
                 decision.pointee.outcomeCode = outcome.rawValue
                 let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: bodyCheck(record))
                 hash = Self.mixed(hash, word)
-                place.pointee.word = word
-                day.pointee.replace(found, by: place.pointee)
+                target.pointee.word = word
+                day.pointee.replace(found, by: target.pointee)
             } else {
                 if found.outcomeCode == Outcome.voided.rawValue {
-                    hearAnswer(record.loadUnaligned(as: Instruction.self), ordinal)
+                    noteResponse(record.loadUnaligned(as: Instruction.self), ordinal)
                 }
                 decision.pointee.outcomeCode = found.outcomeCode
                 decision.pointee.statusCode = SubmitStatus.needsDuplicateCheck.rawValue

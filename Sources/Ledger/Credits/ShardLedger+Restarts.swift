@@ -55,8 +55,8 @@ extension ShardLedger {
 
     /// The lines of the next batch of totals, and the last participant that is told by them.
     func takeTotals(for destination: Int) -> (lines: [CreditLine], notifiedThrough: ParticipantID) {
-        let told = outgoing[destination].notifiedThrough
-        let totals = sentTotals(to: destination).drop { $0.participant <= told }
+        let reported = outgoing[destination].notifiedThrough
+        let totals = sentTotals(to: destination).drop { $0.participant <= reported }
         let lines = totals.prefix(CreditBatch.maximumLines).map { CreditLine($0) }
         return (lines, lines.count < totals.count ? lines[lines.count - 1].participant : .highest)
     }
@@ -96,14 +96,14 @@ extension ShardLedger {
     /// to them. The source is right, because only the source knows the ids of the payments.
     func correct(by batch: CreditBatch, _ lines: [CreditLine]) {
         let source = Int(batch.source.rawValue)
-        let (told, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)
+        let (reported, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)
         var correction = CreditCorrection(source: batch.source)
         for row in 0..<accounts.funds.count {
             let participant = participant(inRow: row)
-            guard participant > told, participant <= through else { continue }
-            let place = lines.partitionPoint { $0.participant < participant }
-            let isPaid = place < lines.count && lines[place].participant == participant
-            let (old, new) = (incoming[source].received[row], isPaid ? lines[place].sum : CreditSum())
+            guard participant > reported, participant <= through else { continue }
+            let position = lines.partitionPoint { $0.participant < participant }
+            let isPaid = position < lines.count && lines[position].participant == participant
+            let (old, new) = (incoming[source].received[row], isPaid ? lines[position].sum : CreditSum())
             guard old != new else { continue }
             incoming[source].received[row] = new
             let change = Int128(new.amount) - Int128(old.amount)

@@ -13,8 +13,8 @@ struct MerchantTable: WireStruct {
     }
 
     func contains(_ id: MerchantID) -> Bool {
-        let place = rows.partitionPoint { $0.id < id }
-        return place < rows.count && rows[place].id == id
+        let position = rows.partitionPoint { $0.id < id }
+        return position < rows.count && rows[position].id == id
     }
 
     /// The merchants whose ids are higher than this one. O(log merchants).

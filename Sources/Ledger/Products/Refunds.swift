@@ -83,29 +83,29 @@ struct RefundSums {
     func refusal(of refund: Instruction, newest: BusinessDay) -> Outcome? {
         let row = Row(of: refund)
         guard isKept(row.day, newest) else { return .notRefundable }
-        let place = find(row)
-        let known = place.map { days[$0.day].rows[$0.row] } ?? row
+        let position = find(row)
+        let known = position.map { days[$0.day].rows[$0.row] } ?? row
         if known.refunded > 0, known.amount != row.amount { return .refundExceeded }
         if refund.amount > row.amount - known.refunded { return .refundExceeded }
         // One participant never takes the room of the others.
-        let isFull = place == nil && held[row.holder, default: 0] >= room - count
+        let isFull = position == nil && held[row.holder, default: 0] >= room - count
         return isFull ? .notRefundable : nil
     }
 
     /// Counts a refund that is accepted or reserved now.
     mutating func add(_ refund: Instruction) {
         var row = Row(of: refund)
-        let place = find(row)
-        if let place { row.refunded = days[place.day].rows[place.row].refunded }
+        let position = find(row)
+        if let position { row.refunded = days[position.day].rows[position.row].refunded }
         row.refunded += refund.amount
-        if let place { days[place.day].rows[place.row] = row } else { insert(row) }
+        if let position { days[position.day].rows[position.row] = row } else { insert(row) }
     }
 
     /// A reserved refund was not accepted. The row stays, also if nothing is refunded now.
-    mutating func giveBack(_ refund: Instruction) {
+    mutating func release(_ refund: Instruction) {
         // Meanwhile the day of the payment may have become too old.
-        guard let place = find(Row(of: refund)) else { return }
-        days[place.day].rows[place.row].refunded -= refund.amount
+        guard let position = find(Row(of: refund)) else { return }
+        days[position.day].rows[position.row].refunded -= refund.amount
     }
 
     /// A business day was opened, so an earlier one may be too old now.
@@ -135,10 +135,10 @@ struct RefundSums {
     }
 
     private mutating func insert(_ row: Row) {
-        let place = days.partitionPoint { $0.day < row.day }
-        if place == days.count || days[place].day != row.day { days.insert(Day(day: row.day), at: place) }
-        days[place].table.insert(hash(row), days[place].rows.count)
-        days[place].rows.append(row)
+        let position = days.partitionPoint { $0.day < row.day }
+        if position == days.count || days[position].day != row.day { days.insert(Day(day: row.day), at: position) }
+        days[position].table.insert(hash(row), days[position].rows.count)
+        days[position].rows.append(row)
         held[row.holder, default: 0] += 1
         count += 1
     }

@@ -63,13 +63,13 @@ extension ShardLedger {
         if window >= windowState.open {
             change(&positions[slot])
         } else {
-            ended[place(of: window)].book(amount, for: slot, holder: holder(of: slot), change)
+            ended[position(of: window)].book(amount, for: slot, holder: holder(of: slot), change)
         }
         post(amount, to: slot)
     }
 
     /// The place of a window in `ended`.
-    private func place(of window: WindowID) -> Int { Int(window.rawValue - settledThrough.rawValue) - 1 }
+    private func position(of window: WindowID) -> Int { Int(window.rawValue - settledThrough.rawValue) - 1 }
 
     /// Closes and folds every window that is ready for it.
     func closeAndSettle() {
@@ -89,16 +89,16 @@ extension ShardLedger {
     /// one entry may close dozens of them.
     private func closeNext() {
         let window = closedThrough.next
-        let place = place(of: window)
+        let position = position(of: window)
         for row in 0..<accounts.funds.count {
             let funds = accounts.funds[row]
             let slot = Int(funds.slot)
             guard ParticipantID(accounts.rows[slot].id).sponsor == nil else { continue }
-            let money = funds.total + funds.expected + ended[place].gain(of: slot).net
-            if money < 0 { ended[place].setDue(money.magnitude, of: slot) }
+            let money = funds.total + funds.expected + ended[position].gain(of: slot).net
+            if money < 0 { ended[position].setDue(money.magnitude, of: slot) }
         }
-        for (slot, amount) in ended[place].money { accounts.expect(amount, of: slot) }
-        let rows = ended[place].slots.map { row(of: $0, in: ended[place]) }
+        for (slot, amount) in ended[position].money { accounts.expect(amount, of: slot) }
+        let rows = ended[position].slots.map { row(of: $0, in: ended[position]) }
         let report = KeptReport(
             WindowReport(window: window, rows: rows.sorted { $0.participant < $1.participant }), key: hashKey)
         reports.append(report)

@@ -112,7 +112,7 @@ struct ModelLedger {
         if isOpen, let before = seen[record.id.day]?[print] {
             let isWaiting = before.id == record.id && before.outcome == .reserved
             guard isWaiting, let ended = end(record, ordinal, ledgerTime) else {
-                if before.outcome == .voided { hearAnswer(record, ordinal) }
+                if before.outcome == .voided { noteResponse(record, ordinal) }
                 return (before.outcome, false, before.ordinal)
             }
             outcome = ended

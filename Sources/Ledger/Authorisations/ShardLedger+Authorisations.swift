@@ -7,11 +7,11 @@ struct Party: BitwiseCopyable {
     /// Number of questions that wait for an answer of this participant, or of one that it sponsors.
     var waiting: UInt32 = 0
     /// Number of open questions that this participant, or one that it sponsors, has instructed.
-    var asking: UInt32 = 0
+    var instructed: UInt32 = 0
     /// The ordinal of its last answer that came in time.
-    var lastAnswer: UInt64 = 0
+    var lastResponse: UInt64 = 0
     /// After an unanswered question, the next one may come at this ledger time. 0 = any time.
-    var nextQuestion: UInt64 = 0
+    var nextProbe: UInt64 = 0
 }
 
 // An example. Bank 104 has 100.00, and institution 7 sends a payment of 25.00 that asks the bank.
@@ -42,8 +42,8 @@ extension ShardLedger {
         _ context: RecordContext
     ) -> Outcome {
         let debtorAuthorises = record.flags == Instruction.debtorAuthorises
-        let asked = debtorAuthorises ? payment.debtor : payment.creditor
-        let responseTimeout = accounts.rows.base[asked].responseTimeout
+        let authoriser = debtorAuthorises ? payment.debtor : payment.creditor
+        let responseTimeout = accounts.rows.base[authoriser].responseTimeout
         var deadline = context.ledgerTime + UInt64(max(record.timeoutOrReason, responseTimeout)) * 100_000
         if record.acceptBy != 0 {
             let latest = calendar.start(of: record.id.day).rawValue + UInt64(record.acceptBy) * 1_000
@@ -53,7 +53,7 @@ extension ShardLedger {
         }
         let instructing = context.ids.find(UInt64(record.id.instructing.rawValue))
         if exceedsReservedCap(payment, of: instructing, context) { return .permissionLimitExceeded }
-        guard mayAsk(asked, for: instructing, at: context.ledgerTime) else {
+        guard mayRequest(authoriser, for: instructing, at: context.ledgerTime) else {
             RareEvent.partyOffline.happened()
             return debtorAuthorises ? .debtorOffline : .creditorOffline
         }
@@ -84,7 +84,7 @@ extension ShardLedger {
         ended(reservation)
         days[day].reservations -= 1
         if !outcome.isAccepted {
-            giveBack(reservation, day)
+            release(reservation, day)
         } else if reservation.record.amount > 0 {
             context.book(reservation.record.amount, from: reservation.debtor, to: reservation.creditor)
         }
@@ -105,9 +105,9 @@ extension ShardLedger {
     }
 
     /// Lets the debtor pay again with the money of a reservation that was not accepted.
-    private func giveBack(_ reservation: Reservation, _ day: Int) {
+    private func release(_ reservation: Reservation, _ day: Int) {
         post(Int128(reservation.record.amount), to: reservation.debtor)
-        if reservation.record.kind == .refund { refunds.giveBack(reservation.record) }
+        if reservation.record.kind == .refund { refunds.release(reservation.record) }
         guard let key = permissionKey(of: reservation) else { return }
         days[day].caps.subtract(
             reservation.record.amount, holder: permissions.find(key)!, debtor: reservation.debtor)
@@ -127,16 +127,16 @@ extension ShardLedger {
     // MARK: Who may be asked
 
     /// Whether a participant may get another question of `instructing` now.
-    private func mayAsk(_ asked: Int, for instructing: Int, at time: UInt64) -> Bool {
+    private func mayRequest(_ authoriser: Int, for instructing: Int, at time: UInt64) -> Bool {
         let parties = accounts.parties.base
         // One participant gets at most half of the table, whether it asks or is asked. Because the two are added, it
         // gets at most a third against one bank, and others can still ask this bank.
-        let taken = Int(parties[holder(of: asked)].waiting) + Int(parties[holder(of: instructing)].asking)
+        let taken = Int(parties[holder(of: authoriser)].waiting) + Int(parties[holder(of: instructing)].instructed)
         guard taken < options.reservations - reservations.count else { return false }
-        let next = parties[asked].nextQuestion
+        let next = parties[authoriser].nextProbe
         if next == 0 { return true }
         guard next <= time else { return false }
-        parties[asked].nextQuestion = time + Limits.silentPartyInterval
+        parties[authoriser].nextProbe = time + Limits.silentPartyInterval
         return true
     }
 
@@ -147,16 +147,16 @@ extension ShardLedger {
     private func note(
         _ act: Act?, _ outcome: Outcome, of reservation: Reservation, _ ordinal: UInt64, at time: UInt64
     ) {
-        let party = accounts.parties.base + reservation.asked
+        let party = accounts.parties.base + reservation.authoriser
         switch act {
         case .expire:
             RareEvent.reservationExpired.happened()
-            if party.pointee.lastAnswer < reservation.ordinal.rawValue, party.pointee.nextQuestion == 0 {
-                party.pointee.nextQuestion = time + Limits.silentPartyInterval
+            if party.pointee.lastResponse < reservation.ordinal.rawValue, party.pointee.nextProbe == 0 {
+                party.pointee.nextProbe = time + Limits.silentPartyInterval
             }
         case .accept, .reject:
             if outcome == .debtorTimeout || outcome == .creditorTimeout { break }
-            (party.pointee.lastAnswer, party.pointee.nextQuestion) = (ordinal, 0)
+            (party.pointee.lastResponse, party.pointee.nextProbe) = (ordinal, 0)
         default: break
         }
     }
@@ -166,11 +166,11 @@ extension ShardLedger {
     /// Otherwise one participant could keep a bank offline for all others: it would send the one question that the bank
     /// gets in a second, and cancel it at once.
     @inline(never)
-    func hearAnswer(_ record: Instruction, _ ordinal: UInt64) {
+    func noteResponse(_ record: Instruction, _ ordinal: UInt64) {
         guard record.error == nil, record.act == .accept || record.act == .reject,
             let party = record.authoriser.flatMap({ accounts.slot(of: $0) })
         else { return }
-        (accounts.parties.base[party].lastAnswer, accounts.parties.base[party].nextQuestion) = (ordinal, 0)
+        (accounts.parties.base[party].lastResponse, accounts.parties.base[party].nextProbe) = (ordinal, 0)
     }
 
     // MARK: Counts
@@ -183,16 +183,16 @@ extension ShardLedger {
 
     func began(_ reservation: Reservation) {
         accounts.parties.base[reservation.debtor].reserved += reservation.record.amount
-        accounts.parties.base[holder(of: reservation.asked)].waiting += 1
-        accounts.parties.base[holder(of: reservation.instructing)].asking += 1
+        accounts.parties.base[holder(of: reservation.authoriser)].waiting += 1
+        accounts.parties.base[holder(of: reservation.instructing)].instructed += 1
         guard reservation.instructing != reservation.debtor else { return }
         reservedSums.add(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
     }
 
     private func ended(_ reservation: Reservation) {
         accounts.parties.base[reservation.debtor].reserved -= reservation.record.amount
-        accounts.parties.base[holder(of: reservation.asked)].waiting -= 1
-        accounts.parties.base[holder(of: reservation.instructing)].asking -= 1
+        accounts.parties.base[holder(of: reservation.authoriser)].waiting -= 1
+        accounts.parties.base[holder(of: reservation.instructing)].instructed -= 1
         guard reservation.instructing != reservation.debtor else { return }
         reservedSums.subtract(reservation.record.amount, holder: reservation.instructing, debtor: reservation.debtor)
     }

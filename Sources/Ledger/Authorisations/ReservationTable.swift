@@ -22,7 +22,7 @@ struct Reservation {
     var creditor: Int
     var instructing: Int
 
-    var asked: Int { record.flags == Instruction.debtorAuthorises ? debtor : creditor }
+    var authoriser: Int { record.flags == Instruction.debtorAuthorises ? debtor : creditor }
 }
 
 /// All reservations of a shard, found by the fingerprint of their id.

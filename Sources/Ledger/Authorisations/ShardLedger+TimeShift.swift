@@ -13,8 +13,8 @@ extension ShardLedger {
             return min(deadline, calendar.start(of: record.id.day).rawValue + UInt64(record.acceptBy) * 1_000)
         }
         let parties = accounts.parties.base
-        for slot in 0..<accounts.count where parties[slot].nextQuestion != 0 {
-            parties[slot].nextQuestion = moved(parties[slot].nextQuestion)
+        for slot in 0..<accounts.count where parties[slot].nextProbe != 0 {
+            parties[slot].nextProbe = moved(parties[slot].nextProbe)
         }
     }
 }

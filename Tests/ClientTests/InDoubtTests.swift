@@ -3,7 +3,7 @@ import Testing
 import Wire
 
 @Suite("An id whose day is not open yet, and that was sent more than once")
-struct DoubtTests {
+struct InDoubtTests {
     private func outcome(_ token: UInt64, _ world: World) -> Outcome? {
         if case .decided(let decision)? = world.result(token) { decision.outcome } else { nil }
     }

@@ -12,15 +12,15 @@ extension ShardLedger {
             writer.u8(reservation.cap.rawValue)
             reservation.record.withBytes { writer.raw($0) }
         }
-        let asked = accounts.slotsByID().filter {
+        let authorisers = accounts.slotsByID().filter {
             let party = accounts.parties[$0]
-            return party.lastAnswer != 0 || party.nextQuestion != 0
+            return party.lastResponse != 0 || party.nextProbe != 0
         }
-        writer.u32(UInt32(asked.count))
-        for slot in asked {
+        writer.u32(UInt32(authorisers.count))
+        for slot in authorisers {
             writer.u32(accounts.rows[slot].id)
-            writer.u64(accounts.parties[slot].lastAnswer)
-            writer.u64(accounts.parties[slot].nextQuestion)
+            writer.u64(accounts.parties[slot].lastResponse)
+            writer.u64(accounts.parties[slot].nextProbe)
         }
     }
 
@@ -31,8 +31,8 @@ extension ShardLedger {
         }
         for _ in 0..<(try reader.count("asked participants", atMost: accounts.count)) {
             let slot = try known(try reader.id())
-            accounts.parties.base[slot].lastAnswer = try reader.u64()
-            accounts.parties.base[slot].nextQuestion = try reader.u64()
+            accounts.parties.base[slot].lastResponse = try reader.u64()
+            accounts.parties.base[slot].nextProbe = try reader.u64()
         }
     }
 

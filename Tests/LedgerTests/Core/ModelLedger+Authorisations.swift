@@ -13,9 +13,9 @@ extension ModelLedger {
 
     /// Somebody who was asked.
     struct Party {
-        var lastAnswer: UInt64 = 0
+        var lastResponse: UInt64 = 0
         /// The ledger time from which it is asked again; 0 = at any time.
-        var nextQuestion: UInt64 = 0
+        var nextProbe: UInt64 = 0
     }
 
     private static let second: UInt64 = 1_000_000
@@ -34,7 +34,7 @@ extension ModelLedger {
     /// Whether a party is not asked now: it has been silent, or too many questions are open that it got, or that the
     /// instructing participant has sent.
     func isOffline(_ party: ParticipantID, _ instructing: ParticipantID, _ time: WallTime) -> Bool {
-        if let known = parties[party], known.nextQuestion > time.rawValue { return true }
+        if let known = parties[party], known.nextProbe > time.rawValue { return true }
         let waiting = reservations.count { $0.record.authoriser?.direct == party.direct }
         let asking = reservations.count { $0.record.id.instructing.direct == instructing.direct }
         return waiting + asking >= room - reservations.count
@@ -43,8 +43,8 @@ extension ModelLedger {
     mutating func reserve(_ reservation: Reservation, _ time: WallTime) {
         reservations.append(reservation)
         guard let party = reservation.record.authoriser else { return }
-        if parties[party, default: Party()].nextQuestion != 0 {
-            parties[party]?.nextQuestion = time.rawValue + Self.second
+        if parties[party, default: Party()].nextProbe != 0 {
+            parties[party]?.nextProbe = time.rawValue + Self.second
         }
     }
 
@@ -60,10 +60,10 @@ extension ModelLedger {
         reservations.remove(at: position)
         var known = parties[party] ?? Party()
         if record.act == .expire {
-            let isNew = reservation.ordinal > known.lastAnswer && known.nextQuestion == 0
-            if isNew { known.nextQuestion = time.rawValue + Self.second }
+            let isNew = reservation.ordinal > known.lastResponse && known.nextProbe == 0
+            if isNew { known.nextProbe = time.rawValue + Self.second }
         } else if record.act != .note, record.act != .cancel, !isLate {
-            known = Party(lastAnswer: ordinal, nextQuestion: 0)
+            known = Party(lastResponse: ordinal, nextProbe: 0)
         }
         parties[party] = known
 
@@ -79,11 +79,11 @@ extension ModelLedger {
     }
 
     /// A bank that answers a cancelled payment is not silent.
-    mutating func hearAnswer(_ record: Instruction, _ ordinal: UInt64) {
+    mutating func noteResponse(_ record: Instruction, _ ordinal: UInt64) {
         guard record.error == nil, record.act == .accept || record.act == .reject, let party = record.authoriser,
             participants[party] != nil
         else { return }
-        parties[party] = Party(lastAnswer: ordinal, nextQuestion: 0)
+        parties[party] = Party(lastResponse: ordinal, nextProbe: 0)
     }
 
     /// What a record wants to make of a reserved payment; `nil` = nothing.
