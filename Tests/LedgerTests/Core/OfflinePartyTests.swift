@@ -5,7 +5,7 @@ import Testing
 
 /// docs/reference/entries.md, "Questions", and the days that wait for answers.
 @Suite("A bank that does not answer")
-struct SilentPartyTests {
+struct OfflinePartyTests {
     private let driver = ReservationTests.driver()
 
     /// The debtor has a second to answer.

@@ -5,7 +5,7 @@ import Testing
 
 /// docs/reference/entries.md, "Ends" and rules 8 and 15.
 @Suite("An institution that reserves the money of a bank")
-struct FrozenMoneyTests {
+struct ReservedFundsTests {
     /// What an operator may do while a payment waits.
     enum Stop: CaseIterable {
         case blocked, withdrawn, blockedForOne, otherKinds, institution, debtor, debtorInDefault, creditor

@@ -6,7 +6,7 @@ import Wire
 
 /// docs/reference/entries.md, "Applying an entry of the directory".
 @Suite("Orders about windows")
-struct WindowOrderTests {
+struct WindowOperationTests {
     private let driver = DirectoryDriver()
 
     private func windows(_ open: UInt32, _ settled: UInt32) -> WindowState {

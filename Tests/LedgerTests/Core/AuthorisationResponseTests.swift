@@ -5,7 +5,7 @@ import Testing
 
 /// docs/reference/entries.md: the rules of "Records" for questions and answers, and which records end a reservation.
 @Suite("Questions and answers")
-struct AnswerTests {
+struct AuthorisationResponseTests {
     private let driver = ReservationTests.driver()
     /// Bank 1 pays 300 to bank 2, and has a second to answer.
     private let question = payment(1, 2, 300, sequence: 1).asking()
