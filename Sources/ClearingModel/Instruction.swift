@@ -133,7 +133,7 @@ public struct Instruction: Hashable, Sendable {
     /// `accepting(agreement:)`.
     public var accepting: Instruction { with(.accept) }
 
-    /// The answer no. The reason is one of `Outcome.reasonsOfBanks`.
+    /// The answer no. The reason is one of `Outcome.declineReasons`.
     public func rejecting(_ reason: Outcome) -> Instruction {
         var response = with(.reject)
         response.timeoutOrReason = UInt16(reason.rawValue)
@@ -203,7 +203,7 @@ extension Instruction {
     /// Why the asked party says no; `nil` if this is no reason that a bank may give.
     public var reason: Outcome? {
         UInt8(exactly: timeoutOrReason).flatMap(Outcome.init(rawValue:)).flatMap {
-            Outcome.reasonsOfBanks.contains($0) ? $0 : nil
+            Outcome.declineReasons.contains($0) ? $0 : nil
         }
     }
 }

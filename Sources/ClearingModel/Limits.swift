@@ -26,14 +26,14 @@ public enum Limits {
     /// Ids that a node looks up for queries at the same time. A query for a position counts as one id. Operators always
     /// have room for `maximumRecords` ids, also beyond this limit.
     ///
-    /// Of this limit, `waitingRepeats` and `shardQueueRecords`, no participant gets more than stays free, so one alone
+    /// Of this limit, `waitingDuplicates` and `shardQueueRecords`, no participant gets more than stays free, so one alone
     /// gets half. Further requests get `overloaded`.
     public static let maximumReads = 65_536
     /// Reads of earlier payments that a node has under way at the same time, for queries and repeated payments.
     public static let originalReads = 16
     /// Repeated payments that wait on a node to be compared with their originals. A participant that has used its share
     /// gets `overloaded` for all further payments.
-    public static let waitingRepeats = 65_536
+    public static let waitingDuplicates = 65_536
     /// Undecided records of a shard.
     public static let shardQueueRecords = 524_288
 
@@ -44,7 +44,7 @@ public enum Limits {
     /// replica encodes in one turn.
     public static let reservations = 1 << 18
     /// In microseconds. A party that has left a question unanswered gets one question in this time.
-    public static let silentPartyInterval: UInt64 = 1_000_000
+    public static let offlineProbeInterval: UInt64 = 1_000_000
     /// How often a leader looks for payments whose time is over.
     public static let expiryInterval = MonotonicTime.Span.milliseconds(250)
 

@@ -62,7 +62,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     case debitDeclined = 48
 
     /// The reasons that an asked party may give.
-    public static let reasonsOfBanks: ClosedRange<Outcome> = .accountInsufficientFunds ... .debitDeclined
+    public static let declineReasons: ClosedRange<Outcome> = .accountInsufficientFunds ... .debitDeclined
 
     /// What a participant's system may do with this outcome.
     public enum Disposition: String, Sendable {

@@ -72,7 +72,7 @@ extension Instruction {
     public var relatedPayment: TransactionID? { kind == .refund || kind == .note ? relatedID : nil }
 
     /// What is wrong in the fields that only this kind of record has, as a text for people; `nil` = nothing.
-    public var wrongOwnField: String? {
+    public var productFieldError: String? {
         switch kind {
         case .refund where !relatedID.isOfPayment || relatedID.debtor != creditor:
             "the related id of a refund is the original payment, and the refund goes to the debtor of the original"
@@ -97,10 +97,10 @@ extension Instruction {
     @usableFromInline
     func productError(_ kind: InstructionKind, _ act: Act) -> RecordError? {
         if id.debtor == .none || id.instructing == .none { return .malformed }
-        if kind == .note { return wrongOwnField == nil ? nil : .malformed }
+        if kind == .note { return productFieldError == nil ? nil : .malformed }
         if id.isNote || relatedID != .none && !(kind == .refund || kind == .sign) { return .notSupported }
         switch kind {
-        case .refund, .sign: return wrongOwnField == nil ? authorisationError(act) : .malformed
+        case .refund, .sign: return productFieldError == nil ? authorisationError(act) : .malformed
         case .deposit, .withdrawal:
             let isPlain = flags == 0 && timeoutOrReason == 0 && acceptBy == 0 && creditor == .none
             return act == .payment && isPlain ? nil : .malformed

@@ -57,7 +57,7 @@ extension ClientCore {
             return fail(connection)
         }
         let node = topology.nodes[connections[connection].node].id
-        var refusal = hello.versionFault.map { Refusal(.unsupportedVersion, message: $0) }
+        var refusal = hello.versionError.map { Refusal(.unsupportedVersion, message: $0) }
         if refusal == nil, hello.cluster != topology.cluster || hello.replica?.node != node {
             let message =
                 "node \(hello.replica?.description ?? "?") of cluster \(hello.cluster) answered instead of node \(node)"

@@ -11,7 +11,7 @@ public protocol ClientDriverOwner: AnyObject {
     func driver(_ driver: ClientDriver, ended output: ClientOutput)
     /// Called once in every turn, before the driver sends. The owner can submit more requests here. `isTick` is true in
     /// the turn that comes every millisecond. All other turns follow received data.
-    func driverTurn(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool)
+    func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool)
 }
 
 /// Connects a `ClientCore` to sockets, TLS and a clock. Everything runs on one event loop.
@@ -128,7 +128,7 @@ public final class ClientDriver {
         isIterationScheduled = false
         guard !isClosed else { return }
         act()
-        owner?.driverTurn(self, now: Clocks.monotonic(), isTick: isTick)
+        owner?.driverWillSend(self, now: Clocks.monotonic(), isTick: isTick)
         act()
         // Write only after `core.flush` has returned. A write may find a broken connection, and then it calls the core.
         // This must not happen while the core is still in `flush`.

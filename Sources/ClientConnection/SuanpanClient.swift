@@ -289,7 +289,7 @@ private final class Worker: ClientDriverOwner {
     private var listeners: [UInt64: @Sendable (FeedEvent) -> Void] = [:]
     private var lastToken: UInt64 = 0
 
-    func driverTurn(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
+    func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
 
     func submit(_ instructions: [Instruction], within span: MonotonicTime.Span) -> EventLoopFuture<[Completion]> {
         let promise = driver.loop.makePromise(of: [Completion].self)

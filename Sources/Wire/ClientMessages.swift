@@ -56,7 +56,7 @@ public struct Hello: ClientMessage, Hashable {
     }
 
     /// Why this build cannot talk to the sender; `nil` if the sender supports the protocol version of this build.
-    public var versionFault: String? {
+    public var versionError: String? {
         let ours = UInt16(FrameHeader.version)
         return minimumVersion <= ours && ours <= maximumVersion ? nil : Self.difference(maximumVersion)
     }
@@ -91,7 +91,7 @@ public struct Hello: ClientMessage, Hashable {
     public init(decoding reader: inout WireReader) throws(WireError) {
         self = .blank
         try fields(&reader)
-        if versionFault != nil {
+        if versionError != nil {
             // Another version may have other fields here, and must still hear why it is refused.
             _ = try reader.raw(reader.left)
         } else if reader.left > 0 {

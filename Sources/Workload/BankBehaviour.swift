@@ -4,7 +4,7 @@ import Glibc
 /// How simulated banks answer questions. The same question always gets the same answers.
 public struct BankBehaviour: Hashable, Sendable {
     public struct Rejection: Hashable, Sendable {
-        /// One of `Outcome.reasonsOfBanks`.
+        /// One of `Outcome.declineReasons`.
         public var reason: Outcome
         /// The share of all questions that get this answer, from 0 to 1.
         public var share: Double

@@ -92,7 +92,7 @@ final class BankEngine: ClientDriverOwner {
 
     // MARK: - Turns
 
-    func driverTurn(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
+    func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         guard phase != .ended else { return }
         desk.release(at: milliseconds(now))
         while let batch = desk.nextBatch() {

@@ -119,7 +119,7 @@ final class LoadEngine: ClientDriverOwner {
 
     // MARK: - Turns
 
-    func driverTurn(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
+    func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         acceptances?.turn(now)
         if banksAuthorise, isTick { endOverdue(now) }
         switch phase {

@@ -171,7 +171,7 @@ struct BankResponseOptions: ParsableArguments {
 
     private static func rejection(_ text: String) throws(FlagError) -> BankBehaviour.Rejection {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        let reasons = Outcome.allCases.filter { Outcome.reasonsOfBanks.contains($0) }
+        let reasons = Outcome.allCases.filter { Outcome.declineReasons.contains($0) }
         let name = parts.count == 1 ? Outcome.accountInsufficientFunds.name : parts[1]
         guard parts.count <= 2, let share = Double(parts[0]), share >= 0,
             let reason = reasons.first(where: { $0.name == name })

@@ -110,7 +110,7 @@ enum PaymentText {
             case .refundExceeded: "All refunds of a payment together never give back more than was paid."
             case .notRefundable:
                 "The payment is \(Limits.refundDays) days old, or the shard has no room for more refunds."
-            case _ where Outcome.reasonsOfBanks.contains(outcome): "The participant that was asked said no."
+            case _ where Outcome.declineReasons.contains(outcome): "The participant that was asked said no."
             default: nil
             }
         // A new agreement has a number of its own.

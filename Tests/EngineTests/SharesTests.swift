@@ -108,7 +108,7 @@ struct SharesTests {
         #expect(fill("shard_queue") == 0)
         leader.holdsDisk = true
         // All of them are accepted before the node knows that they are repeated.
-        for _ in 0...Limits.waitingRepeats / batch.count { submit(batch, from: connect(1)) }
+        for _ in 0...Limits.waitingDuplicates / batch.count { submit(batch, from: connect(1)) }
         let honest = submit([own[0]], from: connect(2))
         cluster.run(milliseconds: 100)
         #expect(engine.queuedRecords == 0 && fill("repeated_payments") == 1)

@@ -124,6 +124,6 @@ struct SuanpanClientTests {
     /// Wants nothing from its driver.
     private final class Nobody: ClientDriverOwner {
         func driver(_ driver: ClientDriver, ended output: ClientOutput) {}
-        func driverTurn(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
+        func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
     }
 }

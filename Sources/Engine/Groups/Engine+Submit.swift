@@ -126,7 +126,7 @@ extension Instruction {
     /// What is wrong in the record, as a text for people.
     fileprivate var wrongPart: String {
         if id.debtor == .none || id.instructing == .none { return "the id has no debtor or no instructing participant" }
-        if let wrong = wrongOwnField { return wrong }
+        if let wrong = productFieldError { return wrong }
         switch act {
         case .payment where kind?.isCash == true:
             return "a deposit or withdrawal asks nobody, and has no time-out, no acceptBy and no creditor"
@@ -140,7 +140,7 @@ extension Instruction {
             return flags == 0
                 ? "the payment asks nobody, so nobody can answer it"
                 : "\(timeoutOrReason) is no reason that a bank may give: see the outcomes "
-                    + "\(Outcome.reasonsOfBanks.lowerBound.rawValue) to \(Outcome.reasonsOfBanks.upperBound.rawValue)"
+                    + "\(Outcome.declineReasons.lowerBound.rawValue) to \(Outcome.declineReasons.upperBound.rawValue)"
         }
     }
 }

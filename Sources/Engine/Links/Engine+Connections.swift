@@ -226,7 +226,7 @@ extension Engine {
         guard hello.cluster == cluster else {
             return refuseAndClose(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
-        if let fault = hello.versionFault { return refuseAndClose(connection, .unsupportedVersion, fault) }
+        if let fault = hello.versionError { return refuseAndClose(connection, .unsupportedVersion, fault) }
         if let fault = topologyFault(hello) {
             if let node = connection.authority.node { peer(node)?.hasOtherTopology = true }
             return refuseAndClose(connection, .wrongCluster, fault)

@@ -33,7 +33,7 @@ final class DuplicateCheck {
     private var reads: [UInt64: Read] = [:]
     var readCount: Int { reads.count }
     /// The repeated payments whose requests are not answered yet.
-    private(set) var repeats = Shares(limit: Limits.waitingRepeats)
+    private(set) var repeats = Shares(limit: Limits.waitingDuplicates)
     /// The peers for which this node's log is reading records. The reply returns the peer's token.
     private(set) var inquiries: [UInt64: (node: NodeID, token: UInt64)] = [:]
 

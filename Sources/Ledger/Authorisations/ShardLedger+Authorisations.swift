@@ -136,7 +136,7 @@ extension ShardLedger {
         let next = parties[authoriser].nextProbe
         if next == 0 { return true }
         guard next <= time else { return false }
-        parties[authoriser].nextProbe = time + Limits.silentPartyInterval
+        parties[authoriser].nextProbe = time + Limits.offlineProbeInterval
         return true
     }
 
@@ -152,7 +152,7 @@ extension ShardLedger {
         case .expire:
             RareEvent.reservationExpired.happened()
             if party.pointee.lastResponse < reservation.ordinal.rawValue, party.pointee.nextProbe == 0 {
-                party.pointee.nextProbe = time + Limits.silentPartyInterval
+                party.pointee.nextProbe = time + Limits.offlineProbeInterval
             }
         case .accept, .reject:
             if outcome == .debtorTimeout || outcome == .creditorTimeout { break }

@@ -21,7 +21,7 @@ struct SimulatedBank {
 
     /// Limit for answers without a reply (`SimulatedWorkload.maximumPending`).
     static let maximumPending = 30
-    private static let reasons = Outcome.allCases.filter { Outcome.reasonsOfBanks.contains($0) }
+    private static let reasons = Outcome.allCases.filter { Outcome.declineReasons.contains($0) }
 
     private var random: SeededRandom
     /// The manners that this bank has in this world.

@@ -144,7 +144,7 @@ struct DuplicateCheckTests {
         let batch = batch(4_096)
         let first = try decide([batch])[0]
         leader.holdsDisk = true
-        let requests = (1...Limits.waitingRepeats / 2 / batch.count).map { _ in
+        let requests = (1...Limits.waitingDuplicates / 2 / batch.count).map { _ in
             defer { cluster.settle() }
             return scenario.submit(batch)
         }

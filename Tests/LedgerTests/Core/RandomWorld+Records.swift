@@ -113,7 +113,7 @@ extension RandomWorld {
         return .note(random.chance(95) ? failed : successor, resumedBy: successor)
     }
 
-    private static let reasons = Outcome.allCases.filter { Outcome.reasonsOfBanks.contains($0) }
+    private static let reasons = Outcome.allCases.filter { Outcome.declineReasons.contains($0) }
 
     /// A record that may end a payment which waits, or which has waited. Some records differ from the payment, and some
     /// are for payments that nobody has sent.

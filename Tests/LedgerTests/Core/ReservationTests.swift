@@ -50,7 +50,7 @@ struct ReservationTests {
 
     @Test(
         "costs nothing after a no, and keeps the bank's reason",
-        arguments: Outcome.allCases.filter { Outcome.reasonsOfBanks.contains($0) })
+        arguments: Outcome.allCases.filter { Outcome.declineReasons.contains($0) })
     func no(reason: Outcome) {
         driver.decide(question, at: noon)
         #expect(driver.decide(question.rejecting(reason)).outcome == reason)

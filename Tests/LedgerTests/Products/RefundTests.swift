@@ -110,7 +110,7 @@ struct RefundTests {
         small.amount = 1
         var stranger = refund(1, 2, of: small)
         stranger.id.instructing = ParticipantID(3)
-        #expect(stranger.error == .malformed && stranger.wrongOwnField != nil)
+        #expect(stranger.error == .malformed && stranger.productFieldError != nil)
         #expect(driver.decide(stranger).outcome == .unsupported)
         #expect(driver.decide(refund(100, 3)).outcome == .accepted)
         // A sponsored participant refunds what it was paid itself, and its sponsor cannot do it in its own name.
@@ -127,7 +127,7 @@ struct RefundTests {
         #expect(good.error == nil && good.asking().error == nil && good.asking().accepting.error == nil)
         var bad = good
         bad.creditor = ParticipantID(3)
-        #expect(bad.error == .malformed && bad.wrongOwnField != nil)
+        #expect(bad.error == .malformed && bad.productFieldError != nil)
         bad = good
         bad.relatedID = .none
         #expect(bad.error == .malformed)

@@ -73,7 +73,7 @@ struct SigningTests {
         for change in changes {
             var signing = good
             change(&signing)
-            #expect(signing.error == .malformed && signing.wrongOwnField != nil, "\(signing)")
+            #expect(signing.error == .malformed && signing.productFieldError != nil, "\(signing)")
         }
     }
 }
