@@ -97,7 +97,7 @@ struct ClusterUp: ParsableCommand {
         if let cpus { try launcher.limitCPU(cpus: cpus, onlyOwn: true) }
         try launcher.start(foreground: !detach)
         try launcher.awaitLeaders()
-        try DirectoryImport.generated(in: directory, launcher: launcher)
+        try DirectoryImport.generated(in: directory, launcher: launcher, caps: .realistic)
         // Before that, payments would wait for their banks in vain.
         try launcher.awaitBanks()
         let topology = try directory.topology()

@@ -6,14 +6,15 @@ import Wire
 /// Sends changes to the directory.
 enum DirectoryImport {
     /// Imports the generated participants of a new cluster. Does nothing if they are already imported.
-    static func generated(in directory: Workspace, launcher: Launcher) throws {
+    static func generated(in directory: Workspace, launcher: Launcher, caps: Population.Caps) throws {
         let state = try directory.state()
         guard state.participants > 0, state.importedVersion == nil else { return }
-        let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil)
+        let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil, caps: caps)
         Terminal.note(
             "importing \(population.participants.count) participants, \(population.permissions.count) permissions")
         let version = try send(
-            population.participants.map { .participant($0) } + population.permissions.map { .permission($0) },
+            population.participants.map { .participant($0) } + population.permissions.map { .permission($0) }
+                + Population.merchants.map { .merchant($0) },
             to: directory)
         try launcher.awaitDirectory(version)
         try directory.update { $0.importedVersion = version.rawValue }

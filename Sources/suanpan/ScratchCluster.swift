@@ -82,7 +82,7 @@ struct ScratchCluster {
         try launcher.start(foreground: foreground)
         try launcher.awaitLeaders()
         let leaders = Deadline.now()
-        try DirectoryImport.generated(in: directory, launcher: launcher)
+        try DirectoryImport.generated(in: directory, launcher: launcher, caps: .ample)
         return ((leaders - began) / 1_000_000, (Deadline.now() - leaders) / 1_000_000)
     }
 

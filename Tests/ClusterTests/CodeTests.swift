@@ -16,7 +16,7 @@ extension RealProcesses {
             """)
         #expect(
             try cluster.mustRun(["participants", "import", file]).out.hasSuffix(
-                "2 new, 0 changed, 0 unchanged\nimported 2 merchants\n"))
+                "0 new, 2 changed, 0 unchanged\nimported 2 merchants\n"))
         let listed = try cluster.mustRun(["participants", "list", "--merchants", "--csv"]).out
         #expect(listed.contains(#"5001,2,9001,5462,"Li ""Nan"", Tea","杭州",active"#), "\(listed)")
 
@@ -89,7 +89,7 @@ extension RealProcesses {
         #expect(ofAnotherDay.code != 0 && ofAnotherDay.error.contains("this code is too old"), "\(ofAnotherDay)")
         #expect(try cluster.position(of: 18) == (500, 0))
 
-        for (merchant, says) in [("5002", "is suspended"), ("5003", "there is no merchant 5003")] {
+        for (merchant, says) in [("5002", "is suspended"), ("5009", "there is no merchant 5009")] {
             let refused = try cluster.run("qr", "pay", payer, "--merchant", merchant, "--amount", "500")
             #expect(refused.code == 1 && refused.error.contains(says), "\(refused)")
         }
