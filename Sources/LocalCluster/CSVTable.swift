@@ -3,7 +3,7 @@ import Foundation
 /// A table of comma-separated text (RFC 4180: quotes, duplicated quotes, CRLF). Also reads what Excel saves: a byte order
 /// mark, and semicolons instead of commas. Every field knows its line and column, for error messages.
 public struct CSVTable: Sendable {
-    public struct Fault: Error, Hashable, Sendable, CustomStringConvertible {
+    public struct FieldError: Error, Hashable, Sendable, CustomStringConvertible {
         /// Line and column start at 1. The column counts the characters of the line.
         public var line: Int
         public var column: Int
@@ -21,8 +21,8 @@ public struct CSVTable: Sendable {
         public var line: Int
         public var column: Int
 
-        func fault(_ reason: String, name: String? = nil) -> Fault {
-            Fault(line: line, column: column, field: name, reason: reason)
+        func report(_ reason: String, name: String? = nil) -> FieldError {
+            FieldError(line: line, column: column, field: name, reason: reason)
         }
     }
 
@@ -32,38 +32,38 @@ public struct CSVTable: Sendable {
     private var separator: Character = ","
 
     /// Splits a text into rows and fields. Skips lines that are empty, have only empty fields, or start with `#`. Adds
-    /// every line that has an error, for example too few fields, to `faults`.
-    public init(_ text: String, faults: inout [Fault]) {
+    /// every line that has an error, for example too few fields, to `errors`.
+    public init(_ text: String, errors: inout [FieldError]) {
         header = []
         rows = []
         var text = text
         if text.unicodeScalars.first == "\u{FEFF}" { text.unicodeScalars.removeFirst() }
         // Swift treats CRLF as one Character.
         let lines = text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" }
-        for (index, line) in lines.enumerated() { add(String(line), number: index + 1, &faults) }
+        for (index, line) in lines.enumerated() { add(String(line), number: index + 1, &errors) }
     }
 
-    private mutating func add(_ line: String, number: Int, _ faults: inout [Fault]) {
+    private mutating func add(_ line: String, number: Int, _ errors: inout [FieldError]) {
         guard !line.hasPrefix("#") else { return }
         // No column's name contains a separator.
         if header.isEmpty { separator = line.contains(";") && !line.contains(",") ? ";" : "," }
         guard !line.allSatisfy({ $0 == separator }) else { return }
-        do throws(Fault) {
+        do throws(FieldError) {
             let fields = try split(line, number: number)
             if header.isEmpty {
                 header = fields
             } else if fields.count != header.count {
                 throw fields[min(fields.count, header.count) - 1]
-                    .fault("\(fields.count) fields where the header has \(header.count)")
+                    .report("\(fields.count) fields where the header has \(header.count)")
             } else {
                 rows.append(fields)
             }
         } catch {
-            faults.append(error)
+            errors.append(error)
         }
     }
 
-    private func split(_ line: String, number: Int) throws(Fault) -> [Field] {
+    private func split(_ line: String, number: Int) throws(FieldError) -> [Field] {
         var fields: [Field] = []
         let characters = Array(line)
         var position = 0
@@ -74,7 +74,7 @@ public struct CSVTable: Sendable {
                 position += 1
                 while true {
                     guard position < characters.count else {
-                        throw Fault(line: number, column: start + 1, reason: "this quote is never closed")
+                        throw FieldError(line: number, column: start + 1, reason: "this quote is never closed")
                     }
                     if characters[position] == "\"" {
                         guard position + 1 < characters.count, characters[position + 1] == "\"" else { break }
@@ -85,7 +85,7 @@ public struct CSVTable: Sendable {
                 }
                 position += 1
                 guard position == characters.count || characters[position] == separator else {
-                    throw Fault(
+                    throw FieldError(
                         line: number, column: position + 1, reason: "'\(separator)' is missing behind the quote")
                 }
             } else {

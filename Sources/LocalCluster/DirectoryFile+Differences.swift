@@ -63,8 +63,8 @@ extension DirectoryFile {
             case .merchant(let one): csv([one])
             case .calendar, .defaulted: ""
             }
-        var faults: [CSVTable.Fault] = []
-        let table = CSVTable(text, faults: &faults)
+        var errors: [CSVTable.FieldError] = []
+        let table = CSVTable(text, errors: &errors)
         return zip(table.header, table.rows.joined()).map { ($0.text, $1.text) }
     }
 }

@@ -2,11 +2,11 @@ import ClearingModel
 import Wire
 
 /// Turns one row of a CSV file into a participant, a permission or a merchant. Checks every field, so that the user
-/// sees all faults of the row at once.
+/// sees all errors of the row at once.
 struct RowReader {
     let names: [String]
     let fields: [CSVTable.Field]
-    private(set) var faults: [CSVTable.Fault] = []
+    private(set) var errors: [CSVTable.FieldError] = []
     /// The columns in which the row has a value.
     var named: Set<String> { Set(names.filter { field($0) != nil }) }
     /// Names the participant, permission or merchant of the row, also if other fields are wrong.
@@ -21,13 +21,13 @@ struct RowReader {
         names.firstIndex(of: name).map { fields[$0] }.flatMap { $0.text.isEmpty ? nil : $0 }
     }
 
-    private mutating func fault(_ name: String, _ reason: String) {
-        faults.append(fields[names.firstIndex(of: name) ?? 0].fault(reason, name: name))
+    private mutating func report(_ name: String, _ reason: String) {
+        errors.append(fields[names.firstIndex(of: name) ?? 0].report(reason, name: name))
     }
 
     private mutating func required(_ name: String) -> String? {
         guard let field = field(name) else {
-            fault(name, "the field is empty")
+            report(name, "the field is empty")
             return nil
         }
         return field.text
@@ -36,11 +36,11 @@ struct RowReader {
     private mutating func number(_ name: String, atLeast: UInt64, atMost: UInt64) -> UInt64? {
         guard let text = required(name) else { return nil }
         guard let value = UInt64(text) else {
-            fault(name, "'\(text)' is no whole number" + (text.contains(".") ? "; money is in minor units" : ""))
+            report(name, "'\(text)' is no whole number" + (text.contains(".") ? "; money is in minor units" : ""))
             return nil
         }
         guard (atLeast...atMost).contains(value) else {
-            fault(name, "\(value) is not within \(atLeast) to \(atMost)")
+            report(name, "\(value) is not within \(atLeast) to \(atMost)")
             return nil
         }
         return value
@@ -58,11 +58,11 @@ struct RowReader {
         guard let text = required(column) else { return nil }
         if let value = E.allCases.first(where: { "\($0)" == text }) { return value }
         let known = E.allCases.map { "\($0)" }.joined(separator: ", ")
-        fault(column, "'\(text)' is none of \(known)")
+        report(column, "'\(text)' is none of \(known)")
         return nil
     }
 
-    /// `nil` if there are faults.
+    /// `nil` if there are errors.
     mutating func participant() -> Participant? {
         let id = participantID("id")
         key = id.map { "participant \($0)" }
@@ -70,14 +70,14 @@ struct RowReader {
         let status: ParticipantStatus? = field("status") == nil ? .active : name("status")
         let currency = number("currency", atLeast: 1, atMost: 999)
         if let currency, CurrencyCode(number: UInt16(currency)) == nil {
-            fault("currency", DirectoryError.invalidCurrency.message)
+            report("currency", DirectoryError.invalidCurrency.message)
         }
         let limit = number("limit", atLeast: 0, atMost: Limits.maximumNetDebitCap)
         let responseTimeout = responseTimeout()
         if let id, let kind, (id.sponsor != nil) != (kind == .indirect) {
-            fault("id", DirectoryError.invalidID.message)
+            report("id", DirectoryError.invalidID.message)
         }
-        guard faults.isEmpty, let id, let kind, let status, let currency, let limit else { return nil }
+        guard errors.isEmpty, let id, let kind, let status, let currency, let limit else { return nil }
         return Participant(
             id: id, kind: kind, status: status, currency: UInt16(currency), netDebitCap: limit, responseTimeout: responseTimeout)
     }
@@ -87,11 +87,11 @@ struct RowReader {
         guard field("answerMs") != nil,
             let milliseconds = number("answerMs", atLeast: 0, atMost: UInt64(Limits.longestTimeout) * 100)
         else { return Participant.defaultResponseTimeout }
-        if milliseconds % 100 != 0 { fault("answerMs", "\(milliseconds) is no multiple of 100") }
+        if milliseconds % 100 != 0 { report("answerMs", "\(milliseconds) is no multiple of 100") }
         return UInt16(milliseconds / 100)
     }
 
-    /// `nil` if there are faults.
+    /// `nil` if there are errors.
     mutating func permission() -> Permission? {
         let instructing = participantID("instructing")
         let debtors = debtors()
@@ -104,7 +104,7 @@ struct RowReader {
             field("reservedCap") == nil
             ? nil : number("reservedCap", atLeast: 0, atMost: Limits.maximumNetDebitCap)
         let status: PermissionStatus? = field("status") == nil ? .active : name("status")
-        guard faults.isEmpty, let instructing, let debtors, let maximumAmount, let floorLimit, let dailyCap, let status
+        guard errors.isEmpty, let instructing, let debtors, let maximumAmount, let floorLimit, let dailyCap, let status
         else { return nil }
         return Permission(
             instructing: instructing, debtors: debtors, kinds: kinds, maximumAmount: maximumAmount,
@@ -119,7 +119,7 @@ struct RowReader {
         {
             return .every(kind)
         }
-        fault("debtors", "'\(text)' is neither a participant nor 'every KIND' (as in 'every bank')")
+        report("debtors", "'\(text)' is neither a participant nor 'every KIND' (as in 'every bank')")
         return nil
     }
 
@@ -135,13 +135,13 @@ struct RowReader {
                 kinds.insert(InstructionKinds(kind))
             } else {
                 let known = Self.permittedKinds.map { "\($0)" }.joined(separator: ", ")
-                fault("kinds", "'\(word)' is none of payments, \(known)")
+                report("kinds", "'\(word)' is none of payments, \(known)")
             }
         }
         return kinds
     }
 
-    /// `nil` if there are faults.
+    /// `nil` if there are errors.
     mutating func merchant() -> Merchant? {
         let id = number("merchant", atLeast: 1, atMost: .max)
         key = id.map { "merchant \($0)" }
@@ -151,7 +151,7 @@ struct RowReader {
         let shop = text("name", atMost: Limits.merchantName)
         let city = text("city", atMost: Limits.merchantCity)
         let status: MerchantStatus? = field("status") == nil ? .active : name("status")
-        guard faults.isEmpty, let id, let acquirer, let account, let category, let shop, let city, let status else {
+        guard errors.isEmpty, let id, let acquirer, let account, let category, let shop, let city, let status else {
             return nil
         }
         return Merchant(
@@ -163,7 +163,7 @@ struct RowReader {
     private mutating func text(_ name: String, atMost bytes: Int) -> String? {
         guard let text = required(name) else { return nil }
         if Merchant.isReadable(text, atMost: bytes) { return text }
-        fault(name, "'\(text)' has control characters, or more than \(bytes) bytes in UTF-8")
+        report(name, "'\(text)' has control characters, or more than \(bytes) bytes in UTF-8")
         return nil
     }
 

@@ -59,18 +59,18 @@ public struct DirectoryFile: Sendable {
     }
 
     /// All errors in a file. If there is one, nothing from the file is imported.
-    public struct Faults: Error, Sendable, CustomStringConvertible {
+    public struct ImportError: Error, Sendable, CustomStringConvertible {
         public var file: String
-        public var faults: [CSVTable.Fault]
+        public var errors: [CSVTable.FieldError]
 
-        public init(file: String, faults: [CSVTable.Fault]) {
+        public init(file: String, errors: [CSVTable.FieldError]) {
             self.file = file
-            self.faults = faults
+            self.errors = errors
         }
 
         public var description: String {
-            let shown = faults.prefix(20).map { "\(file): \($0)" }
-            let rest = faults.count > shown.count ? ["… and \(faults.count - shown.count) more"] : []
+            let shown = errors.prefix(20).map { "\(file): \($0)" }
+            let rest = errors.count > shown.count ? ["… and \(errors.count - shown.count) more"] : []
             return (shown + rest + ["nothing was imported: mend these lines and import the file again"])
                 .joined(separator: "\n")
         }
@@ -83,24 +83,24 @@ public struct DirectoryFile: Sendable {
     }
 
     /// Reads a text. Error messages use `file` as its name.
-    public init(text: String, file: String) throws(Faults) {
+    public init(text: String, file: String) throws(ImportError) {
         changes = []
         lines = []
-        var faults: [CSVTable.Fault] = []
-        let table = CSVTable(text, faults: &faults)
+        var errors: [CSVTable.FieldError] = []
+        let table = CSVTable(text, errors: &errors)
         let names = table.header.map(\.text)
         let content = Content(columns: names)
-        guard Self.hasEveryColumn(table.header, content, &faults),
-            faults.isEmpty || !table.rows.isEmpty
-        else { throw Faults(file: file, faults: faults) }
+        guard Self.hasEveryColumn(table.header, content, &errors),
+            errors.isEmpty || !table.rows.isEmpty
+        else { throw ImportError(file: file, errors: errors) }
         var seen: [String: Int] = [:]
         for row in table.rows {
             var reader = RowReader(names: names, fields: row)
             let change = content.change(&reader)
-            faults += reader.faults
+            errors += reader.errors
             if let key = reader.key {
                 if let earlier = seen[key] {
-                    faults.append(row[0].fault("\(key) stands in line \(earlier) already", name: names[0]))
+                    errors.append(row[0].report("\(key) stands in line \(earlier) already", name: names[0]))
                 } else {
                     seen[key] = row[0].line
                 }
@@ -111,30 +111,30 @@ public struct DirectoryFile: Sendable {
                 lines.append(row[0].line)
             }
         }
-        if table.rows.isEmpty && faults.isEmpty {
-            faults.append(CSVTable.Fault(line: table.header[0].line, column: 1, reason: "no line follows the header"))
+        if table.rows.isEmpty && errors.isEmpty {
+            errors.append(CSVTable.FieldError(line: table.header[0].line, column: 1, reason: "no line follows the header"))
         }
-        guard faults.isEmpty else {
-            throw Faults(file: file, faults: faults.sorted { ($0.line, $0.column) < ($1.line, $1.column) })
+        guard errors.isEmpty else {
+            throw ImportError(file: file, errors: errors.sorted { ($0.line, $0.column) < ($1.line, $1.column) })
         }
     }
 
     /// Checks the names of the columns. Returns whether every column is there that a file must have.
     private static func hasEveryColumn(
-        _ header: [CSVTable.Field], _ content: Content, _ faults: inout [CSVTable.Fault]
+        _ header: [CSVTable.Field], _ content: Content, _ errors: inout [CSVTable.FieldError]
     ) -> Bool {
         let (known, required) = content.columns
         for (index, field) in header.enumerated() {
             if !known.contains(field.text) {
                 let columns = known.joined(separator: ",")
-                faults.append(field.fault("unknown column '\(field.text)'; columns are \(columns)"))
+                errors.append(field.report("unknown column '\(field.text)'; columns are \(columns)"))
             } else if header[..<index].contains(where: { $0.text == field.text }) {
-                faults.append(field.fault("column '\(field.text)' appears twice"))
+                errors.append(field.report("column '\(field.text)' appears twice"))
             }
         }
         let missing = required.filter { name in !header.contains { $0.text == name } }
-        faults += missing.map { name in
-            CSVTable.Fault(
+        errors += missing.map { name in
+            CSVTable.FieldError(
                 line: header.first?.line ?? 1, column: 1,
                 reason: "column '\(name)' is missing; the first line names the columns")
         }
@@ -160,49 +160,49 @@ public struct DirectoryFile: Sendable {
     /// Checks the changes against everything in the directory, so that errors are found before anything is sent.
     ///
     /// - Parameter merchants: needed only if the file contains merchants.
-    public func faults(
+    public func errors(
         existing: [Participant], permissions: [Permission], merchants: Set<MerchantID> = [],
         in topology: ClusterTopology
-    ) -> [CSVTable.Fault] {
+    ) -> [CSVTable.FieldError] {
         var known = Dictionary(existing.map { ($0.id, $0) }) { $1 }
         // A permission for the same participants as another one replaces it.
         var allPermissions = Set(permissions.map { Self.key(.permission($0)) })
         var allMerchants = merchants
-        var faults: [CSVTable.Fault] = []
+        var errors: [CSVTable.FieldError] = []
         for (change, line) in zip(changes, lines) {
-            func fault(_ field: String, _ fault: DirectoryError) {
-                faults.append(CSVTable.Fault(line: line, column: 1, field: field, reason: fault.message))
+            func report(_ field: String, _ report: DirectoryError) {
+                errors.append(CSVTable.FieldError(line: line, column: 1, field: field, reason: report.message))
             }
             switch change {
             case .participant(let new):
                 if let sponsor = new.id.sponsor, known[sponsor]?.currency != new.currency {
-                    fault("id", .unknownSponsor)
+                    report("id", .unknownSponsor)
                 }
                 if let old = known[new.id], old.kind != new.kind || old.currency != new.currency {
-                    fault("id", .immutableField)
+                    report("id", .immutableField)
                 }
                 // The directory applies the changes in the order of the file. So a sponsor must come before the
                 // participants that it sponsors.
                 known[new.id] = new
             case .permission(let permission):
-                if known[permission.instructing] == nil { fault("instructing", .unknownInstructing) }
-                if case .one(let debtor) = permission.debtors, known[debtor] == nil { fault("debtors", .unknownDebtor) }
+                if known[permission.instructing] == nil { report("instructing", .unknownInstructing) }
+                if case .one(let debtor) = permission.debtors, known[debtor] == nil { report("debtors", .unknownDebtor) }
                 allPermissions.insert(Self.key(change))
             case .merchant(let merchant):
-                if known[merchant.acquirer] == nil { fault("acquirer", .unknownAcquirer) }
+                if known[merchant.acquirer] == nil { report("acquirer", .unknownAcquirer) }
                 allMerchants.insert(merchant.id)
             case .calendar, .defaulted: break
             }
         }
         do throws(TooManyParticipants) { try topology.check(participants: known.count) } catch {
-            faults.append(CSVTable.Fault(line: 1, column: 1, reason: error.description))
+            errors.append(CSVTable.FieldError(line: 1, column: 1, reason: error.description))
         }
         if allPermissions.count > Limits.maximumPermissions {
-            faults.append(CSVTable.Fault(line: 1, column: 1, reason: DirectoryError.tooManyPermissions.message))
+            errors.append(CSVTable.FieldError(line: 1, column: 1, reason: DirectoryError.tooManyPermissions.message))
         }
         if allMerchants.count > Limits.maximumMerchants {
-            faults.append(CSVTable.Fault(line: 1, column: 1, reason: DirectoryError.tooManyMerchants.message))
+            errors.append(CSVTable.FieldError(line: 1, column: 1, reason: DirectoryError.tooManyMerchants.message))
         }
-        return faults
+        return errors
     }
 }

@@ -75,10 +75,10 @@ struct ParticipantsImport: ParsableCommand {
         defer { client.close() }
         let existing = try DirectoryContents(client)
         let merchants = try contents.hasMerchants ? client.merchants() : []
-        let faults = contents.faults(
+        let errors = contents.errors(
             existing: existing.participants, permissions: existing.permissions, merchants: Set(merchants.map(\.id)),
             in: try directory.topology())
-        guard faults.isEmpty else { throw DirectoryFile.Faults(file: file, faults: faults) }
+        guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
         let present: [DirectoryChange] =
             existing.participants.map { .participant($0) } + existing.permissions.map { .permission($0) }
             + merchants.map { .merchant($0) }
@@ -110,8 +110,8 @@ struct ParticipantsList: ParsableCommand {
         let (text, inDefault) = try contents(client)
         if csv { return Terminal.out(text) }
         // The table and the JSON have the columns of the CSV. They also show defaults, which no import can change.
-        var faults: [CSVTable.Fault] = []
-        let table = CSVTable(text, faults: &faults)
+        var errors: [CSVTable.FieldError] = []
+        let table = CSVTable(text, errors: &errors)
         var header = table.header.map(\.text)
         var rows = table.rows.map { $0.map(\.text) }
         if let inDefault {

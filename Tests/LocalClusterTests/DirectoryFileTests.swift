@@ -4,7 +4,7 @@ import Settings
 import Testing
 import Wire
 
-/// CSV of participants and permissions: read, written, and every fault with its line, column and reason.
+/// CSV of participants and permissions: read, written, and every report with its line, column and reason.
 struct DirectoryFileTests {
     private static let good = """
         id,kind,status,currency,limit,answerMs
@@ -14,12 +14,12 @@ struct DirectoryFileTests {
 
         """
 
-    private func faults(_ text: String) -> [String] {
+    private func errors(_ text: String) -> [String] {
         do {
             _ = try DirectoryFile(text: text, file: "p.csv")
             return []
         } catch {
-            return error.faults.map(\.description)
+            return error.errors.map(\.description)
         }
     }
 
@@ -99,23 +99,23 @@ struct DirectoryFileTests {
         ("currency,limit", "limit,limit", "line 1, column 22: column 'limit' appears twice"),
     ])
     func brokenLines(old: String, new: String, expected: String) {
-        let found = faults(Self.good.replacing(old, with: new))
+        let found = errors(Self.good.replacing(old, with: new))
         #expect(found.first?.hasPrefix(expected) == true, "\(found)")
     }
 
     @Test func everyFaultIsReportedAtOnce() {
-        let found = faults(Self.good.replacing("bank", with: "bnk").replacing("indirect", with: "direct"))
+        let found = errors(Self.good.replacing("bank", with: "bnk").replacing("indirect", with: "direct"))
         #expect(found.count == 2)
-        #expect(faults("").first == "line 1, column 1: column 'id' is missing; the first line names the columns")
-        #expect(faults("id,kind,currency,limit\n").first == "line 1, column 1: no line follows the header")
+        #expect(errors("").first == "line 1, column 1: column 'id' is missing; the first line names the columns")
+        #expect(errors("id,kind,currency,limit\n").first == "line 1, column 1: no line follows the header")
     }
 
     @Test func everyFaultOfALineIsReported() {
-        let participant = faults("id,kind,currency,limit\n5,bank,156,1\n5,bnk,0,5.00\n")
+        let participant = errors("id,kind,currency,limit\n5,bank,156,1\n5,bnk,0,5.00\n")
         #expect(participant.count == 4 && participant.allSatisfy { $0.hasPrefix("line 3, ") }, "\(participant)")
-        let time = faults("id,kind,currency,limit,answerMs\n5,bank,156,1,50\n")
+        let time = errors("id,kind,currency,limit,answerMs\n5,bank,156,1,50\n")
         #expect(time == ["line 2, column 14 (answerMs): 50 is no multiple of 100"])
-        let permission = faults("instructing,debtors,kinds,maximumAmount,status\n0,all,cash+card,0,no\n")
+        let permission = errors("instructing,debtors,kinds,maximumAmount,status\n0,all,cash+card,0,no\n")
         #expect(permission.count == 6, "\(permission)")
     }
 
@@ -141,14 +141,14 @@ struct DirectoryFileTests {
     @Test func checkedAgainstTheDirectory() throws {
         let topology = try topology()
         let file = try DirectoryFile(text: Self.good, file: "p.csv")
-        #expect(file.faults(existing: [], permissions: [], in: topology).isEmpty)
+        #expect(file.errors(existing: [], permissions: [], in: topology).isEmpty)
         let old = Participant(id: ParticipantID(7), kind: .bank, currency: 156, netDebitCap: 0)
-        #expect(file.faults(existing: [old], permissions: [], in: topology).map(\.line) == [3])
+        #expect(file.errors(existing: [old], permissions: [], in: topology).map(\.line) == [3])
         let orphan = try DirectoryFile(text: "id,kind,currency,limit\n1048582,indirect,156,1\n", file: "p.csv")
-        #expect(orphan.faults(existing: [old], permissions: [], in: topology).map(\.field) == ["id"])
+        #expect(orphan.errors(existing: [old], permissions: [], in: topology).map(\.field) == ["id"])
         let permission = try DirectoryFile(
             text: "instructing,debtors,kinds,maximumAmount\n7,8,payments,1\n", file: "m.csv")
-        #expect(permission.faults(existing: [old], permissions: [], in: topology).map(\.field) == ["debtors"])
+        #expect(permission.errors(existing: [old], permissions: [], in: topology).map(\.field) == ["debtors"])
     }
 
     @Test("256 shards on a node have room for 25,000 participants")
@@ -157,12 +157,12 @@ struct DirectoryFileTests {
         let existing = (1...UInt32(25_000)).map {
             Participant(id: ParticipantID($0), kind: .bank, currency: 156, netDebitCap: 0)
         }
-        func faults(adding id: Int) throws -> [String] {
+        func errors(adding id: Int) throws -> [String] {
             try DirectoryFile(text: "id,kind,currency,limit\n\(id),bank,156,5\n", file: "p.csv")
-                .faults(existing: existing, permissions: [], in: topology).map(\.reason)
+                .errors(existing: existing, permissions: [], in: topology).map(\.reason)
         }
-        #expect(try faults(adding: 25_000).isEmpty)
-        let reason = try #require(try faults(adding: 25_001).first)
+        #expect(try errors(adding: 25_000).isEmpty)
+        let reason = try #require(try errors(adding: 25_001).first)
         #expect(reason.contains("room for 25000 participants, not for 25001"), "\(reason)")
     }
 
@@ -174,12 +174,12 @@ struct DirectoryFileTests {
             Permission(instructing: ParticipantID($0), debtors: .one(bank.id), maximumAmount: 1)
         }
         let topology = try topology()
-        func faults(_ instructing: Int, _ debtors: String) throws -> [String] {
+        func errors(_ instructing: Int, _ debtors: String) throws -> [String] {
             let text = "instructing,debtors,kinds,maximumAmount\n\(instructing),\(debtors),payments,2\n"
             return try DirectoryFile(text: text, file: "p.csv")
-                .faults(existing: [institution, bank], permissions: full, in: topology).map(\.reason)
+                .errors(existing: [institution, bank], permissions: full, in: topology).map(\.reason)
         }
-        #expect(try faults(7, "8").isEmpty)
-        #expect(try faults(8, "7") == [DirectoryError.tooManyPermissions.message])
+        #expect(try errors(7, "8").isEmpty)
+        #expect(try errors(8, "7") == [DirectoryError.tooManyPermissions.message])
     }
 }

@@ -3,7 +3,7 @@ import LocalCluster
 import Testing
 import Wire
 
-/// CSV of merchants: written, read, and every fault with its line and column.
+/// CSV of merchants: written, read, and every report with its line and column.
 struct MerchantFileTests {
     private static let short = """
         merchant,acquirer,account,category,name,city
@@ -19,12 +19,12 @@ struct MerchantFileTests {
             name: #"Li "Nan", Tea"#, city: "杭州"),
     ]
 
-    private func faults(_ text: String) -> [String] {
+    private func errors(_ text: String) -> [String] {
         do {
             _ = try DirectoryFile(text: text, file: "m.csv")
             return []
         } catch {
-            return error.faults.map(\.description)
+            return error.errors.map(\.description)
         }
     }
 
@@ -44,7 +44,7 @@ struct MerchantFileTests {
         (",city", ",town", "line 1, column 1: column 'city' is missing"),
     ])
     func brokenLines(old: String, new: String, expected: String) {
-        let found = faults(Self.short.replacing(old, with: new))
+        let found = errors(Self.short.replacing(old, with: new))
         #expect(found.contains { $0.hasPrefix(expected) }, "\(found)")
     }
 
@@ -54,7 +54,7 @@ struct MerchantFileTests {
         let file = try DirectoryFile(text: Self.short, file: "m.csv")
         let acquirer = Participant(id: ParticipantID(2), kind: .acquirer, currency: 156, netDebitCap: 0)
         func reasons(_ existing: [Participant], _ merchants: Set<MerchantID> = []) -> [String] {
-            file.faults(existing: existing, permissions: [], merchants: merchants, in: topology).map(\.reason)
+            file.errors(existing: existing, permissions: [], merchants: merchants, in: topology).map(\.reason)
         }
         #expect(reasons([acquirer]).isEmpty)
         #expect(reasons([]) == [DirectoryError.unknownAcquirer.message])
