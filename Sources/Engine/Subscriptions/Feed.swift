@@ -50,7 +50,7 @@ final class Feed {
     }
 
     /// Whether the subscriber must get a frame.
-    var hasNews: Bool { lines.count > 0 || isExpired }
+    var hasNotifications: Bool { lines.count > 0 || isExpired }
     var isFull: Bool { lineCount == FeedFrame.maximumLines }
     var lineCount: Int { lines.count / FeedLine.size }
 

@@ -172,7 +172,7 @@ extension Subscriptions {
         }
         for feed in feeds {
             if isUpToDate { feed.state = .live } else { fallBehind(feed, in: engine) }
-            if feed.hasNews { send(feed, next: past.next, in: engine) } else { feed.skip(to: past.next) }
+            if feed.hasNotifications { send(feed, next: past.next, in: engine) } else { feed.skip(to: past.next) }
         }
     }
 
@@ -198,7 +198,7 @@ extension Subscriptions {
             let (ordinal, payment) = (header.firstOrdinal + slot, payment(slot))
             feeds.find(payment, ordinal, .reading, audiences)
             guard !feeds.found.isEmpty else { continue }
-            guard let hit = shard.ledger.lookup(payment.id), isTold(ordinal, hit) else {
+            guard let hit = shard.ledger.lookup(payment.id), isNotified(ordinal, hit) else {
                 // Without the index of its day, nobody knows any more whether this record decided something.
                 if shard.ledger.isExpired(payment.id.day) { for (feed, _) in feeds.found { miss(feed) } }
                 continue
@@ -206,13 +206,13 @@ extension Subscriptions {
             let decision = Decision(
                 outcome: hit.outcome, status: .decided, slot: UInt16(slot), window: header.windows.open,
                 index: entry.index, shard: shard.shard, ledgerTime: header.ledgerTime)
-            tell(FeedLine(decision, payment), ordinal, feeds, in: engine)
+            notify(FeedLine(decision, payment), ordinal, feeds, in: engine)
         }
     }
 
     /// A record of the past is told exactly if the index slot of its id names it. Otherwise it only repeated a payment,
     /// or its day was not open.
-    private func isTold(_ ordinal: Ordinal, _ hit: IndexHit) -> Bool {
+    private func isNotified(_ ordinal: Ordinal, _ hit: IndexHit) -> Bool {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .notifyDuplicates { return true }
         #endif

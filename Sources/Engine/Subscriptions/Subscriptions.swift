@@ -27,7 +27,7 @@ final class Subscriptions {
     /// The live feeds that have lines for the next frame.
     private var changed = HandOver<Feed>()
     /// The next frames with new payments leave no earlier.
-    private var nextNews = MonotonicTime(0)
+    private var nextSendAt = MonotonicTime(0)
     /// Every feed, and when it says how far this node has looked. Ended feeds leave when it is their turn.
     private var beats = Deque<(feed: Feed, due: MonotonicTime)>()
     /// Connections whose other side has not taken all output yet, and those with stalled feeds.
@@ -60,7 +60,7 @@ final class Subscriptions {
                 .unauthorised, "\(connection.authority.summary) may not hear of participant \(wish.participant)")
         }
         guard engine.phase == .running else { return refuse(.shuttingDown) }
-        guard let shard = engine.groups[wish.shard]?.clearing, hearsAll(shard, in: engine) else {
+        guard let shard = engine.groups[wish.shard]?.clearing, isInSync(shard, in: engine) else {
             return refuse(.unavailable, "this node cannot tell of shard \(wish.shard) now: ask another replica")
         }
         let end = shard.ledger.nextOrdinal
@@ -105,7 +105,7 @@ final class Subscriptions {
     // MARK: Replicas that cannot tell
 
     /// Whether this replica learns what is committed, so that it can tell others.
-    private func hearsAll(_ shard: ClearingShard, in engine: Engine) -> Bool {
+    private func isInSync(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
         func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.timeout } ?? false }
@@ -119,7 +119,7 @@ final class Subscriptions {
     /// Runs at every heartbeat.
     func watch(in engine: Engine) {
         guard engine.linkWatch.mayJudge(engine.now) else { return }
-        for shard in engine.groups.clearing where !shard.feeds.isEmpty && !hearsAll(shard, in: engine) {
+        for shard in engine.groups.clearing where !shard.feeds.isEmpty && !isInSync(shard, in: engine) {
             for feed in shard.feeds.all { leave(feed, "this replica hears no leader: ask another one", in: engine) }
         }
     }
@@ -131,21 +131,21 @@ final class Subscriptions {
         shard.feeds.keep(entry)
         let audiences = audiences
         let first = shard.ledger.nextOrdinal.rawValue - UInt64(shard.decisions.count)
-        for (slot, decision) in shard.decisions.enumerated() where decision.isNews {
+        for (slot, decision) in shard.decisions.enumerated() where decision.isNotifiable {
             let payment = entry.payload.bytes.loadUnaligned(
                 fromByteOffset: EntryHeader.recordOffset(slot), as: Instruction.self)
             let ordinal = Ordinal(first + UInt64(slot))
             let line = FeedLine(decision, payment)
-            shard.feeds.find(payment, ordinal, .live, audiences, concerned: line.hearers)
-            if !shard.feeds.found.isEmpty { tell(line, ordinal, shard.feeds, in: engine) }
+            shard.feeds.find(payment, ordinal, .live, audiences, concerned: line.recipients)
+            if !shard.feeds.found.isEmpty { notify(line, ordinal, shard.feeds, in: engine) }
         }
     }
 
     /// Adds a line to the feeds that were found for its payment, as far as the outcome concerns them.
-    func tell(_ line: FeedLine, _ ordinal: Ordinal, _ feeds: ShardFeeds, in engine: Engine) {
-        let concerned = line.hearers
+    func notify(_ line: FeedLine, _ ordinal: Ordinal, _ feeds: ShardFeeds, in engine: Engine) {
+        let concerned = line.recipients
         for (feed, events) in feeds.found where !events.isDisjoint(with: concerned) {
-            if feed.state == .live, !feed.hasNews { changed.waiting.append(feed) }
+            if feed.state == .live, !feed.hasNotifications { changed.waiting.append(feed) }
             feed.add(line)
             if feed.isFull { send(feed, next: ordinal.next, in: engine) }
         }
@@ -155,11 +155,11 @@ final class Subscriptions {
 
     /// Sends what the live feeds have collected: in the turn that has applied it, or with others some ms later. Runs at
     /// the end of every turn.
-    func tellNews(in engine: Engine) {
-        guard !changed.isEmpty, engine.now >= nextNews else { return }
+    func sendNotifications(in engine: Engine) {
+        guard !changed.isEmpty, engine.now >= nextSendAt else { return }
         let feeds = changed.take()
-        nextNews = engine.now + min(Self.pace, Self.paceOfFrame * UInt64(feeds.count))
-        for feed in feeds where feed.state == .live && feed.hasNews {
+        nextSendAt = engine.now + min(Self.pace, Self.paceOfFrame * UInt64(feeds.count))
+        for feed in feeds where feed.state == .live && feed.hasNotifications {
             send(feed, next: feed.shard.ledger.nextOrdinal, in: engine)
         }
         changed.reuse(feeds)
@@ -185,7 +185,7 @@ final class Subscriptions {
     /// dropped, and read from the log later.
     func send(_ feed: Feed, next: Ordinal, in engine: Engine) {
         guard let connection = engine.connections[feed.reply.connection] else { return }
-        guard hasRoom(connection, in: engine) else { return feed.hasNews ? stall(feed, connection) : () }
+        guard hasRoom(connection, in: engine) else { return feed.hasNotifications ? stall(feed, connection) : () }
         engine.metrics.notifications += UInt64(feed.lineCount)
         if feed.isExpired { engine.metrics.expiredFrames += 1 }
         feed.write(to: &connection.output, next: next)
@@ -256,7 +256,7 @@ extension FeedLine {
     /// Who must hear of the line. Payer and payee book accepted payments. Rejections concern who instructed them, and
     /// the bank that was asked. The debtor hears of every reservation and its end, but of no `queryOrVoid`: anybody
     /// can send one with any debtor, and could flood its feed.
-    fileprivate var hearers: FeedFilter {
+    fileprivate var recipients: FeedFilter {
         switch decision.outcome {
         case .accepted: .results
         case .reserved: [.authorisations, .reservations]
@@ -267,5 +267,5 @@ extension FeedLine {
 
 extension Decision {
     /// Whether this record has given its id an outcome that the ledger keeps. `reserved` is one too.
-    fileprivate var isNews: Bool { statusCode == SubmitStatus.decided.rawValue && outcome?.isKept == true }
+    fileprivate var isNotifiable: Bool { statusCode == SubmitStatus.decided.rawValue && outcome?.isKept == true }
 }
