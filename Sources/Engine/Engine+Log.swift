@@ -34,18 +34,18 @@ extension Engine {
             foundDamage(shard, from: from, through: through, file: file, offset: offset)
         case .holesFilled(let shard): holesFilled(shard)
         case .logStartMoved(let shard, let index, _): groups[shard]?.raft.compact(through: index)
-        case .expired(let segment): tell(.segmentExpired, ["segment": "\(segment)"])
+        case .expired(let segment): emit(.segmentExpired, ["segment": "\(segment)"])
         case .freeSpace(let bytes): freeBytes = bytes
         case .diskFull(let bytes):
             freeBytes = bytes
             isDiskFull = true
-            tell(.diskFull, ["freeBytes": "\(bytes)"])
+            emit(.diskFull, ["freeBytes": "\(bytes)"])
             sendNotices()
             housekeeping.handOverAll(in: self)
         case .diskRecovered(let bytes):
             freeBytes = bytes
             isDiskFull = false
-            tell(.diskHasRoom, ["freeBytes": "\(bytes)"])
+            emit(.diskHasRoom, ["freeBytes": "\(bytes)"])
             sendNotices()
         case .failed(let error):
             fail(
@@ -70,7 +70,7 @@ extension Engine {
             group.readFailedAt = now
             guard group.stuckSince == nil else { return }
             group.stuckSince = now
-            tell(.committedEntryUnreadable, of: group.shard, ["reason": "\(failure)"])
+            emit(.committedEntryUnreadable, of: group.shard, ["reason": "\(failure)"])
         case .follower(let group, let follower):
             raft(of: group) { $0.entriesLoaded(for: follower, entries, now: now, &$1) }
         case .repair(let request, let node): answer(request, entries, to: node)

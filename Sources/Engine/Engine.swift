@@ -202,7 +202,7 @@ public final class Engine {
         writeCheckpoints()
         flushPeers()
         // Payments wait for other nodes, so subscribers come after them.
-        subscriptions.tellNews(in: self)
+        subscriptions.sendNotifications(in: self)
         log.flush(&effects.disk)
     }
 
@@ -216,8 +216,8 @@ public final class Engine {
         }
         wallReadAt = self.now
         guard leaptBefore != (clock.leapMicros != 0) else { return }
-        if leaptBefore { return tell(.clockBack) }
-        tell(
+        if leaptBefore { return emit(.clockBack) }
+        emit(
             .clockLeapt,
             [
                 "seconds": "\(clock.leapMicros / 1_000_000)",

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Something that happened on a node and that its operator may want to know. `Engine.tell` reports events.
+/// Something that happened on a node and that its operator may want to know. `Engine.emit` reports events.
 public struct EngineEvent: Sendable {
     public enum Severity: Sendable { case debug, info, notice, warning, error }
 
@@ -143,7 +143,7 @@ extension Engine {
     /// Reports an event to the node's log, the metrics and the simulator's count of rare events.
     ///
     /// - Parameter severity: replaces the usual severity of this kind.
-    func tell(
+    func emit(
         _ kind: EngineEvent.Kind, of shard: ShardID? = nil, _ details: KeyValuePairs<String, String> = [:],
         severity: EngineEvent.Severity? = nil
     ) {

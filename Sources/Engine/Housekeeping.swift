@@ -5,9 +5,9 @@ import Raft
 final class Housekeeping {
     private let startedAt: MonotonicTime
     private var lastRun = MonotonicTime(0)
-    private var hasToldWhoIsAwaited = false
-    /// The last report of `tellWhoIsAway`, as long as a shard has no leader.
-    private var toldAway: (shards: [ShardID], nodes: [NodeID], at: MonotonicTime)?
+    private var hasReportedBootstrapWait = false
+    /// The last report of `reportLeaderless`, as long as a shard has no leader.
+    private var reportedLeaderless: (shards: [ShardID], nodes: [NodeID], at: MonotonicTime)?
 
     init(now: MonotonicTime) { startedAt = now }
 
@@ -42,10 +42,10 @@ final class Housekeeping {
         engine.expireSegments()
         engine.drainLogEvents()
         returnPreferredLeaders(in: engine)
-        tellWhoIsAwaited(in: engine)
+        reportBootstrapWait(in: engine)
         watchLeaders(in: engine)
         engine.windowWatch.run(in: engine)
-        tellWhoIsAway(in: engine)
+        reportLeaderless(in: engine)
         engine.watchConnections()
     }
 
@@ -68,12 +68,12 @@ final class Housekeeping {
 
     /// Reports once why groups on new disks do not start. Either no leader has accepted this replica, or other nodes
     /// are still missing: such a group starts only when all its replicas have started (RaftReplica+NewDisk.swift).
-    private func tellWhoIsAwaited(in engine: Engine) {
-        guard !hasToldWhoIsAwaited, engine.now - startedAt >= .seconds(5) else { return }
+    private func reportBootstrapWait(in engine: Engine) {
+        guard !hasReportedBootstrapWait, engine.now - startedAt >= .seconds(5) else { return }
         let strange = engine.groups.all.filter { !$0.raft.membership.contains(engine.me) && $0.raft.lastIndex == .zero }
         if !strange.isEmpty {
-            hasToldWhoIsAwaited = true
-            engine.tell(
+            hasReportedBootstrapWait = true
+            engine.emit(
                 .notTakenIn,
                 [
                     "shards": strange.map(\.shard.description).joined(separator: " "),
@@ -82,9 +82,9 @@ final class Housekeeping {
         }
         let waiting = engine.groups.all.filter { !$0.raft.awaitedForBeginning.isEmpty }
         guard !waiting.isEmpty else { return }
-        hasToldWhoIsAwaited = true
+        hasReportedBootstrapWait = true
         let awaited = waiting.flatMap { $0.raft.awaitedForBeginning.map(\.node) }
-        engine.tell(
+        engine.emit(
             .newShardsWait,
             [
                 "shards": waiting.map(\.shard.description).joined(separator: " "),
@@ -102,7 +102,7 @@ final class Housekeeping {
 
     /// Reports shards that have had no leader for 5 s, and the nodes that this node cannot reach. Reports again when
     /// these shards or nodes change, and every minute.
-    private func tellWhoIsAway(in engine: Engine) {
+    private func reportLeaderless(in engine: Engine) {
         // Shards lose their leaders at slightly different times, and one report names them all. Replicas that have
         // halted or are no members hear no leader either, and have their own events.
         let groups = engine.groups.all.filter { group in
@@ -110,20 +110,20 @@ final class Housekeeping {
             return group.raft.halted == nil && group.raft.membership.contains(engine.me)
         }
         guard let first = groups.compactMap(\.leaderlessSince).min() else {
-            if toldAway != nil { engine.tell(.leadersAreBack) }
-            toldAway = nil
+            if reportedLeaderless != nil { engine.emit(.leadersAreBack) }
+            reportedLeaderless = nil
             return
         }
-        guard toldAway != nil || engine.now - first >= .seconds(5) else { return }
+        guard reportedLeaderless != nil || engine.now - first >= .seconds(5) else { return }
         let members = Set(groups.flatMap(\.memberNodes))
         let away = engine.peers.filter { !$0.isConnected && members.contains($0.node) }
         let (shards, nodes) = (groups.map(\.shard), away.map(\.node))
-        if let toldAway, toldAway.shards == shards, toldAway.nodes == nodes, engine.now - toldAway.at < .seconds(60) {
+        if let reportedLeaderless, reportedLeaderless.shards == shards, reportedLeaderless.nodes == nodes, engine.now - reportedLeaderless.at < .seconds(60) {
             return
         }
-        toldAway = (shards, nodes, engine.now)
+        reportedLeaderless = (shards, nodes, engine.now)
         let reasons = away.map { "node \($0.node): \($0.absence ?? "not connected")" }
-        engine.tell(
+        engine.emit(
             .noLeader,
             [
                 "shards": shards.map(\.description).joined(separator: " "),
@@ -143,7 +143,7 @@ final class Housekeeping {
             if peer.notice?.isUntried == true, engine.clientReach.isInUse { continue }
             group.lastPreferredTry = engine.now
             group.preferredBackOff = min(group.preferredBackOff * 2, .seconds(60))
-            engine.tell(.returnsToPreferredLeader, of: group.shard, ["node": "\(target.node)"])
+            engine.emit(.returnsToPreferredLeader, of: group.shard, ["node": "\(target.node)"])
             engine.raft(of: group) { $0.transferLeadership(to: target, now: engine.now, &$1) }
             return
         }

@@ -15,20 +15,20 @@ final class WindowWatch {
     private var waiting: [ShardID: (window: WindowID, since: MonotonicTime)] = [:]
     /// For each shard and destination: the last confirmed batch, and since when a later one has waited.
     private var unconfirmed: [ShardID: [(destination: ShardID, after: BatchNumber, since: MonotonicTime)]] = [:]
-    private var hasToldDate = false
+    private var hasReportedDate = false
     /// The shards whose credits are missing, as last reported.
     private var told: (missing: [ShardID], at: MonotonicTime)?
     /// Whether it was reported that too many windows wait for their settlement.
-    private var hasToldBacklog = false
+    private var hasReportedBacklog = false
 
     /// Runs once a second.
     func run(in engine: Engine) {
         let led = engine.groups.clearing.filter(\.isReady)
-        tellStopped(led, in: engine)
-        tellMissing(led, in: engine)
-        tellBacklog(in: engine)
+        reportStopped(led, in: engine)
+        reportMissing(led, in: engine)
+        reportBacklog(in: engine)
         watchConfirmations(led, now: engine.now)
-        tellDate(in: engine)
+        reportDate(in: engine)
     }
 
     /// Whether a shard's next window has waited too long for credits.
@@ -59,35 +59,35 @@ final class WindowWatch {
     }
 
     /// Reports once that groups wait for an operator to confirm the date.
-    private func tellDate(in engine: Engine) {
+    private func reportDate(in engine: Engine) {
         let group = engine.groups.all.first { $0.isReady && $0.awaitsDate(in: engine) }
-        defer { hasToldDate = group != nil }
-        guard let group, !hasToldDate else { return }
+        defer { hasReportedDate = group != nil }
+        guard let group, !hasReportedDate else { return }
         let blocker = engine.clockAheadOfLog(of: group)
-        engine.tell(.clockAheadOfLog, ["why": blocker.why, "do": blocker.advice])
+        engine.emit(.clockAheadOfLog, ["why": blocker.why, "do": blocker.advice])
     }
 
     /// The leader of the directory reports a backlog once. It does so again only after half of it was settled.
-    private func tellBacklog(in engine: Engine) {
-        guard let directory = engine.directory, directory.group.isReady else { return hasToldBacklog = false }
+    private func reportBacklog(in engine: Engine) {
+        guard let directory = engine.directory, directory.group.isReady else { return hasReportedBacklog = false }
         let windows = directory.ledger.windows
         let unsettled = Int(windows.open.rawValue - windows.settled.rawValue)
-        if unsettled <= Limits.unsettledWindows / 2 { hasToldBacklog = false }
-        guard unsettled == Limits.unsettledWindows, !hasToldBacklog else { return }
-        hasToldBacklog = true
-        engine.tell(
+        if unsettled <= Limits.unsettledWindows / 2 { hasReportedBacklog = false }
+        guard unsettled == Limits.unsettledWindows, !hasReportedBacklog else { return }
+        hasReportedBacklog = true
+        engine.emit(
             .settlementBacklog,
             ["open": "\(windows.open)", "settled": "\(windows.settled)", "do": "suanpan settle"])
     }
 
-    private func tellStopped(_ led: [ClearingShard], in engine: Engine) {
+    private func reportStopped(_ led: [ClearingShard], in engine: Engine) {
         let before = stopped
         stopped = []
         for shard in led {
             for credits in shard.stoppedCredits {
                 stopped.append(credits)
                 guard !before.contains(credits) else { continue }
-                engine.tell(
+                engine.emit(
                     .creditsHalted, of: shard.shard,
                     ["missing": credits.text, "do": "suanpan cluster recover --credits"])
             }
@@ -95,7 +95,7 @@ final class WindowWatch {
     }
 
     /// Reports again when other shards are missing, and every minute.
-    private func tellMissing(_ led: [ClearingShard], in engine: Engine) {
+    private func reportMissing(_ led: [ClearingShard], in engine: Engine) {
         let before = waiting
         waiting = [:]
         var late: [ClearingShard] = []
@@ -111,7 +111,7 @@ final class WindowWatch {
         guard let window = late.map(\.ledger.closedThrough.next).min(), !missing.isEmpty else { return told = nil }
         if let told, told.missing == missing, engine.now - told.at < .seconds(60) { return }
         told = (missing, engine.now)
-        engine.tell(
+        engine.emit(
             .windowWaits,
             [
                 "window": "\(window)", "shards": late.map(\.shard.description).joined(separator: " "),

@@ -106,7 +106,7 @@ final class ClearingShard {
         for source in 1..<incoming.count {
             incoming[source].inherited = ledger.incomingCursor(from: ShardID(UInt16(source))).number
         }
-        engine.tell(.shardReady, of: shard, ["term": "\(group.raft.term)"])
+        engine.emit(.shardReady, of: shard, ["term": "\(group.raft.term)"])
     }
 
     /// Refuses every request that this leader holds. Entries that are already proposed may still be committed by the
@@ -181,7 +181,7 @@ final class ClearingShard {
         mayOweCredits = true
         guard group.isLeader else { return }
         afterApply(entry, in: engine)
-        for correction in ledger.corrections { tell(correction, in: engine) }
+        for correction in ledger.corrections { emit(correction, in: engine) }
         while let (index, term, sealed) = proposed.first, index <= entry.index {
             proposed.removeFirst()
             guard index == entry.index, term == entry.term, sealed.records == decisions.count else {
@@ -198,8 +198,8 @@ final class ClearingShard {
         }
     }
 
-    private func tell(_ correction: CreditCorrection, in engine: Engine) {
-        engine.tell(
+    private func emit(_ correction: CreditCorrection, in engine: Engine) {
+        engine.emit(
             .creditsCorrected, of: shard,
             [
                 "source": "\(correction.source)", "participants": "\(correction.participants)",

@@ -103,7 +103,7 @@ final class DirectoryShard {
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, replies: &replies)
         if ledger.cutOffAt != cutOffAt { cutOffAppliedAt = engine.now }
         if ledger.refusedSecrets > refusedSecrets {
-            engine.tell(.secretRefused, of: group.shard, ["index": "\(entry.index)", "do": "suanpan audit"])
+            engine.emit(.secretRefused, of: group.shard, ["index": "\(entry.index)", "do": "suanpan audit"])
         }
         while let command = waiting.first, command.index <= entry.index {
             waiting.removeFirst()
@@ -129,7 +129,7 @@ extension Engine {
                 message: "only an operator changes the directory; this is \(connection.authority.summary)")
         }
         guard logCommand(for: reply, { $0.add(request) }) else { return }
-        tell(.directoryChange, ["operator": connection.authority.summary, "changes": "\(request.changes.count)"])
+        emit(.directoryChange, ["operator": connection.authority.summary, "changes": "\(request.changes.count)"])
     }
 
     /// Logs a command for the directory. The reply follows when the command is applied.

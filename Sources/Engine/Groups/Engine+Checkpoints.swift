@@ -27,7 +27,7 @@ extension Engine {
         group.stateHashes.append(state)
         if group.stateHashes.count > 4 { group.stateHashes.removeFirst() }
         compareStates(of: group.shard, at: group.applied)
-        tell(
+        emit(
             .checkpoint, of: group.shard,
             ["index": "\(group.applied)", "hash": String(state.hash, radix: 16), "standsAlone": "\(standsAlone)"])
     }
@@ -74,7 +74,7 @@ extension Engine {
         // The lost file contained the newest changes of the index. So the next checkpoint must contain the whole index.
         group.nextStandsAlone = true
         snapshotReceiver.checkpointFailed(group, index, in: self)
-        tell(.checkpointNotWritten, of: shard, ["index": "\(index)", "error": "\(error)"])
+        emit(.checkpointNotWritten, of: shard, ["index": "\(index)", "error": "\(error)"])
     }
 
     /// A checkpoint is damaged and no longer used, so the next checkpoint cannot continue its chain.
@@ -83,7 +83,7 @@ extension Engine {
     /// checkpoint with a broken chain. During the start there is no group yet, and nothing needs to change: the group
     /// will continue the chain of the checkpoint that was loaded.
     func checkpointDamaged(_ shard: ShardID, _ index: LogIndex) {
-        tell(.checkpointDamaged, of: shard, ["index": "\(index)"])
+        emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
         guard let group = groups[shard] else { return }
         group.nextStandsAlone = true
         // The waiting checkpoint contains only the index changes since the damaged one. It would now be written as the
@@ -159,7 +159,7 @@ extension Engine {
         log.setFence(fence, shard: group.shard)
         // In a new group, every replica is in doubt for a moment. This is normal, so the event is not important.
         let severity = group.raft.lastIndex == .zero ? EngineEvent.Severity.debug : .notice
-        tell(.fence, of: group.shard, ["fence": "\(fence)"], severity: severity)
+        emit(.fence, of: group.shard, ["fence": "\(fence)"], severity: severity)
     }
 
     /// Writes one closing mark when nothing was added to the log for half a second. The mark proves that everything

@@ -21,7 +21,7 @@ extension Engine {
                 reply, shard: .directory, .unauthorised,
                 message: "only an operator gives orders; this is \(connection.authority.summary)")
         }
-        tell(.operation, ["operator": connection.authority.summary, "what": "\(request.operation)"])
+        emit(.operation, ["operator": connection.authority.summary, "what": "\(request.operation)"])
         let shard = request.operation.shard
         guard Int(shard.rawValue) < groups.shardCount else {
             let message = "there is no shard \(shard): shards are 1 to \(groups.shardCount - 1), the directory is 0"
@@ -104,7 +104,7 @@ extension Engine {
         }
         let refusal = raft(of: group) { $0.recoverAlone(learners: learners, &$1) }
         if let refusal { return OperateReply(.notNow, message: refusal.rawValue) }
-        tell(.goesOnAlone, of: group.shard, ["entries": "\(group.raft.lastIndex)"])
+        emit(.goesOnAlone, of: group.shard, ["entries": "\(group.raft.lastIndex)"])
         return OperateReply(.started)
     }
 
@@ -115,7 +115,7 @@ extension Engine {
         if group.raft.membership.isVoter(new) {
             guard group.raft.committedMembership.isVoter(new) else { return }
             group.replacement = nil
-            return tell(.replicaReplaced, of: group.shard, ["replica": "\(new)"])
+            return emit(.replicaReplaced, of: group.shard, ["replica": "\(new)"])
         }
         let present = group.raft.membership.replica(on: new.node)
         let change: MembershipChange =
@@ -125,7 +125,7 @@ extension Engine {
                 present == new ? .promote(new) : .addLearner(new)
             }
         if case .refused(let refusal) = raft(of: group, { $0.propose(membership: change, &$1) }) {
-            tell(.membershipChangeWaits, of: group.shard, ["why": "\(refusal)"])
+            emit(.membershipChangeWaits, of: group.shard, ["why": "\(refusal)"])
         }
     }
 }

@@ -34,14 +34,14 @@ extension Engine {
         case .becameLeader(let term):
             group.leaderSince = now
             leaders.learn(me.node, leads: group.shard, in: term)
-            tell(.leader, of: group.shard, ["term": "\(term)"])
+            emit(.leader, of: group.shard, ["term": "\(term)"])
             sendNotices()
         case .becameFollower(let term, let leader):
             if group.leaderSince != nil {
                 group.leaderSince = nil
                 group.lostLeadership(in: self)
                 queries.failAll(group, in: self)
-                tell(.leadershipLost, of: group.shard, ["term": "\(term)"])
+                emit(.leadershipLost, of: group.shard, ["term": "\(term)"])
             }
             guard let leader else { return }
             leaders.learn(leader.node, leads: group.shard, in: term)
@@ -52,15 +52,15 @@ extension Engine {
             readLog(group.shard, from: from, maxBytes: maxBytes, for: .follower(group, follower))
         case .needsSnapshot(let follower): snapshotSender.begin(of: group, to: follower, in: self)
         case .quarantined(let replica):
-            tell(
+            emit(
                 .replicaQuarantined, of: group.shard,
                 ["replica": "\(replica)", "do": Self.newDisk(for: replica.node)])
         case .cameBackEmpty(let replica):
-            tell(
+            emit(
                 .replicaCameBackEmpty, of: group.shard,
                 ["replica": "\(replica)", "do": "where no majority is left that has the data: suanpan cluster recover"])
-        case .halted(let reason): tell(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
-        case .membershipCommitted(let membership): tell(.membership, of: group.shard, ["members": "\(membership)"])
+        case .halted(let reason): emit(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
+        case .membershipCommitted(let membership): emit(.membership, of: group.shard, ["members": "\(membership)"])
         }
     }
 

@@ -30,7 +30,7 @@ extension Engine {
         if checkpoint?.info.index ?? .zero < state.snapshotIndex {
             // See Engine+LostState.swift.
             state.fence.insert(.noState)
-            tell(.stateLost, of: shard, ["log starts after": "\(state.snapshotIndex)"])
+            emit(.stateLost, of: shard, ["log starts after": "\(state.snapshotIndex)"])
             checkpoint = nil
         }
         let applied = checkpoint?.info.index ?? .zero
@@ -69,7 +69,7 @@ extension Engine {
             fail(configuration: true, "shard \(shard): the checkpoint at \(applied) cannot be restored: \(error)")
         }
         if !recovered.holes.isEmpty {
-            tell(.replicaFenced, of: shard, ["holes": recovered.holes.map(\.description).joined(separator: " ")])
+            emit(.replicaFenced, of: shard, ["holes": recovered.holes.map(\.description).joined(separator: " ")])
         }
     }
 
@@ -112,7 +112,7 @@ extension Engine {
     /// checkpoint's membership is at least as new, and it was committed.
     private func findMembership(_ info: CheckpointInfo, _ state: inout RecoveredState, _ shard: ShardID) {
         guard state.membership == .empty, state.snapshotIndex > .zero else { return }
-        tell(.membershipFromCheckpoint, of: shard, ["index": "\(info.index)"])
+        emit(.membershipFromCheckpoint, of: shard, ["index": "\(info.index)"])
         state.membership = info.membership
         state.configurationEntries.removeAll { $0.0 <= info.index }
         log.appendLogStart(
@@ -123,6 +123,6 @@ extension Engine {
         guard phase == .starting, groups.all.count == configuration.shards.count else { return }
         recovering = []
         phase = .running
-        tell(.recovered, ["replica": "\(me)", "groups": "\(groups.all.count)"])
+        emit(.recovered, ["replica": "\(me)", "groups": "\(groups.all.count)"])
     }
 }

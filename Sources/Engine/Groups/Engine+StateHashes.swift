@@ -31,12 +31,12 @@ extension Engine {
         let isOutvoted = differing.contains { one in differing.filter { $0.hash == one.hash }.count >= majority }
         if agreeing >= majority {
             group.dispute = nil
-            tell(.peerHoldsAnotherState, of: shard, ["index": "\(index)", "node": "\(other.node)"])
+            emit(.peerHoldsAnotherState, of: shard, ["index": "\(index)", "node": "\(other.node)"])
         } else if isOutvoted {
             stopForState(mine, other)
         } else if group.dispute == nil {
             group.dispute = (mine, other, now)
-            tell(.statesDiffer, of: shard, ["index": "\(index)", "node": "\(other.node)"])
+            emit(.statesDiffer, of: shard, ["index": "\(index)", "node": "\(other.node)"])
         }
     }
 

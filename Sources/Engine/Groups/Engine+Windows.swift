@@ -41,7 +41,7 @@ extension Engine {
             return send(state, to: reply)
         }
         guard logCommand(for: reply, { $0.add(order) }) else { return }
-        tell(.operation, ["operator": authority.summary, "what": "\(order)"])
+        emit(.operation, ["operator": authority.summary, "what": "\(order)"])
     }
 
     func answer(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {

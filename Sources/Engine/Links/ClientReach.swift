@@ -100,8 +100,8 @@ extension Engine {
         let wasUnreached = clientReach.isUnreached
         clientReach.judge(redirected: peers.flatMap { $0.notice?.redirected ?? [] }.map(\.id), now: now)
         guard clientReach.isUnreached != wasUnreached else { return }
-        if wasUnreached { return tell(.leadsForClientsAgain) }
-        tell(
+        if wasUnreached { return emit(.leadsForClientsAgain) }
+        emit(
             .unreachedByClients,
             [
                 "accounts": "\(clientReach.missedAccounts)",

@@ -32,7 +32,7 @@ extension Engine {
             sayGoodbye(to: old)
         }
         peer.connected(as: replica, connection)
-        tell(.peerConnected, ["peer": "\(replica)"])
+        emit(.peerConnected, ["peer": "\(replica)"])
         // Messages that were sent over the previous connection may be lost.
         for shard in leaders.shards(ledBy: replica.node) { resendCredits(toShard: shard) }
         send(notice, to: peer)
@@ -43,8 +43,8 @@ extension Engine {
         peer.disconnected()
         peer.absence = peer.absence ?? (connection.saidGoodbye ? "has stopped" : "the connection broke off")
         snapshotsEnd(with: connection.id, "connection lost")
-        if connection.saidGoodbye { return tell(.peerLeft, ["peer": "\(node)"]) }
-        tell(.peerLost, ["peer": "\(node)"])
+        if connection.saidGoodbye { return emit(.peerLeft, ["peer": "\(node)"]) }
+        emit(.peerLost, ["peer": "\(node)"])
         for group in groups.all { raft(of: group) { $0.peerLost(node, now: now, &$1) } }
     }
 
@@ -74,7 +74,7 @@ extension Engine {
             let led = groups.all.filter { $0.raft.leader?.node == peer.node }
             guard !led.isEmpty else { continue }
             let timeout = Int(peer.silence.timeout.milliseconds)
-            tell(.peerSilent, ["peer": "\(peer.node)", "milliseconds": "\(timeout)", "shards": "\(led.count)"])
+            emit(.peerSilent, ["peer": "\(peer.node)", "milliseconds": "\(timeout)", "shards": "\(led.count)"])
             for group in led { raft(of: group) { $0.peerLost(peer.node, now: now, &$1) } }
         }
     }
@@ -83,7 +83,7 @@ extension Engine {
     /// network fails for 14 seconds, TCP may wait another 14 seconds before it sends the next packet.
     func endSilentLinks() {
         let pause = linkWatch.noteStall(now)
-        if pause >= Limits.minimumTimeout { tell(.heldUp, ["milliseconds": "\(Int(pause.milliseconds))"]) }
+        if pause >= Limits.minimumTimeout { emit(.heldUp, ["milliseconds": "\(Int(pause.milliseconds))"]) }
         for link in peers.compactMap(\.connection) { endIfSilent(link) }
     }
 
@@ -92,7 +92,7 @@ extension Engine {
         link.isClosing = true
         effects.abort.append(link.id)
         noteAbsence(link, "does not answer")
-        tell(.linkSilent, ["peer": link.authority.summary])
+        emit(.linkSilent, ["peer": link.authority.summary])
     }
 
     /// Closes connections whose other side sends no hello, or does not read its answers.

@@ -3,19 +3,19 @@ import ClearingModel
 /// Remembers when this node last sent notices to its peers, and from when on it may treat a silent peer as failed.
 struct LinkWatch {
     /// `nil` before the first notices.
-    private var toldAt: MonotonicTime?
+    private var noticesSentAt: MonotonicTime?
     private var judgesAfter = MonotonicTime(0)
 
-    func isDue(_ now: MonotonicTime) -> Bool { toldAt.map { now - $0 >= Limits.heartbeatInterval } ?? true }
+    func isDue(_ now: MonotonicTime) -> Bool { noticesSentAt.map { now - $0 >= Limits.heartbeatInterval } ?? true }
 
-    mutating func told(_ now: MonotonicTime) { toldAt = now }
+    mutating func told(_ now: MonotonicTime) { noticesSentAt = now }
 
     /// If the event loop was blocked for a while, messages from peers may still be unread. So the node waits a little
     /// before it treats any peer as silent.
     ///
     /// - Returns: the time since the last notices.
     mutating func noteStall(_ now: MonotonicTime) -> MonotonicTime.Span {
-        let pause = toldAt.map { now - $0 } ?? .zero
+        let pause = noticesSentAt.map { now - $0 } ?? .zero
         if pause > Limits.heartbeatInterval * 2 { judgesAfter = now + Limits.heartbeatInterval }
         return pause
     }

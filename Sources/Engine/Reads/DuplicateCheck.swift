@@ -119,7 +119,7 @@ final class DuplicateCheck {
         if askPeer(for: read, in: engine) { return }
         let comparison = read.comparison
         let ordinal = comparison.ordinals.first.map { "\($0)" } ?? ""
-        engine.tell(.originalUnreadable, of: comparison.shard.shard, ["ordinal": ordinal, "what": why])
+        engine.emit(.originalUnreadable, of: comparison.shard.shard, ["ordinal": ordinal, "what": why])
         finish(comparison, isUnreadable: true, in: engine)
         beginReads(in: engine)
     }

@@ -17,7 +17,7 @@ import Raft
 /// it also asks for the peer's copy, and compares the two.
 extension Engine {
     func foundDamage(_ shard: ShardID, from: LogIndex, through: LogIndex, file: FileName, offset: Int) {
-        tell(
+        emit(
             .damagedRecords, of: shard,
             ["from": "\(from)", "through": "\(through)", "file": "\(file)", "offset": "\(offset)"])
         guard let group = groups[shard], from <= through, log.holes(of: shard).contains(where: { $0.from <= through })
@@ -33,7 +33,7 @@ extension Engine {
         raft(of: group) { $0.holeRepaired(log.known(of: shard), &$1) }
         // Apply may have stopped before the hole.
         group.resumeApply()
-        tell(.damageRepaired, of: shard)
+        emit(.damageRepaired, of: shard)
     }
 
     /// For each shard with a hole, asks a random peer for the entries of the first hole. Called once a second. If the
@@ -128,7 +128,7 @@ extension Engine {
         guard isConfirmed(first.previous, group) else { return }
         let wanted = missing.enumerated().prefix { $0.element.index == first + $0.offset }.map(\.element)
         metrics.repairedEntries += UInt64(wanted.count)
-        tell(.entriesRepaired, of: reply.shard, ["from": "\(node)", "entries": "\(wanted.count)"])
+        emit(.entriesRepaired, of: reply.shard, ["from": "\(node)", "entries": "\(wanted.count)"])
         log.appendRepair(wanted, shard: reply.shard)
         if let last = wanted.last {
             group.confirmed = (last.index, last.term)

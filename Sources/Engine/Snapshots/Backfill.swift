@@ -64,7 +64,7 @@ final class Backfill {
         else { return }
         round = Round(shard: shard, cursor: shard.ledger.indexNeededFrom)
         due = engine.now
-        engine.tell(.backfillBegins, of: shard.shard, ["entries": "\(shard.missingEntries)"])
+        engine.emit(.backfillBegins, of: shard.shard, ["entries": "\(shard.missingEntries)"])
     }
 
     private func missing(_ shard: ClearingShard, in engine: Engine) -> [IndexRange] {
@@ -119,7 +119,7 @@ final class Backfill {
         round = nil
         // The next round tries again to fetch the entries that are still missing.
         ended.shard.backfillAfter = engine.now + Self.retry
-        engine.tell(.backfillEnds, of: ended.shard.shard, ["entries": "\(ended.fetched)"])
+        engine.emit(.backfillEnds, of: ended.shard.shard, ["entries": "\(ended.fetched)"])
     }
 
     // MARK: Answers
@@ -134,7 +134,7 @@ final class Backfill {
             return ask(in: engine)
         }
         if let fault = fault(in: reply, asked.range, round.shard, logStart: engine.log.start(of: reply.shard).term) {
-            engine.tell(.backfillRefused, of: reply.shard, ["from": "\(node)", "why": fault])
+            engine.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "why": fault])
             return self.round!.hasNothing(node, next: nil)
         }
         let ranges = missing(round.shard, in: engine)

@@ -128,10 +128,10 @@ final class SnapshotReceiver {
         group.install(ledger, head)
         engine.learn(group.ledger.windowState)
         if let shard = group.clearing { engine.subscriptions.fallBehind(shard, in: engine) }
-        if isRestored { engine.tell(.stateRestored, of: group.shard, ["index": "\(head.index)"]) }
+        if isRestored { engine.emit(.stateRestored, of: group.shard, ["index": "\(head.index)"]) }
         engine.beginLog(of: group, behind: head)
         transfer = nil
-        engine.tell(.snapshotInForce, of: group.shard, ["index": "\(head.index)"])
+        engine.emit(.snapshotInForce, of: group.shard, ["index": "\(head.index)"])
         answer(current.content.first, .installed, current.from, received: current.content.received, in: engine)
     }
 
@@ -163,7 +163,7 @@ final class SnapshotReceiver {
     private func drop(_ why: String, refuse: Bool, in engine: Engine) {
         guard let dropped = transfer else { return }
         forget(in: engine)
-        engine.tell(.snapshotDropped, of: dropped.shard, ["why": why])
+        engine.emit(.snapshotDropped, of: dropped.shard, ["why": why])
         if refuse { answer(dropped.content.first, .refused, dropped.from, in: engine) }
     }
 

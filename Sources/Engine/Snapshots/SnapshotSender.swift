@@ -64,7 +64,7 @@ final class SnapshotSender {
         transfer = Transfer(
             shard: group.shard, follower: follower, connection: connection.id, id: engine.random.next(),
             index: newest.index, reaching: reaching, heardAt: engine.now)
-        engine.tell(.snapshotBegins, of: group.shard, ["replica": "\(follower)", "index": "\(newest.index)"])
+        engine.emit(.snapshotBegins, of: group.shard, ["replica": "\(follower)", "index": "\(newest.index)"])
         isOpening = true
         engine.log.openCheckpoint(shard: group.shard, ops: &engine.effects.disk, events: &engine.logEvents.waiting)
     }
@@ -147,7 +147,7 @@ final class SnapshotSender {
             transfer?.acknowledged = max(current.acknowledged, reply.received)
             readOn(in: engine)
         case .installed:
-            engine.tell(.snapshotInstalled, of: reply.shard, ["replica": "\(replica)", "index": "\(current.index)"])
+            engine.emit(.snapshotInstalled, of: reply.shard, ["replica": "\(replica)", "index": "\(current.index)"])
             transfer = nil
             engine.log.closeCheckpoint(shard: reply.shard, ops: &engine.effects.disk)
         case .refused: drop("refused", in: engine)
@@ -171,6 +171,6 @@ final class SnapshotSender {
         transfer = nil
         // If the checkpoint is still being opened, `opened` closes it later.
         if !isOpening { engine.log.closeCheckpoint(shard: dropped.shard, ops: &engine.effects.disk) }
-        engine.tell(.snapshotEnded, of: dropped.shard, ["replica": "\(dropped.follower)", "why": why])
+        engine.emit(.snapshotEnded, of: dropped.shard, ["replica": "\(dropped.follower)", "why": why])
     }
 }
