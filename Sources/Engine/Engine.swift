@@ -69,7 +69,7 @@ public final class Engine {
     var loopback = HandOver<CreditMessage>()
     /// How long each entry of this node took from closing to applying, since the last `takeCommitTimes`.
     var commitTimes: [MonotonicTime.Span] = []
-    /// How long shards stood still before this node led them (`pause`), since the last `takePauses`.
+    /// How long shards stood still before this node led them (`pause`), since the last `takeFailoverTimes`.
     var pauses: [MonotonicTime.Span] = []
 
     // Other nodes and clients.
@@ -234,7 +234,7 @@ public final class Engine {
         return commitTimes
     }
 
-    public func takePauses() -> [MonotonicTime.Span] {
+    public func takeFailoverTimes() -> [MonotonicTime.Span] {
         defer { pauses.removeAll() }
         return pauses
     }

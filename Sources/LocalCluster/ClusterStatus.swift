@@ -66,7 +66,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// the directory.
         public var openDays: [String]?
         /// How long the shard stood still when it got its present leader; `nil` = not known.
-        public var pauseMs: Double?
+        public var failoverMs: Double?
     }
 
     /// One kind of blocker, with the words of the first shard that has it.
@@ -195,7 +195,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
             applied: leader?.shard.applied ?? views.map(\.shard.applied).max() ?? 0,
             replicas: leader?.shard.replicas.map(\.node) ?? placement.nodes.map(\.rawValue),
             directoryVersion: leader?.shard.directoryVersion ?? views.map(\.shard.directoryVersion).max() ?? 0,
-            openDays: leader?.shard.openDays, pauseMs: leader?.shard.pauseMs)
+            openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs)
     }
 
     /// For each node, how many entries its slowest replica lacks. Only leaders know it. A new leader does not know it

@@ -153,7 +153,7 @@ public final class ClearingNode {
             engine.unsent((connections[id]?.queuedBytes ?? 0) + (gates[id]?.unsentBytes ?? 0), on: id)
         }
         engine.tick(now: clock.monotonic, wall: clock.wall, hasReadSockets: hasReadSockets)
-        for pause in engine.takePauses() { pauseTime.add(pause) }
+        for pause in engine.takeFailoverTimes() { pauseTime.add(pause) }
         scheduleTurn()
     }
 

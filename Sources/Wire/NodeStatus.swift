@@ -25,7 +25,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var windows: Windows?
         /// For a leader: how long the shard stood still when this node became its leader. It counts from the last
         /// message of the leader before. `nil` = there was no leader before, or this node does not lead.
-        public var pauseMs: Double?
+        public var failoverMs: Double?
         /// For a leader: what keeps money from moving. `nil` = nothing, or this node does not lead.
         public var blockers: [Blocker]?
 

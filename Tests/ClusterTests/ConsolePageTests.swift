@@ -56,7 +56,7 @@ extension RealProcesses {
         try cluster.kill(.leader(of: 1))
         try eventually("the pause of the shard, and the way between the two other nodes") {
             let reports = try cluster.status().nodes.compactMap { try cluster.report(of: $0) }
-            let pause = reports.flatMap(\.shards).first { $0.id == 1 && $0.isLeader }?.pauseMs
+            let pause = reports.flatMap(\.shards).first { $0.id == 1 && $0.isLeader }?.failoverMs
             let links = reports.compactMap { $0.speed?.links.count }
             return pause ?? 0 > 0 && links == [1, 1]
         }

@@ -78,12 +78,12 @@ struct HistoryTests {
     @Test func theLongestPauseOfASecondIsVisible() throws {
         var watch = try Watch()
         // Nobody knows when this was.
-        watch.status.shards[0].pauseMs = 300
+        watch.status.shards[0].failoverMs = 300
         watch.look(2)
         #expect(watch.html.contains("longest: none<"))
         for (shard, pause) in [(0, 41.0), (1, 74.0)] {
             watch.status.shards[shard].term = 4
-            watch.status.shards[shard].pauseMs = pause
+            watch.status.shards[shard].failoverMs = pause
         }
         watch.look(8)
         let html = watch.html
@@ -110,7 +110,7 @@ struct HistoryTests {
             if number % 10 == 0 {
                 watch.faults = [try Self.fault(Int(number / 40) + 1)]
                 watch.status.shards[0].term += 1
-                watch.status.shards[0].pauseMs = Double(number + 20)
+                watch.status.shards[0].failoverMs = Double(number + 20)
             }
             let steps = 1_000 * number
             watch.setSpeed(

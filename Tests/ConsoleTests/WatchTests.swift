@@ -84,7 +84,7 @@ struct WatchTests {
         console.cluster.change { state in
             state.strike = { status in
                 status.shards[0].leader = 3
-                status.shards[0].pauseMs = 41.8
+                status.shards[0].failoverMs = 41.8
                 status.shards[1].leader = nil
             }
         }

@@ -44,8 +44,8 @@ struct SpeedTests {
         // The last heartbeat came a little earlier.
         let pause = try #require(told())
         #expect(pause >= silence && pause <= silence + Limits.heartbeatInterval)
-        let pauses = cluster.machines.flatMap { $0.engine?.takePauses() ?? [] }
+        let pauses = cluster.machines.flatMap { $0.engine?.takeFailoverTimes() ?? [] }
         #expect(pauses.contains(pause))
-        #expect(cluster.machines.allSatisfy { $0.engine?.takePauses().isEmpty ?? true })
+        #expect(cluster.machines.allSatisfy { $0.engine?.takeFailoverTimes().isEmpty ?? true })
     }
 }

@@ -20,7 +20,7 @@ struct NodeStatusTests {
     @Test("tells the speed of the node, and how long a shard stood still")
     func speed() throws {
         var quick = status
-        quick.shards[0].pauseMs = 41.5
+        quick.shards[0].failoverMs = 41.5
         quick.speed = .init(
             commits: .init(limits: [1, 5], counts: [7, 2, 0]), syncs: .init(limits: [1, 5], counts: [9, 0, 1]),
             queued: 3, links: [.init(peer: 2, roundTripMs: 0.4)])
@@ -30,7 +30,7 @@ struct NodeStatusTests {
     @Test("is also read from an older program, which does not tell this")
     func older() throws {
         let text = String(decoding: try JSONEncoder().encode(status), as: UTF8.self)
-        #expect(!text.contains("speed") && !text.contains("pauseMs"))
+        #expect(!text.contains("speed") && !text.contains("failoverMs"))
         #expect(try readBack(status) == status)
     }
 }

@@ -90,7 +90,7 @@ public struct ConsoleHistory: Sendable {
 
     private mutating func notePauses(_ status: ClusterStatus, at now: Double, isFirst: Bool) {
         for group in status.groups {
-            guard let milliseconds = group.pauseMs, pausedIn[group.id] != group.term else { continue }
+            guard let milliseconds = group.failoverMs, pausedIn[group.id] != group.term else { continue }
             pausedIn[group.id] = group.term
             if isFirst { continue }
             if let latest = pauses.last, Int(latest.time) == Int(now) {

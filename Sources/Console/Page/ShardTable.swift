@@ -82,7 +82,7 @@ struct ShardTable {
             let title = "node \(node.id) \(cell.word)"
             return "<td><i class='\(cell.look)' title='\(title)'>\(cell.look)</i></td>"
         }
-        let time: String = row.group.pauseMs.map(Readable.milliseconds) ?? ""
+        let time: String = row.group.failoverMs.map(Readable.milliseconds) ?? ""
         let pause: Markup = row.group.leader == nil ? "<td class='bad'>no leader</td>" : "<td>\(time)</td>"
         let name = "\(ShardID(row.group.id))"
         return "<tr data-key='\(name)'><th>\(name)</th>\(cells)\(pause)</tr>\n"

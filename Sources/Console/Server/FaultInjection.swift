@@ -27,7 +27,7 @@ struct FaultInjection {
         let halted = struck.filter { $0.leader == nil }
         var effects: [String] = []
         if !moved.isEmpty {
-            let pause = moved.compactMap(\.pauseMs).max().map { " after \(Readable.milliseconds($0)) at most" }
+            let pause = moved.compactMap(\.failoverMs).max().map { " after \(Readable.milliseconds($0)) at most" }
             effects.append("\(names(moved)) got another leader\(pause ?? "")")
         }
         if !halted.isEmpty { effects.append("\(names(halted)) lost \(halted.count == 1 ? "its" : "their") majority") }
