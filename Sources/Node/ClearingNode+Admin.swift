@@ -44,7 +44,7 @@ extension ClearingNode {
             let shard = ShardID(status.shards[place].id)
             status.shards[place].notVoting = engine.notVoting(shard)
             status.shards[place].windows = engine.windowStatus(of: shard)
-            status.shards[place].failoverMs = engine.pause(of: shard)?.milliseconds
+            status.shards[place].failoverMs = engine.failoverTime(of: shard)?.milliseconds
             let blockers = engine.blockers(of: shard)
             if !blockers.isEmpty { status.shards[place].blockers = blockers }
         }

@@ -35,7 +35,7 @@ struct SpeedTests {
         let shard = ShardID(1)
         let cluster = try Scenario(shards: 1).cluster
         let old = try #require(cluster.leader(of: shard))
-        func told() -> MonotonicTime.Span? { cluster.machines.compactMap { $0.engine?.pause(of: shard) }.first }
+        func told() -> MonotonicTime.Span? { cluster.machines.compactMap { $0.engine?.failoverTime(of: shard) }.first }
         #expect(told() == nil, "there was no leader before")
         let silentSince = cluster.now
         for other in cluster.machines where other.node != old { cluster.silent.insert([old, other.node].sorted()) }
