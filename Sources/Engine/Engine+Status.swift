@@ -66,8 +66,8 @@ extension Engine {
 
     /// How long a shard stood still when this node became its leader: from the last message of the leader before, until
     /// this node was ready. `nil` = there was no leader before, or this node does not lead.
-    public func pause(of shard: ShardID) -> MonotonicTime.Span? {
-        groups[shard].flatMap { $0.isReady ? $0.pause : nil }
+    public func failoverTime(of shard: ShardID) -> MonotonicTime.Span? {
+        groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
     }
 
     /// By how many microseconds this node's wall clock is ahead of the median of its voters' clocks. If the shards that

@@ -69,8 +69,8 @@ public final class Engine {
     var loopback = HandOver<CreditMessage>()
     /// How long each entry of this node took from closing to applying, since the last `takeCommitTimes`.
     var commitTimes: [MonotonicTime.Span] = []
-    /// How long shards stood still before this node led them (`pause`), since the last `takeFailoverTimes`.
-    var pauses: [MonotonicTime.Span] = []
+    /// How long shards stood still before this node led them (`failoverTime`), since the last `takeFailoverTimes`.
+    var failoverTimes: [MonotonicTime.Span] = []
 
     // Other nodes and clients.
     var connections = ConnectionTable()
@@ -235,8 +235,8 @@ public final class Engine {
     }
 
     public func takeFailoverTimes() -> [MonotonicTime.Span] {
-        defer { pauses.removeAll() }
-        return pauses
+        defer { failoverTimes.removeAll() }
+        return failoverTimes
     }
 
     /// Returns the effects that were collected since the last call.

@@ -31,8 +31,8 @@ final class Group {
     /// The term in which this replica leads and has applied the first entry of that term. Before that, the replica's
     /// state may be older than the newest committed state.
     var readyTerm: Term?
-    /// How long the shard stood still before that; see `Engine.pause`.
-    private(set) var pause: MonotonicTime.Span?
+    /// How long the shard stood still before that; see `Engine.failoverTime`.
+    private(set) var failoverTime: MonotonicTime.Span?
     var postponed = PostponedRefusals()
     /// When this replica became the leader.
     var leaderSince: MonotonicTime?
@@ -136,8 +136,8 @@ final class Group {
         raft.applied(through: entry.index)
         if isLeader, readyTerm != raft.term, entry.term == raft.term {
             readyTerm = raft.term
-            pause = raft.leaderHeardAt.map { engine.now - $0 }
-            if let pause { engine.pauses.append(pause) }
+            failoverTime = raft.leaderHeardAt.map { engine.now - $0 }
+            if let failoverTime { engine.failoverTimes.append(failoverTime) }
             clearing?.becameReady(in: engine)
             directory?.becameReady(in: engine)
             engine.refusePostponed(self)
