@@ -21,7 +21,7 @@ import Wire
 ///                            ▼                           ▼
 ///                 output of each connection     log thread, read thread
 /// ```
-/// The event loop works in turns. In each turn, the node passes on everything that has arrived, calls `endOfTurn`, and
+/// The event loop works in turns. In each turn, the node passes on everything that has arrived, calls `endIteration`, and
 /// then carries out the `effects`. Nothing here waits. Each payment costs only a check, one copy, its decision and its
 /// answer.
 public final class Engine {
@@ -188,7 +188,7 @@ public final class Engine {
     }
 
     /// Ends a turn of the event loop. Afterwards the node carries out the effects.
-    public func endOfTurn(now: MonotonicTime, wall: WallTime) {
+    public func endIteration(now: MonotonicTime, wall: WallTime) {
         observe(now, wall)
         turn += 1
         guard phase == .running || phase == .stopping else { return }

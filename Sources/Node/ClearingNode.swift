@@ -122,7 +122,7 @@ public final class ClearingNode {
         defer { isInTurn = false }
         while let connection = shares.next(now: clock.monotonic) { connection.goOn() }
         let start = clock.monotonic
-        engine.endOfTurn(now: start, wall: clock.wall)
+        engine.endIteration(now: start, wall: clock.wall)
         let effects = engine.takeEffects()
         carryOut(effects)
         engine.reuse(effects)

@@ -174,7 +174,7 @@ public final class EngineCluster {
             moved = false
             for machine in machines {
                 guard let engine = machine.engine else { continue }
-                engine.endOfTurn(now: now, wall: wall(of: machine))
+                engine.endIteration(now: now, wall: wall(of: machine))
                 watch(.turned(machine), now)
                 let effects = engine.takeEffects()
                 if !effects.isEmpty { moved = true }

@@ -4,7 +4,7 @@ import Raft
 
 // Checks that run after each turn of a node.
 extension Checker {
-    /// A turn of the node has ended, including `endOfTurn`. None of its effects has been carried out yet.
+    /// A turn of the node has ended, including `endIteration`. None of its effects has been carried out yet.
     ///
     /// The cost depends on what has changed. For an unchanged group only a stamp is compared.
     public func turned(_ node: NodeID, engine: any EngineView) {

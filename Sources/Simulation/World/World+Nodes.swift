@@ -128,7 +128,7 @@ extension World {
         machine.turnScheduled = false
         let wall = wall(machine)
         trace.add(.turn, at: now, node: machine.position, wall.rawValue)
-        engine.endOfTurn(now: monotonic(machine), wall: wall)
+        engine.endIteration(now: monotonic(machine), wall: wall)
         checker.turned(machine.node, engine: engine)
         let effects = engine.takeEffects()
         carryOut(effects, of: machine)

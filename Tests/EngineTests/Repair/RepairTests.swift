@@ -102,7 +102,7 @@ struct RepairTests {
             $0.u32(0)
         }
         reply.bytes.withUnsafeBytes { engine.received($0, on: link, now: cluster.now) }
-        engine.endOfTurn(now: cluster.now, wall: cluster.wall)
+        engine.endIteration(now: cluster.now, wall: cluster.wall)
         let seen = TestClient([])
         for case .bytes(let bytes) in engine.takeOutput(link) { seen.received(bytes) }
         #expect(seen.frames.contains { $0.0.type == .snapshotReply })
