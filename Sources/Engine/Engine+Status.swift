@@ -86,10 +86,10 @@ extension Engine {
     /// long to write them.
     func describeCluster(to reply: ReplyAddress) {
         guard let connection = connections[reply.connection] else { return }
-        if clusterDescription.turn != turn {
+        if clusterDescription.iteration != iteration {
             var writer = WireWriter()
             clusterReply().encode(into: &writer)
-            clusterDescription = (turn, writer.bytes)
+            clusterDescription = (iteration, writer.bytes)
         }
         clusterDescription.body.withUnsafeBytes { body in
             connection.output.write { $0.frame(ClusterReply.frameType, request: reply.request) { $0.raw(body) } }

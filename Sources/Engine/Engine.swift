@@ -38,7 +38,7 @@ public final class Engine {
     private(set) var clock: SteadyClock
     var phase = Phase.starting
     /// The number of this turn.
-    private(set) var turn: UInt64 = 1
+    private(set) var iteration: UInt64 = 1
     var random: SeededRandom
     private var nextToken: UInt64 = 1
     /// Key for the hashes that link credit batches to each other.
@@ -81,7 +81,7 @@ public final class Engine {
     var linkWatch = LinkWatch()
     var clientReach: ClientReach
     /// The last answer to the question `cluster`, and the turn in which it was written.
-    var clusterDescription: (turn: UInt64, body: [UInt8]) = (0, [])
+    var clusterDescription: (iteration: UInt64, body: [UInt8]) = (0, [])
 
     // Each of these objects has one task, and keeps its own state.
     let queries: Queries
@@ -190,7 +190,7 @@ public final class Engine {
     /// Ends a turn of the event loop. Afterwards the node carries out the effects.
     public func endIteration(now: MonotonicTime, wall: WallTime) {
         observe(now, wall)
-        turn += 1
+        iteration += 1
         guard phase == .running || phase == .stopping else { return }
         drainLogEvents()
         for group in groups.all where group.applied < group.commit { apply(group) }

@@ -175,7 +175,7 @@ extension Engine {
         let reply = ReplyAddress(connection: connection.id, request: header.request)
         let isLargeAnswer = header.type == .cluster || header.type == .directoryList || header.type == .report
         if isLargeAnswer {
-            if connection.largeAnswers.turn != turn { connection.largeAnswers = (turn, 0) }
+            if connection.largeAnswers.iteration != iteration { connection.largeAnswers = (iteration, 0) }
             guard connection.largeAnswers.bytes < Limits.largeReplyBytes else {
                 return refuse(reply, shard: .directory, .overloaded)
             }
