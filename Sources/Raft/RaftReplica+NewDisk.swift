@@ -19,7 +19,7 @@ import ClearingModel
 //
 // A majority of new disks proves nothing: two of three disks may be lost, and the third one, which has all the data,
 // may start last. So a group starts only when all its replicas have met. If the disks of a majority are lost, the group
-// waits until an operator decides (`RaftReplica.recoverAlone`).
+// waits until an operator decides (`RaftReplica.recoverUnsafely`).
 
 /// What a replica on a new disk has heard from the other voters.
 struct Bootstrap: Sendable {

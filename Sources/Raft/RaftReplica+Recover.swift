@@ -15,7 +15,7 @@ extension RaftReplica {
     /// lost nodes: each node has to come back with exactly this incarnation. Older ones are ignored for ever.
     ///
     /// The new membership is an ordinary log entry in a new term, so it is still in force after a restart.
-    public mutating func recoverAlone(learners: [ReplicaID], _ effects: inout [RaftEffect]) -> RecoveryRefusal? {
+    public mutating func recoverUnsafely(learners: [ReplicaID], _ effects: inout [RaftEffect]) -> RecoveryRefusal? {
         if halted != nil { return .halted }
         if leaderIsLive { return .hasLeader }
         // A doubt concerns only promises to replicas that are lost now.

@@ -78,7 +78,7 @@ struct RaftNewDiskTests {
 
         // An operator decides; the two replicas stay what they are, learn everything, and vote again.
         let refusal = cluster.act(Self.one) { raft, _, effects in
-            raft.recoverAlone(learners: [Self.two, Self.three], &effects)
+            raft.recoverUnsafely(learners: [Self.two, Self.three], &effects)
         }
         #expect(refusal == .some(nil))
         // As a voter it would be half of the group, and bring it to a halt: what may vote is brought up to date first.
@@ -185,7 +185,7 @@ struct RaftNewDiskTests {
     @Test("who goes on alone, and who does not")
     func recoverRefusals() {
         func recover(_ cluster: ReplicaGroup, _ id: ReplicaID) -> RaftReplica.RecoveryRefusal?? {
-            cluster.act(id) { raft, _, effects in raft.recoverAlone(learners: [], &effects) }
+            cluster.act(id) { raft, _, effects in raft.recoverUnsafely(learners: [], &effects) }
         }
         let cluster = RaftMembershipTests.busy()
         #expect(recover(cluster, Self.one) == .some(.hasLeader))
@@ -213,7 +213,7 @@ struct RaftNewDiskTests {
         cluster.crash(Self.one)
         cluster.crash(Self.two)
         cluster.run(.seconds(2))
-        let refusal = cluster.act(Self.three) { raft, _, effects in raft.recoverAlone(learners: [], &effects) }
+        let refusal = cluster.act(Self.three) { raft, _, effects in raft.recoverUnsafely(learners: [], &effects) }
         cluster.run(.seconds(1))
         #expect(refusal == .some(nil) && cluster.leader == Self.three && cluster[3].commit > last)
     }
@@ -233,7 +233,7 @@ struct RaftNewDiskTests {
         cluster.run(.seconds(5))
         #expect(isStill(cluster))
         let refusals = [Self.two, Self.one].map { id in
-            cluster.act(id) { raft, _, effects in raft.recoverAlone(learners: [Self.two, Self.three], &effects) }
+            cluster.act(id) { raft, _, effects in raft.recoverUnsafely(learners: [Self.two, Self.three], &effects) }
         }
         #expect(refusals == [.some(.empty), .some(nil)])
         cluster.run(.seconds(2))
@@ -241,7 +241,7 @@ struct RaftNewDiskTests {
     }
 
     @Test("a replica that goes on alone does so after a restart too, and hears nothing of those that it left")
-    func recoveredAlone() {
+    func unsafeRecovery() {
         let cluster = RaftMembershipTests.busy()
         let last = cluster[3].lastIndex
         cluster.crash(Self.one)
@@ -249,7 +249,7 @@ struct RaftNewDiskTests {
         cluster.run(.seconds(3))
         #expect(isStill(cluster))
         cluster.act(Self.three) { raft, _, effects in
-            _ = raft.recoverAlone(learners: [replica(1, 2), replica(2, 2)], &effects)
+            _ = raft.recoverUnsafely(learners: [replica(1, 2), replica(2, 2)], &effects)
         }
         cluster.run(.seconds(1))
         #expect(cluster.leader == Self.three && cluster[3].commit > last)

@@ -40,7 +40,7 @@ extension Engine {
         case .transferLeadership(_, let node): group.isLeader ? transferLeadership(of: group, to: node) : nil
         case .replaceReplica(_, let replica):
             group.raft.mayChangeMembership ? replaceReplica(of: group, with: replica) : nil
-        case .recoverShard: recoverAlone(group)
+        case .recoverShard: recoverUnsafely(group)
         case .restartCredits(_, let destination, let ticket): restartCredits(of: group, to: destination, ticket)
         case .confirmDate(_, let today): group.isReady ? confirm(today, for: group) : nil
         }
@@ -96,13 +96,13 @@ extension Engine {
     /// Continues a group with this node's replica alone, after the majority of the replicas is lost. Nodes that are
     /// connected keep their replicas as learners. Other nodes must come back with a new incarnation, because the logs
     /// of their old replicas may contradict this one.
-    private func recoverAlone(_ group: Group) -> OperateReply {
+    private func recoverUnsafely(_ group: Group) -> OperateReply {
         let others = group.raft.membership.voters + group.raft.membership.learners
         let learners = others.filter { $0 != group.raft.me }.map { other in
             peer(other.node)?.replica == other
                 ? other : ReplicaID(node: other.node, incarnation: Incarnation(other.incarnation.rawValue + 1))
         }
-        let refusal = raft(of: group) { $0.recoverAlone(learners: learners, &$1) }
+        let refusal = raft(of: group) { $0.recoverUnsafely(learners: learners, &$1) }
         if let refusal { return OperateReply(.notNow, message: refusal.rawValue) }
         emit(.goesOnAlone, of: group.shard, ["entries": "\(group.raft.lastIndex)"])
         return OperateReply(.started)
