@@ -27,7 +27,7 @@ extension Engine {
             return NodeStatus.NotVoting(
                 "most nodes have another topology; its log names the key", do: "correct topology.yaml; then \(anew)")
         }
-        let awaited = group.raft.awaitedForBeginning
+        let awaited = group.raft.awaitedForBootstrap
         if !awaited.isEmpty {
             let nodes = Set(awaited.map(\.node)).sorted().map(\.description).joined(separator: ", ")
             return NodeStatus.NotVoting(

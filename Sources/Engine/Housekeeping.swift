@@ -80,10 +80,10 @@ final class Housekeeping {
                     "do": "suanpan cluster rejoin \(engine.me.node) --incarnation \(engine.me.incarnation)",
                 ])
         }
-        let waiting = engine.groups.all.filter { !$0.raft.awaitedForBeginning.isEmpty }
+        let waiting = engine.groups.all.filter { !$0.raft.awaitedForBootstrap.isEmpty }
         guard !waiting.isEmpty else { return }
         hasReportedBootstrapWait = true
-        let awaited = waiting.flatMap { $0.raft.awaitedForBeginning.map(\.node) }
+        let awaited = waiting.flatMap { $0.raft.awaitedForBootstrap.map(\.node) }
         engine.emit(
             .newShardsWait,
             [

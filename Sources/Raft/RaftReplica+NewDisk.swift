@@ -77,19 +77,19 @@ extension RaftReplica {
     private var otherVoters: [ReplicaID] { memberships.current.voters.filter { $0 != me } }
 
     /// The voters from which this replica must still hear before the group can start.
-    public var awaitedForBeginning: [ReplicaID] {
+    public var awaitedForBootstrap: [ReplicaID] {
         guard fence.contains(.noVote), isBlank, memberships.current.isVoter(me) else { return [] }
         return otherVoters.filter { !roll.hasHeard($0) }
     }
 
     /// Tells the other voters that this replica's disk is new, as long as that is true.
-    mutating func callRoll(_ effects: inout [RaftEffect]) {
+    mutating func sendBootstrap(_ effects: inout [RaftEffect]) {
         guard isOnNewDisk, isBlank, now >= roll.due, memberships.current.isVoter(me) else { return }
         roll.due = now + Limits.heartbeatInterval
         let others = otherVoters
         let all = roll.sum(of: others, and: doubt)
         for voter in others { send(.newDisk(doubt, all: all), to: voter, &effects) }
-        closeRoll(&effects)
+        completeBootstrap(&effects)
     }
 
     mutating func handleNewDisk(
@@ -99,13 +99,13 @@ extension RaftReplica {
         let isNews = roll.note(from, start, all: all)
         if isOnNewDisk, isBlank {
             if isNews { roll.due = now }
-            closeRoll(&effects)
+            completeBootstrap(&effects)
         } else if isNews {
             effects.append(.cameBackEmpty(from))
         }
     }
 
-    private mutating func closeRoll(_ effects: inout [RaftEffect]) {
+    private mutating func completeBootstrap(_ effects: inout [RaftEffect]) {
         guard memberships.current.isVoter(me), let others = roll.close(otherVoters, and: doubt) else { return }
         fence.remove(.noVote)
         RareEvent.groupBegan.happened()

@@ -197,7 +197,7 @@ public struct RaftReplica: Sendable {
         if role == .leader {
             tickLeader(&effects)
         } else {
-            callRoll(&effects)
+            sendBootstrap(&effects)
             tickElection(&effects)
         }
         finish(&effects)

@@ -22,11 +22,11 @@ struct RaftNewDiskTests {
         cluster.crash(Self.three)
         cluster.run(.seconds(10))
         #expect(isStill(cluster) && cluster[1].term == .zero && cluster[2].term == .zero)
-        #expect(cluster[1].awaitedForBeginning == [Self.three])
+        #expect(cluster[1].awaitedForBootstrap == [Self.three])
         cluster.restart(Self.three, fence: .noVote)
         cluster.run(.seconds(2))
         #expect(cluster.leader != nil && cluster.nodes.allSatisfy { $0.raft!.fence.isEmpty })
-        #expect(cluster[1].awaitedForBeginning.isEmpty)
+        #expect(cluster[1].awaitedForBootstrap.isEmpty)
     }
 
     @Test("a replica that did not hear of the beginning is told again, or by the leader", arguments: [false, true])
