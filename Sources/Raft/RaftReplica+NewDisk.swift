@@ -79,15 +79,15 @@ extension RaftReplica {
     /// The voters from which this replica must still hear before the group can start.
     public var awaitedForBootstrap: [ReplicaID] {
         guard fence.contains(.noVote), isBlank, memberships.current.isVoter(me) else { return [] }
-        return otherVoters.filter { !roll.hasHeard($0) }
+        return otherVoters.filter { !bootstrap.hasHeard($0) }
     }
 
     /// Tells the other voters that this replica's disk is new, as long as that is true.
     mutating func sendBootstrap(_ effects: inout [RaftEffect]) {
-        guard isOnNewDisk, isBlank, now >= roll.due, memberships.current.isVoter(me) else { return }
-        roll.due = now + Limits.heartbeatInterval
+        guard isOnNewDisk, isBlank, now >= bootstrap.due, memberships.current.isVoter(me) else { return }
+        bootstrap.due = now + Limits.heartbeatInterval
         let others = otherVoters
-        let all = roll.sum(of: others, and: doubt)
+        let all = bootstrap.sum(of: others, and: doubt)
         for voter in others { send(.newDisk(doubt, all: all), to: voter, &effects) }
         completeBootstrap(&effects)
     }
@@ -95,10 +95,10 @@ extension RaftReplica {
     mutating func handleNewDisk(
         _ from: ReplicaID, _ start: RaftMessage.RecoveryNonce, all: UInt64, _ effects: inout [RaftEffect]
     ) {
-        if roll.vouches(for: start) { return send(.allDisksNew(start), to: from, &effects) }
-        let isNews = roll.note(from, start, all: all)
+        if bootstrap.vouches(for: start) { return send(.allDisksNew(start), to: from, &effects) }
+        let isNews = bootstrap.note(from, start, all: all)
         if isOnNewDisk, isBlank {
-            if isNews { roll.due = now }
+            if isNews { bootstrap.due = now }
             completeBootstrap(&effects)
         } else if isNews {
             effects.append(.cameBackEmpty(from))
@@ -106,7 +106,7 @@ extension RaftReplica {
     }
 
     private mutating func completeBootstrap(_ effects: inout [RaftEffect]) {
-        guard memberships.current.isVoter(me), let others = roll.close(otherVoters, and: doubt) else { return }
+        guard memberships.current.isVoter(me), let others = bootstrap.close(otherVoters, and: doubt) else { return }
         fence.remove(.noVote)
         RareEvent.groupBegan.happened()
         for other in others { send(.allDisksNew(other.start), to: other.replica, &effects) }

@@ -83,7 +83,7 @@ public struct RaftReplica: Sendable {
     var doubt: RaftMessage.RecoveryNonce
     /// Whether the disk was new at this start; see RaftReplica+NewDisk.swift.
     let isOnNewDisk: Bool
-    var roll: Bootstrap
+    var bootstrap: Bootstrap
     public internal(set) var halted: HaltReason?
     /// The newest known incarnation of every node.
     var incarnations: [ReplicaID] = []
@@ -160,7 +160,7 @@ public struct RaftReplica: Sendable {
         var names = SeededRandom(seed: ~seed)
         doubt = RaftMessage.RecoveryNonce(rawValue: names.next())
         isOnNewDisk = fence.contains(.noVote) && recovered.hardState.term == .zero && log.lastIndex == .zero
-        roll = Bootstrap(now: now)
+        bootstrap = Bootstrap(now: now)
         let readable = min(log.lastIndex, holeIndex?.previous ?? log.lastIndex)
         commit = max(start, min(recovered.hardState.commit, readable))
         savedCommit = commit
