@@ -54,11 +54,11 @@ struct FollowerProgress: Sendable {
     /// By how much the follower's wall clock was ahead of the leader's.
     var clock: (aheadMicros: Int64, at: MonotonicTime)?
     /// The follower may have forgotten votes and acknowledgements. The leader does not count it until that is settled.
-    var isInDoubt = false
+    var isRecovering = false
     /// When the follower last said that its state is lost.
     var stateWantedAt: MonotonicTime?
     /// The newest doubt that the follower reported, and the end of this leader's log at that time.
-    var doubt: (name: RaftMessage.RecoveryNonce, since: LogIndex)?
+    var nonce: (name: RaftMessage.RecoveryNonce, since: LogIndex)?
     /// The entry that removed the follower. The leader sends to the follower until the follower knows of its removal.
     var departing: LogIndex?
     var departBy: MonotonicTime

@@ -61,7 +61,7 @@ public enum Proposal: Hashable, Sendable {
     /// The leader is handing over its leadership. Try again in a moment.
     case transferring
     /// The leader cannot give entries a time: its clock is not compared yet, or too far from its voters' median.
-    case clockInDoubt
+    case clockUnverified
 }
 
 public enum RaftRole: Hashable, Sendable {

@@ -42,10 +42,10 @@ extension RaftMessage {
         case .vote(let candidacy): (.vote, candidacy.transfer)
         case .voteReply(let granted): (.voteReply, granted)
         case .append(let append): (.append, append.probe)
-        case .appendReply(_, let followed): (.appendReply, followed.doubt != nil)
-        case .appendReject(_, let followed): (.appendReject, followed.doubt != nil)
+        case .appendReply(_, let followed): (.appendReply, followed.nonce != nil)
+        case .appendReject(_, let followed): (.appendReject, followed.nonce != nil)
         case .heartbeat(let heartbeat): (.heartbeat, heartbeat.quarantined)
-        case .heartbeatReply(_, _, let followed): (.heartbeatReply, followed.doubt != nil)
+        case .heartbeatReply(_, _, let followed): (.heartbeatReply, followed.nonce != nil)
         case .timeoutNow: (.timeoutNow, false)
         case .newDisk: (.newDisk, false)
         case .allDisksNew: (.allDisksNew, false)
@@ -91,10 +91,10 @@ extension RaftMessage {
             writer.id(candidacy.lastIndex)
             writer.id(candidacy.lastTerm)
         case .preVoteReply, .voteReply, .timeoutNow: break
-        case .newDisk(let doubt, let all):
-            writer.u64(doubt.rawValue)
+        case .newDisk(let nonce, let all):
+            writer.u64(nonce.rawValue)
             writer.u64(all)
-        case .allDisksNew(let doubt): writer.u64(doubt.rawValue)
+        case .allDisksNew(let nonce): writer.u64(nonce.rawValue)
         case .append(let append):
             writer.u64(append.sequence)
             writer.id(append.previousIndex)
@@ -122,7 +122,7 @@ extension RaftMessage {
             writer.id(heartbeat.commit)
             writer.id(heartbeat.match)
             guard let settlement = heartbeat.settlement else { break }
-            writer.u64(settlement.doubt.rawValue)
+            writer.u64(settlement.nonce.rawValue)
             writer.id(settlement.index)
         case .heartbeatReply(let match, let wall, let followed):
             writer.id(match)
@@ -135,10 +135,10 @@ extension RaftMessage {
         writer.u64(followed.sequence)
         writer.id(followed.matched)
         writer.id(followed.lastIndex)
-        if let doubt = followed.doubt { writer.u64(doubt.rawValue) }
+        if let nonce = followed.nonce { writer.u64(nonce.rawValue) }
     }
 
-    private static func encodedSize(_ followed: Followed) -> Int { followed.doubt == nil ? 24 : 32 }
+    private static func encodedSize(_ followed: Followed) -> Int { followed.nonce == nil ? 24 : 32 }
 
     // MARK: - Decoding
 
@@ -189,7 +189,7 @@ extension RaftMessage {
             let sequence = try number(&reader, "raft sequence")
             let (commit, match) = (try index(&reader), try index(&reader))
             let settlement =
-                settles ? RecoveryGrant(doubt: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
+                settles ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
             return .heartbeat(
                 Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, settlement: settlement))
         case .heartbeatReply:
@@ -217,11 +217,11 @@ extension RaftMessage {
         return Candidacy(lastIndex: lastIndex, lastTerm: Term(try number(&reader, "raft term")), transfer: transfer)
     }
 
-    private static func followed(_ reader: inout WireReader, _ inDoubt: Bool) throws(WireError) -> Followed {
+    private static func followed(_ reader: inout WireReader, _ isRecovering: Bool) throws(WireError) -> Followed {
         let sequence = try number(&reader, "raft sequence")
         return Followed(
             sequence: sequence, matched: try index(&reader), lastIndex: try index(&reader),
-            doubt: inDoubt ? RecoveryNonce(rawValue: try reader.u64()) : nil)
+            nonce: isRecovering ? RecoveryNonce(rawValue: try reader.u64()) : nil)
     }
 
     private static func append(_ reader: inout WireReader, probe: Bool, term: Term) throws(WireError) -> Append {

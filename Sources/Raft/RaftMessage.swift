@@ -118,12 +118,12 @@ public struct RaftMessage: Hashable, Sendable {
     /// Tells a replica that its doubt is over: the promises that it forgot can no longer decide anything (see
     /// RaftReplica+Doubt.swift).
     public struct RecoveryGrant: Hashable, Sendable {
-        public var doubt: RecoveryNonce
+        public var nonce: RecoveryNonce
         /// When the replica's log agrees with the leader's up to here, it has everything that it may have acknowledged.
         public var index: LogIndex
 
-        public init(doubt: RecoveryNonce, index: LogIndex) {
-            self.doubt = doubt
+        public init(nonce: RecoveryNonce, index: LogIndex) {
+            self.nonce = nonce
             self.index = index
         }
     }
@@ -143,13 +143,13 @@ public struct RaftMessage: Hashable, Sendable {
         /// The last entry of the sender's log, durable or not.
         public var lastIndex: LogIndex
         /// Set while the sender may have forgotten promises. It promises nothing until a leader has settled that.
-        public var doubt: RecoveryNonce?
+        public var nonce: RecoveryNonce?
 
-        public init(sequence: UInt64, matched: LogIndex, lastIndex: LogIndex, doubt: RecoveryNonce? = nil) {
+        public init(sequence: UInt64, matched: LogIndex, lastIndex: LogIndex, nonce: RecoveryNonce? = nil) {
             self.sequence = sequence
             self.matched = matched
             self.lastIndex = lastIndex
-            self.doubt = doubt
+            self.nonce = nonce
         }
     }
 }

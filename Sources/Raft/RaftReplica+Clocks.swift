@@ -73,7 +73,7 @@ extension RaftReplica {
         return low < -Int64(Limits.clockTolerance) ? .split : .near(aheadMicros: skew)
     }
 
-    /// This leader's clock is too far from its voters' clocks. It answers proposals with `.clockInDoubt`.
+    /// This leader's clock is too far from its voters' clocks. It answers proposals with `.clockUnverified`.
     public var isClockSkewed: Bool { if case .skewed = clock { true } else { false } }
 
     /// Whether this replica may propose an entry with this wall clock now.

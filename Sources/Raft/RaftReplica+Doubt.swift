@@ -33,9 +33,9 @@ import ClearingModel
 // Every start has another name for its doubt, so that the settlement for an earlier start does not end this doubt.
 extension RaftReplica {
     /// The leader forgets the acknowledgements of a follower in doubt, and finds out again where the logs agree.
-    mutating func noteDoubt(_ doubt: RaftMessage.RecoveryNonce, _ position: Int) {
-        let isNews = followers[position].doubt?.name != doubt
-        if isNews { followers[position].doubt = (doubt, log.lastIndex) }
+    mutating func noteRecovery(_ nonce: RaftMessage.RecoveryNonce, _ position: Int) {
+        let isNews = followers[position].nonce?.name != nonce
+        if isNews { followers[position].nonce = (nonce, log.lastIndex) }
         // Acknowledgements from an earlier start may still arrive.
         guard isNews || followers[position].match > .zero else { return }
         followers[position].match = .zero
@@ -43,21 +43,21 @@ extension RaftReplica {
     }
 
     /// A doubt ends with the commit of a new entry. Without work, the leader adds an empty entry.
-    mutating func settleDoubts(_ effects: inout [RaftEffect]) {
-        let waits = followers.contains { $0.isInDoubt && $0.departing == nil && $0.doubt?.since == log.lastIndex }
+    mutating func advanceRecoveries(_ effects: inout [RaftEffect]) {
+        let waits = followers.contains { $0.isRecovering && $0.departing == nil && $0.nonce?.since == log.lastIndex }
         if waits { proposeEmptyEntry(&effects) }
     }
 
     /// What a heartbeat tells a follower whose doubt is over. The follower's own acknowledgements are all at or below
     /// `since`, so a commit above `since` was made without them.
     func settlement(for follower: FollowerProgress) -> RaftMessage.RecoveryGrant? {
-        guard follower.isInDoubt, let doubt = follower.doubt, commit > doubt.since else { return nil }
-        return RaftMessage.RecoveryGrant(doubt: doubt.name, index: doubt.since.next)
+        guard follower.isRecovering, let nonce = follower.nonce, commit > nonce.since else { return nil }
+        return RaftMessage.RecoveryGrant(nonce: nonce.name, index: nonce.since.next)
     }
 
     /// Ends the doubt if the settlement belongs to this start, and the log agrees with the leader's far enough.
     mutating func settle(_ settlement: RaftMessage.RecoveryGrant, _ from: ReplicaID) {
-        guard fence.contains(.noVote), settlement.doubt == doubt, matched >= settlement.index else { return }
+        guard fence.contains(.noVote), settlement.nonce == nonce, matched >= settlement.index else { return }
         fence.remove(.noVote)
         RareEvent.voteFenceLifted.happened()
         // The replica may have forgotten a vote in this term, so it must not give another one.

@@ -30,7 +30,7 @@ extension RaftReplica {
 
     mutating func discardGuesses(_ range: Range<LogIndex>, _ effects: inout [RaftEffect]) {
         var names = SeededRandom(seed: ~random.next())
-        doubt = RaftMessage.RecoveryNonce(rawValue: names.next())
+        nonce = RaftMessage.RecoveryNonce(rawValue: names.next())
         fence.insert(.noVote)
         let first = max(range.lowerBound, commit.next)
         matched = min(matched, first.previous)

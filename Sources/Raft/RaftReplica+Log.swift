@@ -129,7 +129,7 @@ extension RaftReplica {
     private var followed: RaftMessage.Followed {
         RaftMessage.Followed(
             sequence: leaderSequence, matched: matched, lastIndex: log.lastIndex,
-            doubt: fence.contains(.noVote) ? doubt : nil)
+            nonce: fence.contains(.noVote) ? nonce : nil)
     }
 
     /// Up to here the log agrees with the leader's, is durable and has no hole, so this replica may acknowledge it.

@@ -32,7 +32,7 @@ extension RaftReplica {
             guard membership.isLearner(replica) else { return .notLearner }
             let follower = followers.first { $0.replica == replica }
             let lag = log.lastIndex - (follower?.match ?? .zero)
-            let keepsUp = follower?.state == .replicate && follower?.isInDoubt == false
+            let keepsUp = follower?.state == .replicate && follower?.isRecovering == false
             return keepsUp && lag <= Limits.maximumUncommittedEntries ? nil : .behind(lag)
         case .remove: return nil
         }

@@ -87,8 +87,8 @@ extension RaftReplica {
         guard isOnNewDisk, isBlank, now >= bootstrap.due, memberships.current.isVoter(me) else { return }
         bootstrap.due = now + Limits.heartbeatInterval
         let others = otherVoters
-        let all = bootstrap.sum(of: others, and: doubt)
-        for voter in others { send(.newDisk(doubt, all: all), to: voter, &effects) }
+        let all = bootstrap.sum(of: others, and: nonce)
+        for voter in others { send(.newDisk(nonce, all: all), to: voter, &effects) }
         completeBootstrap(&effects)
     }
 
@@ -106,7 +106,7 @@ extension RaftReplica {
     }
 
     private mutating func completeBootstrap(_ effects: inout [RaftEffect]) {
-        guard memberships.current.isVoter(me), let others = bootstrap.close(otherVoters, and: doubt) else { return }
+        guard memberships.current.isVoter(me), let others = bootstrap.close(otherVoters, and: nonce) else { return }
         fence.remove(.noVote)
         RareEvent.groupBegan.happened()
         for other in others { send(.allDisksNew(other.start), to: other.replica, &effects) }
@@ -114,7 +114,7 @@ extension RaftReplica {
 
     /// Valid only for the start that the message names, and only while this start has promised nothing.
     mutating func handleAllDisksNew(_ start: RaftMessage.RecoveryNonce) {
-        guard isOnNewDisk, isBlank, start == doubt else { return }
+        guard isOnNewDisk, isBlank, start == nonce else { return }
         fence.remove(.noVote)
     }
 }

@@ -49,7 +49,7 @@ extension RaftReplica {
         if now >= heartbeatDue {
             scheduleHeartbeat()
             checkClock()
-            settleDoubts(&effects)
+            advanceRecoveries(&effects)
             sendHeartbeats(&effects)
             askForSnapshots(&effects)
         }
@@ -70,7 +70,7 @@ extension RaftReplica {
         guard now >= judgeAfter else { return true }
         let heard = Quorum.reached(by: members) { voter in
             if voter == me { return now }
-            guard let position = follower(voter), !followers[position].isInDoubt else { return MonotonicTime(0) }
+            guard let position = follower(voter), !followers[position].isRecovering else { return MonotonicTime(0) }
             return followers[position].lastHeard
         }
         return heard.map { now - $0 <= Limits.electionTimeoutMaximum } ?? false
@@ -85,7 +85,7 @@ extension RaftReplica {
         precondition(payload.count <= Limits.maximumEntryBytes, "an entry above the limit")
         guard role == .leader, halted == nil else { return .notLeader(leader) }
         if transfer != nil { return .transferring }
-        guard case .agreed = clock else { return .clockInDoubt }
+        guard case .agreed = clock else { return .clockUnverified }
         if isFull { return .backpressure }
         return .accepted(appendOwn(.data, payload, &effects), term)
     }

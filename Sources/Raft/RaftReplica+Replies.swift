@@ -28,9 +28,9 @@ extension RaftReplica {
         guard role == .leader, let position = follower(from), followed.sequence <= sequence else { return nil }
         if followers[position].state == .quarantined { return nil }
         followers[position].lastHeard = now
-        followers[position].isInDoubt = followed.doubt != nil
-        if let doubt = followed.doubt {
-            noteDoubt(doubt, position)
+        followers[position].isRecovering = followed.nonce != nil
+        if let nonce = followed.nonce {
+            noteRecovery(nonce, position)
             return position
         }
         followers[position].answered = max(followers[position].answered, followed.sequence)
@@ -55,7 +55,7 @@ extension RaftReplica {
         }
         let (next, agreed) = (followers[position].next, max(followers[position].match, followed.matched))
         // A follower in doubt may not acknowledge these entries, but it has them. So further entries can be sent.
-        if followed.doubt != nil { followers[position].acknowledged(through: agreed) }
+        if followed.nonce != nil { followers[position].acknowledged(through: agreed) }
         let answersNewest = followed.sequence >= followers[position].appendSequence
         switch followers[position].state {
         case .probe:

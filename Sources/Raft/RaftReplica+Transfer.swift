@@ -53,7 +53,7 @@ extension RaftReplica {
     private func transferTarget(_ wanted: ReplicaID?) -> ReplicaID? {
         let suitable = followers.filter { follower in
             guard memberships.current.isVoter(follower.replica), wanted == nil || wanted == follower.replica,
-                follower.state == .probe || follower.state == .replicate, !follower.isInDoubt,
+                follower.state == .probe || follower.state == .replicate, !follower.isRecovering,
                 follower.stateWantedAt.map({ now - $0 >= .seconds(3) }) ?? true
             else { return false }
             return now - follower.lastHeard < Limits.electionTimeoutMinimum && hasFitClock(follower)

@@ -80,7 +80,7 @@ public struct RaftReplica: Sendable {
     /// Entries in holes. Recovery guessed their terms, so nothing may depend on them (see RaftReplica+Holes.swift).
     var guessed: [Range<LogIndex>]
     /// The name of this start's doubt, used while `fence` contains `.noVote`.
-    var doubt: RaftMessage.RecoveryNonce
+    var nonce: RaftMessage.RecoveryNonce
     /// Whether the disk was new at this start; see RaftReplica+NewDisk.swift.
     let isOnNewDisk: Bool
     var bootstrap: Bootstrap
@@ -158,7 +158,7 @@ public struct RaftReplica: Sendable {
         }
         // These names must not depend on the random numbers for time-outs.
         var names = SeededRandom(seed: ~seed)
-        doubt = RaftMessage.RecoveryNonce(rawValue: names.next())
+        nonce = RaftMessage.RecoveryNonce(rawValue: names.next())
         isOnNewDisk = fence.contains(.noVote) && recovered.hardState.term == .zero && log.lastIndex == .zero
         bootstrap = Bootstrap(now: now)
         let readable = min(log.lastIndex, holeIndex?.previous ?? log.lastIndex)

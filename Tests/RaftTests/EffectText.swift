@@ -70,6 +70,6 @@ enum EffectText {
     }
 
     private static func text(_ followed: RaftMessage.Followed) -> String {
-        "agrees to \(followed.matched) of \(followed.lastIndex)" + (followed.doubt == nil ? "" : ", in doubt")
+        "agrees to \(followed.matched) of \(followed.lastIndex)" + (followed.nonce == nil ? "" : ", in doubt")
     }
 }

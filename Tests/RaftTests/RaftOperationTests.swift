@@ -263,7 +263,7 @@ struct RaftOperationTests {
         cluster.setClock(1, offsetMicros: Self.threeDays)
         #expect(!mayStamp(cluster, 1))
         cluster.tick(replica(1), after: .milliseconds(10))
-        #expect(cluster.propose(1, "x") == .clockInDoubt)
+        #expect(cluster.propose(1, "x") == .clockUnverified)
         cluster.run(.milliseconds(300))
         #expect(cluster[1].role == .follower && cluster.leader != nil)
         // All clocks jump, as when a whole site slept: they agree.

@@ -111,7 +111,7 @@ struct RaftRecoveringTests {
     }
 
     @Test("one of three dead and one in doubt stand still; the dead one comes back and all is well")
-    func oneDeadOneInDoubt() {
+    func oneDeadOneRecovering() {
         let cluster = Self.busy()
         cluster.crash(replica(3))
         cluster.crash(replica(2))
@@ -125,7 +125,7 @@ struct RaftRecoveringTests {
     }
 
     @Test("what settles the doubt of one start does not settle that of the next")
-    func namesOfDoubts() {
+    func noncesDiffer() {
         let cluster = Self.busy()
         cluster.crash(replica(3))
         cluster.restart(replica(3), fence: .noVote)

@@ -17,7 +17,7 @@ struct RaftWireTests {
         func number(_ bits: UInt64 = 40) -> UInt64 { random.below(1 << bits) }
         let followed = RaftMessage.Followed(
             sequence: number(), matched: LogIndex(number()), lastIndex: LogIndex(number()),
-            doubt: random.below(2) == 0 ? nil : RaftMessage.RecoveryNonce(rawValue: random.next()))
+            nonce: random.below(2) == 0 ? nil : RaftMessage.RecoveryNonce(rawValue: random.next()))
         let candidacy = RaftMessage.Candidacy(
             lastIndex: LogIndex(number()), lastTerm: Term(number()), transfer: random.below(2) == 0)
         let body: RaftMessage.Body
@@ -56,7 +56,7 @@ struct RaftWireTests {
                     sequence: number(), commit: LogIndex(number()), match: LogIndex(number()),
                     quarantined: random.below(2) == 0,
                     settlement: random.below(2) == 0
-                        ? nil : .init(doubt: .init(rawValue: random.next()), index: LogIndex(number()))))
+                        ? nil : .init(nonce: .init(rawValue: random.next()), index: LogIndex(number()))))
         case 8: body = .heartbeatReply(match: LogIndex(number()), wall: WallTime(rawValue: number(50)), followed)
         case 9: body = .newDisk(.init(rawValue: random.next()), all: random.next())
         case 10: body = .allDisksNew(.init(rawValue: random.next()))

@@ -31,7 +31,7 @@ final class RandomSchedule {
 
     /// The one whose disk is damaged, if any is, and whether it was in doubt when it went down.
     private let victim: ReplicaID?
-    private var isInDoubt = false
+    private var isRecovering = false
     private(set) var damages = 0
     private var lostDisks: [ReplicaDisk] = []
     var losses: Int { lostDisks.count }
@@ -222,7 +222,7 @@ final class RandomSchedule {
     }
 
     private func crash(_ id: ReplicaID) {
-        if id == victim { isInDoubt = cluster[id].fence.contains(.noVote) }
+        if id == victim { isRecovering = cluster[id].fence.contains(.noVote) }
         cluster.crash(id, surviving: Int(random.below(3)))
     }
 
@@ -240,11 +240,11 @@ final class RandomSchedule {
     private func restart(_ id: ReplicaID) {
         if id == victim, chance(8) {
             lostDisks.append(cluster.nodes[cluster.position(id)].disk)
-            isInDoubt = true
+            isRecovering = true
             cluster.startOnNewDisk(id)
         } else {
             if id == victim, chance(50) { damage(id) }
-            cluster.restart(id, fence: id == victim && isInDoubt ? .noVote : [])
+            cluster.restart(id, fence: id == victim && isRecovering ? .noVote : [])
         }
         // The commit index, and a term that was not durable yet, may start lower; from there they only rise again.
         commits[id] = cluster[id].commit
