@@ -62,7 +62,7 @@ extension RaftMessage {
             case .append(let append): append.entries.reduce(36) { $0 + Self.entryHeaderSize + $1.payload.count }
             case .appendReply(_, let followed): 8 + Self.encodedSize(followed)
             case .appendReject(_, let followed): 24 + Self.encodedSize(followed)
-            case .heartbeat(let heartbeat): heartbeat.settlement == nil ? 24 : 40
+            case .heartbeat(let heartbeat): heartbeat.grant == nil ? 24 : 40
             case .heartbeatReply(_, _, let followed): 16 + Self.encodedSize(followed)
             }
         return Self.headerSize + fields
@@ -78,11 +78,11 @@ extension RaftMessage {
     /// Appends everything but the payloads of entries: the whole message where it has none.
     public func encodeFields(into writer: inout WireWriter) {
         let (kind, flag) = tag
-        let settles = if case .heartbeat(let heartbeat) = body { heartbeat.settlement != nil } else { false }
+        let hasGrant = if case .heartbeat(let heartbeat) = body { heartbeat.grant != nil } else { false }
         writer.u32(UInt32(encodedSize))
         writer.id(group)
         writer.u8(kind.rawValue)
-        writer.u8((flag ? 1 : 0) | (settles ? 2 : 0))
+        writer.u8((flag ? 1 : 0) | (hasGrant ? 2 : 0))
         writer.replica(from)
         writer.replica(to)
         writer.id(term)
@@ -121,9 +121,9 @@ extension RaftMessage {
             writer.u64(heartbeat.sequence)
             writer.id(heartbeat.commit)
             writer.id(heartbeat.match)
-            guard let settlement = heartbeat.settlement else { break }
-            writer.u64(settlement.nonce.rawValue)
-            writer.id(settlement.index)
+            guard let grant = heartbeat.grant else { break }
+            writer.u64(grant.nonce.rawValue)
+            writer.id(grant.index)
         case .heartbeatReply(let match, let wall, let followed):
             writer.id(match)
             writer.id(wall)
@@ -166,12 +166,12 @@ extension RaftMessage {
         }
         let (from, to) = (try reader.replica(), try reader.replica())
         let term = Term(try number(&reader, "raft term"))
-        let body = try decodeBody(kind, flag: flags & 1 == 1, settles: flags & 2 == 2, term: term, &reader)
+        let body = try decodeBody(kind, flag: flags & 1 == 1, hasGrant: flags & 2 == 2, term: term, &reader)
         return RaftMessage(group: group, from: from, to: to, term: term, body: body)
     }
 
     private static func decodeBody(
-        _ kind: Kind, flag: Bool, settles: Bool, term: Term, _ reader: inout WireReader
+        _ kind: Kind, flag: Bool, hasGrant: Bool, term: Term, _ reader: inout WireReader
     ) throws(WireError) -> Body {
         switch kind {
         case .preVote: return .preVote(try candidacy(&reader, flag))
@@ -188,10 +188,10 @@ extension RaftMessage {
         case .heartbeat:
             let sequence = try number(&reader, "raft sequence")
             let (commit, match) = (try index(&reader), try index(&reader))
-            let settlement =
-                settles ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
+            let grant =
+                hasGrant ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
             return .heartbeat(
-                Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, settlement: settlement))
+                Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, grant: grant))
         case .heartbeatReply:
             let match = try index(&reader)
             let wall = WallTime(try number(&reader, "raft wall clock"))

@@ -102,16 +102,16 @@ public struct RaftMessage: Hashable, Sendable {
         /// The receiver's log is shorter than what it had acknowledged.
         public var quarantined: Bool
         /// Ends the receiver's doubt, as soon as its log agrees with the leader's up to an index.
-        public var settlement: RecoveryGrant?
+        public var grant: RecoveryGrant?
 
         public init(
-            sequence: UInt64, commit: LogIndex, match: LogIndex, quarantined: Bool, settlement: RecoveryGrant? = nil
+            sequence: UInt64, commit: LogIndex, match: LogIndex, quarantined: Bool, grant: RecoveryGrant? = nil
         ) {
             self.sequence = sequence
             self.commit = commit
             self.match = match
             self.quarantined = quarantined
-            self.settlement = settlement
+            self.grant = grant
         }
     }
 

@@ -50,14 +50,14 @@ extension RaftReplica {
 
     /// What a heartbeat tells a follower whose doubt is over. The follower's own acknowledgements are all at or below
     /// `since`, so a commit above `since` was made without them.
-    func settlement(for follower: FollowerProgress) -> RaftMessage.RecoveryGrant? {
+    func grant(for follower: FollowerProgress) -> RaftMessage.RecoveryGrant? {
         guard follower.isRecovering, let nonce = follower.nonce, commit > nonce.since else { return nil }
         return RaftMessage.RecoveryGrant(nonce: nonce.name, index: nonce.since.next)
     }
 
     /// Ends the doubt if the settlement belongs to this start, and the log agrees with the leader's far enough.
-    mutating func settle(_ settlement: RaftMessage.RecoveryGrant, _ from: ReplicaID) {
-        guard fence.contains(.noVote), settlement.nonce == nonce, matched >= settlement.index else { return }
+    mutating func settle(_ grant: RaftMessage.RecoveryGrant, _ from: ReplicaID) {
+        guard fence.contains(.noVote), grant.nonce == nonce, matched >= grant.index else { return }
         fence.remove(.noVote)
         RareEvent.voteFenceLifted.happened()
         // The replica may have forgotten a vote in this term, so it must not give another one.

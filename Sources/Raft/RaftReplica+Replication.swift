@@ -220,7 +220,7 @@ extension RaftReplica {
             }
             let heartbeat = RaftMessage.Heartbeat(
                 sequence: sequence, commit: commit, match: follower.match, quarantined: follower.state == .quarantined,
-                settlement: settlement(for: follower))
+                grant: grant(for: follower))
             send(.heartbeat(heartbeat), to: follower.replica, &effects)
         }
     }

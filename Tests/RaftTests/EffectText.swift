@@ -50,7 +50,7 @@ enum EffectText {
             case .heartbeat(let heartbeat):
                 "heartbeat commit \(heartbeat.commit) match \(heartbeat.match)"
                     + (heartbeat.quarantined ? " quarantined" : "")
-                    + (heartbeat.settlement.map { ", doubt settled from \($0.index) on" } ?? "")
+                    + (heartbeat.grant.map { ", doubt settled from \($0.index) on" } ?? "")
             case .heartbeatReply(let match, _, let followed): "alive, match \(match) (\(text(followed)))"
             case .timeoutNow: "campaign now"
             case .newDisk: "new disk"

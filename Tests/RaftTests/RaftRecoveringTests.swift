@@ -132,7 +132,7 @@ struct RaftRecoveringTests {
         var settling: RaftMessage?
         cluster.watch = { _, effect in
             if case .send(let message) = effect, case .heartbeat(let heartbeat) = message.body,
-                heartbeat.settlement != nil
+                heartbeat.grant != nil
             {
                 settling = message
             }
