@@ -42,10 +42,10 @@ extension RaftMessage {
         case .vote(let candidacy): (.vote, candidacy.transfer)
         case .voteReply(let granted): (.voteReply, granted)
         case .append(let append): (.append, append.probe)
-        case .appendReply(_, let followed): (.appendReply, followed.nonce != nil)
-        case .appendReject(_, let followed): (.appendReject, followed.nonce != nil)
+        case .appendReply(_, let report): (.appendReply, report.nonce != nil)
+        case .appendReject(_, let report): (.appendReject, report.nonce != nil)
         case .heartbeat(let heartbeat): (.heartbeat, heartbeat.quarantined)
-        case .heartbeatReply(_, _, let followed): (.heartbeatReply, followed.nonce != nil)
+        case .heartbeatReply(_, _, let report): (.heartbeatReply, report.nonce != nil)
         case .timeoutNow: (.timeoutNow, false)
         case .newDisk: (.newDisk, false)
         case .allDisksNew: (.allDisksNew, false)
@@ -60,10 +60,10 @@ extension RaftMessage {
             case .newDisk: 16
             case .allDisksNew: 8
             case .append(let append): append.entries.reduce(36) { $0 + Self.entryHeaderSize + $1.payload.count }
-            case .appendReply(_, let followed): 8 + Self.encodedSize(followed)
-            case .appendReject(_, let followed): 24 + Self.encodedSize(followed)
+            case .appendReply(_, let report): 8 + Self.encodedSize(report)
+            case .appendReject(_, let report): 24 + Self.encodedSize(report)
             case .heartbeat(let heartbeat): heartbeat.grant == nil ? 24 : 40
-            case .heartbeatReply(_, _, let followed): 16 + Self.encodedSize(followed)
+            case .heartbeatReply(_, _, let report): 16 + Self.encodedSize(report)
             }
         return Self.headerSize + fields
     }
@@ -109,14 +109,14 @@ extension RaftMessage {
                 writer.u32(UInt32(entry.payload.count))
                 writer.u32(entry.payload.checksum)
             }
-        case .appendReply(let match, let followed):
+        case .appendReply(let match, let report):
             writer.id(match)
-            Self.encode(followed, into: &writer)
-        case .appendReject(let reject, let followed):
+            Self.encode(report, into: &writer)
+        case .appendReject(let reject, let report):
             writer.id(reject.previousIndex)
             writer.id(reject.hintIndex)
             writer.id(reject.hintTerm)
-            Self.encode(followed, into: &writer)
+            Self.encode(report, into: &writer)
         case .heartbeat(let heartbeat):
             writer.u64(heartbeat.sequence)
             writer.id(heartbeat.commit)
@@ -124,21 +124,21 @@ extension RaftMessage {
             guard let grant = heartbeat.grant else { break }
             writer.u64(grant.nonce.rawValue)
             writer.id(grant.index)
-        case .heartbeatReply(let match, let wall, let followed):
+        case .heartbeatReply(let match, let wall, let report):
             writer.id(match)
             writer.id(wall)
-            Self.encode(followed, into: &writer)
+            Self.encode(report, into: &writer)
         }
     }
 
-    private static func encode(_ followed: Followed, into writer: inout WireWriter) {
-        writer.u64(followed.sequence)
-        writer.id(followed.matched)
-        writer.id(followed.lastIndex)
-        if let nonce = followed.nonce { writer.u64(nonce.rawValue) }
+    private static func encode(_ report: FollowerReport, into writer: inout WireWriter) {
+        writer.u64(report.sequence)
+        writer.id(report.matched)
+        writer.id(report.lastIndex)
+        if let nonce = report.nonce { writer.u64(nonce.rawValue) }
     }
 
-    private static func encodedSize(_ followed: Followed) -> Int { followed.nonce == nil ? 24 : 32 }
+    private static func encodedSize(_ report: FollowerReport) -> Int { report.nonce == nil ? 24 : 32 }
 
     // MARK: - Decoding
 
@@ -179,12 +179,12 @@ extension RaftMessage {
         case .vote: return .vote(try candidacy(&reader, flag))
         case .voteReply: return .voteReply(granted: flag)
         case .append: return .append(try append(&reader, probe: flag, term: term))
-        case .appendReply: return .appendReply(match: try index(&reader), try followed(&reader, flag))
+        case .appendReply: return .appendReply(match: try index(&reader), try report(&reader, flag))
         case .appendReject:
             let reject = AppendReject(
                 previousIndex: try index(&reader), hintIndex: try index(&reader),
                 hintTerm: Term(try number(&reader, "raft hint term")))
-            return .appendReject(reject, try followed(&reader, flag))
+            return .appendReject(reject, try report(&reader, flag))
         case .heartbeat:
             let sequence = try number(&reader, "raft sequence")
             let (commit, match) = (try index(&reader), try index(&reader))
@@ -195,7 +195,7 @@ extension RaftMessage {
         case .heartbeatReply:
             let match = try index(&reader)
             let wall = WallTime(try number(&reader, "raft wall clock"))
-            return .heartbeatReply(match: match, wall: wall, try followed(&reader, flag))
+            return .heartbeatReply(match: match, wall: wall, try report(&reader, flag))
         case .timeoutNow: return .timeoutNow
         case .newDisk: return .newDisk(RecoveryNonce(rawValue: try reader.u64()), all: try reader.u64())
         case .allDisksNew: return .allDisksNew(RecoveryNonce(rawValue: try reader.u64()))
@@ -217,9 +217,9 @@ extension RaftMessage {
         return Candidacy(lastIndex: lastIndex, lastTerm: Term(try number(&reader, "raft term")), transfer: transfer)
     }
 
-    private static func followed(_ reader: inout WireReader, _ isRecovering: Bool) throws(WireError) -> Followed {
+    private static func report(_ reader: inout WireReader, _ isRecovering: Bool) throws(WireError) -> FollowerReport {
         let sequence = try number(&reader, "raft sequence")
-        return Followed(
+        return FollowerReport(
             sequence: sequence, matched: try index(&reader), lastIndex: try index(&reader),
             nonce: isRecovering ? RecoveryNonce(rawValue: try reader.u64()) : nil)
     }

@@ -26,13 +26,13 @@ public struct RaftMessage: Hashable, Sendable {
         case voteReply(granted: Bool)
         case append(Append)
         /// Up to `match`, the sender's log is durable and equal to the leader's.
-        case appendReply(match: LogIndex, Followed)
+        case appendReply(match: LogIndex, FollowerReport)
         /// The entry at `previousIndex` is missing at the sender, or has another term.
-        case appendReject(AppendReject, Followed)
+        case appendReject(AppendReject, FollowerReport)
         case heartbeat(Heartbeat)
         /// `match` as in `appendReply`, or zero while the sender may not acknowledge anything. `wall` is the sender's
         /// clock.
-        case heartbeatReply(match: LogIndex, wall: WallTime, Followed)
+        case heartbeatReply(match: LogIndex, wall: WallTime, FollowerReport)
         /// The leader hands over its leadership: the receiver must campaign at once (Raft thesis §3.10).
         case timeoutNow
         /// The sender's disk is new; the name is that of this start of the sender. `all` is the sum of the names of all
@@ -135,7 +135,7 @@ public struct RaftMessage: Hashable, Sendable {
     }
 
     /// What every reply to a leader tells about its sender.
-    public struct Followed: Hashable, Sendable {
+    public struct FollowerReport: Hashable, Sendable {
         /// The highest sequence that the sender had received from the leader when it replied.
         public var sequence: UInt64
         /// Up to here the sender's log agrees with the leader's in this term. These entries may not be durable yet.

@@ -134,8 +134,8 @@ extension RaftReplica {
     // MARK: - Samples
 
     /// Reads a follower's clock from the answer to a heartbeat. The way back takes half of the round trip.
-    mutating func sampleClock(_ position: Int, _ theirs: WallTime, _ followed: RaftMessage.Followed) {
-        let asked = followers[position].clockAnswered(followed.sequence)
+    mutating func sampleClock(_ position: Int, _ theirs: WallTime, _ report: RaftMessage.FollowerReport) {
+        let asked = followers[position].clockAnswered(report.sequence)
         guard let asked, wall > .zero, theirs > .zero else { return }
         let wayBack = Self.micros(now - asked) / 2
         followers[position].clock = (Self.micros(theirs) + wayBack - Self.micros(wall), now)

@@ -94,8 +94,8 @@ extension RaftReplica {
         case .preVote: send(.preVoteReply(granted: false), to: message.from, &effects)
         case .vote: send(.voteReply(granted: false), to: message.from, &effects)
         case .append, .heartbeat:
-            let followed = RaftMessage.Followed(sequence: 0, matched: .zero, lastIndex: log.lastIndex)
-            send(.heartbeatReply(match: .zero, wall: wall, followed), to: message.from, &effects)
+            let report = RaftMessage.FollowerReport(sequence: 0, matched: .zero, lastIndex: log.lastIndex)
+            send(.heartbeatReply(match: .zero, wall: wall, report), to: message.from, &effects)
             // The reply ends that leadership. While it lasted, the old leader ignored this candidate: ask it again.
             if role == .candidate, askedForVotes { askForVote(of: message.from, &effects) }
         default: break

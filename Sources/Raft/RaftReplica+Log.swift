@@ -111,7 +111,7 @@ extension RaftReplica {
         if let range = guesses(around: hint) { hint = range.lowerBound.previous }
         let reject = RaftMessage.AppendReject(
             previousIndex: message.previousIndex, hintIndex: hint, hintTerm: log.term(at: hint) ?? .zero)
-        send(.appendReject(reject, followed), to: leader, &effects)
+        send(.appendReject(reject, report), to: leader, &effects)
     }
 
     mutating func handleHeartbeat(_ from: ReplicaID, _ message: RaftMessage.Heartbeat, _ effects: inout [RaftEffect]) {
@@ -123,11 +123,11 @@ extension RaftReplica {
         if !fence.contains(.noVote), message.match <= durability.index { matched = max(matched, message.match) }
         commit(through: min(message.commit, matched), &effects)
         if let grant = message.grant { settle(grant, from) }
-        send(.heartbeatReply(match: acknowledgeable, wall: wall, followed), to: from, &effects)
+        send(.heartbeatReply(match: acknowledgeable, wall: wall, report), to: from, &effects)
     }
 
-    private var followed: RaftMessage.Followed {
-        RaftMessage.Followed(
+    private var report: RaftMessage.FollowerReport {
+        RaftMessage.FollowerReport(
             sequence: leaderSequence, matched: matched, lastIndex: log.lastIndex,
             nonce: fence.contains(.noVote) ? nonce : nil)
     }
@@ -145,7 +145,7 @@ extension RaftReplica {
     mutating func acknowledge(_ effects: inout [RaftEffect]) {
         guard let leader, leader != me else { return }
         lastAcknowledged = acknowledgeable
-        send(.appendReply(match: lastAcknowledged, followed), to: leader, &effects)
+        send(.appendReply(match: lastAcknowledged, report), to: leader, &effects)
     }
 
     mutating func acknowledgeDurable(_ effects: inout [RaftEffect]) {

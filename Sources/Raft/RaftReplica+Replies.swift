@@ -3,17 +3,17 @@ import ClearingModel
 // What a leader learns from a reply: what the follower has, that it is live, what to send next, and what is committed.
 extension RaftReplica {
     mutating func handleReply(
-        _ from: ReplicaID, match: LogIndex, _ followed: RaftMessage.Followed, wall: WallTime?,
+        _ from: ReplicaID, match: LogIndex, _ report: RaftMessage.FollowerReport, wall: WallTime?,
         _ effects: inout [RaftEffect]
     ) {
-        guard let position = heard(from, followed, &effects) else { return }
-        if let wall { sampleClock(position, wall, followed) }
-        acknowledge(position, match: match, followed)
+        guard let position = heard(from, report, &effects) else { return }
+        if let wall { sampleClock(position, wall, report) }
+        acknowledge(position, match: match, report)
         // A commit may end this leadership and delete the list of followers. So `position` must be looked up again.
         advanceCommit(&effects)
         confirmReads(&effects)
         guard role == .leader, let position = follower(from) else { return }
-        if let departed = followers[position].departSequence, followed.sequence >= departed {
+        if let departed = followers[position].departSequence, report.sequence >= departed {
             followers.remove(at: position)
             return
         }
@@ -23,20 +23,20 @@ extension RaftReplica {
 
     /// Handles what all replies of this term contain. Returns the follower's position; `nil` = ignore the reply.
     private mutating func heard(
-        _ from: ReplicaID, _ followed: RaftMessage.Followed, _ effects: inout [RaftEffect]
+        _ from: ReplicaID, _ report: RaftMessage.FollowerReport, _ effects: inout [RaftEffect]
     ) -> Int? {
-        guard role == .leader, let position = follower(from), followed.sequence <= sequence else { return nil }
+        guard role == .leader, let position = follower(from), report.sequence <= sequence else { return nil }
         if followers[position].state == .quarantined { return nil }
         followers[position].lastHeard = now
-        followers[position].isRecovering = followed.nonce != nil
-        if let nonce = followed.nonce {
+        followers[position].isRecovering = report.nonce != nil
+        if let nonce = report.nonce {
             noteRecovery(nonce, position)
             return position
         }
-        followers[position].answered = max(followers[position].answered, followed.sequence)
+        followers[position].answered = max(followers[position].answered, report.sequence)
         // After `matchSequence`, the follower's log must reach `match`. A shorter log has lost durable entries.
         let (match, matchSequence) = (followers[position].match, followers[position].matchSequence)
-        if followed.sequence > matchSequence, followed.lastIndex < match {
+        if report.sequence > matchSequence, report.lastIndex < match {
             followers[position].become(.quarantined, next: match.next)
             followers[position].match = .zero
             followers[position].answered = 0
@@ -46,17 +46,17 @@ extension RaftReplica {
         return position
     }
 
-    private mutating func acknowledge(_ position: Int, match: LogIndex, _ followed: RaftMessage.Followed) {
-        guard match <= log.lastIndex, followed.matched <= log.lastIndex else { return }
+    private mutating func acknowledge(_ position: Int, match: LogIndex, _ report: RaftMessage.FollowerReport) {
+        guard match <= log.lastIndex, report.matched <= log.lastIndex else { return }
         if match > followers[position].match {
             followers[position].match = match
             followers[position].matchSequence = sequence
             followers[position].acknowledged(through: match)
         }
-        let (next, agreed) = (followers[position].next, max(followers[position].match, followed.matched))
+        let (next, agreed) = (followers[position].next, max(followers[position].match, report.matched))
         // A follower in doubt may not acknowledge these entries, but it has them. So further entries can be sent.
-        if followed.nonce != nil { followers[position].acknowledged(through: agreed) }
-        let answersNewest = followed.sequence >= followers[position].appendSequence
+        if report.nonce != nil { followers[position].acknowledged(through: agreed) }
+        let answersNewest = report.sequence >= followers[position].appendSequence
         switch followers[position].state {
         case .probe:
             if agreed >= next.previous {
@@ -77,10 +77,10 @@ extension RaftReplica {
     }
 
     mutating func handleReject(
-        _ from: ReplicaID, _ reject: RaftMessage.AppendReject, _ followed: RaftMessage.Followed,
+        _ from: ReplicaID, _ reject: RaftMessage.AppendReject, _ report: RaftMessage.FollowerReport,
         _ effects: inout [RaftEffect]
     ) {
-        guard let position = heard(from, followed, &effects) else { return }
+        guard let position = heard(from, report, &effects) else { return }
         confirmReads(&effects)
         let (next, match) = (followers[position].next, followers[position].match)
         let isStale =

@@ -235,11 +235,11 @@ public struct RaftReplica: Sendable {
         case .voteReply(let granted): if role == .candidate, askedForVotes { count(message.from, granted, &effects) }
         case .append(let append): handleAppend(message.from, append, &effects)
         case .heartbeat(let heartbeat): handleHeartbeat(message.from, heartbeat, &effects)
-        case .appendReply(let match, let followed):
-            handleReply(message.from, match: match, followed, wall: nil, &effects)
-        case .heartbeatReply(let match, let wall, let followed):
-            handleReply(message.from, match: match, followed, wall: wall, &effects)
-        case .appendReject(let reject, let followed): handleReject(message.from, reject, followed, &effects)
+        case .appendReply(let match, let report):
+            handleReply(message.from, match: match, report, wall: nil, &effects)
+        case .heartbeatReply(let match, let wall, let report):
+            handleReply(message.from, match: match, report, wall: wall, &effects)
+        case .appendReject(let reject, let report): handleReject(message.from, reject, report, &effects)
         case .timeoutNow: handleTimeoutNow(&effects)
         case .newDisk, .allDisksNew: break
         }

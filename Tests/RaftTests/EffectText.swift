@@ -44,14 +44,14 @@ enum EffectText {
             case .vote(let candidacy): "vote \(text(candidacy))"
             case .voteReply(let granted): granted ? "vote granted" : "vote refused"
             case .append(let append): text(append)
-            case .appendReply(let match, let followed): "appended \(match) (\(text(followed)))"
+            case .appendReply(let match, let report): "appended \(match) (\(text(report)))"
             case .appendReject(let reject, _):
                 "reject after \(reject.previousIndex), hint \(reject.hintTerm)/\(reject.hintIndex)"
             case .heartbeat(let heartbeat):
                 "heartbeat commit \(heartbeat.commit) match \(heartbeat.match)"
                     + (heartbeat.quarantined ? " quarantined" : "")
                     + (heartbeat.grant.map { ", doubt settled from \($0.index) on" } ?? "")
-            case .heartbeatReply(let match, _, let followed): "alive, match \(match) (\(text(followed)))"
+            case .heartbeatReply(let match, _, let report): "alive, match \(match) (\(text(report)))"
             case .timeoutNow: "campaign now"
             case .newDisk: "new disk"
             case .allDisksNew: "all disks new"
@@ -69,7 +69,7 @@ enum EffectText {
             + " after \(append.previousTerm)/\(append.previousIndex) commit \(append.commit): \(entries)"
     }
 
-    private static func text(_ followed: RaftMessage.Followed) -> String {
-        "agrees to \(followed.matched) of \(followed.lastIndex)" + (followed.nonce == nil ? "" : ", in doubt")
+    private static func text(_ report: RaftMessage.FollowerReport) -> String {
+        "agrees to \(report.matched) of \(report.lastIndex)" + (report.nonce == nil ? "" : ", in doubt")
     }
 }

@@ -325,8 +325,8 @@ struct RaftPaperTests {
         // A majority has the old entry, but not yet the one that opens the new term.
         let (old, term) = (LogIndex(2), cluster[2].term)
         for match in [old, old.next] {
-            let followed = RaftMessage.Followed(sequence: 1, matched: match, lastIndex: match)
-            cluster.deliver(Self.message(3, 2, term: term.rawValue, .appendReply(match: match, followed)))
+            let report = RaftMessage.FollowerReport(sequence: 1, matched: match, lastIndex: match)
+            cluster.deliver(Self.message(3, 2, term: term.rawValue, .appendReply(match: match, report)))
             cluster.sync(replica(2))
             #expect(cluster[2].durableIndex >= old && cluster[2].commit == (match == old ? LogIndex(1) : match))
         }

@@ -15,7 +15,7 @@ struct RaftWireTests {
 
     static func random(_ random: inout SeededRandom) -> RaftMessage {
         func number(_ bits: UInt64 = 40) -> UInt64 { random.below(1 << bits) }
-        let followed = RaftMessage.Followed(
+        let report = RaftMessage.FollowerReport(
             sequence: number(), matched: LogIndex(number()), lastIndex: LogIndex(number()),
             nonce: random.below(2) == 0 ? nil : RaftMessage.RecoveryNonce(rawValue: random.next()))
         let candidacy = RaftMessage.Candidacy(
@@ -45,11 +45,11 @@ struct RaftWireTests {
                 .init(
                     sequence: number(), previousIndex: previous, previousTerm: Term(random.below(5)),
                     commit: LogIndex(number()), probe: random.below(2) == 0, entries: entries))
-        case 5: body = .appendReply(match: LogIndex(number()), followed)
+        case 5: body = .appendReply(match: LogIndex(number()), report)
         case 6:
             body = .appendReject(
                 .init(previousIndex: LogIndex(number()), hintIndex: LogIndex(number()), hintTerm: Term(number())),
-                followed)
+                report)
         case 7:
             body = .heartbeat(
                 .init(
@@ -57,7 +57,7 @@ struct RaftWireTests {
                     quarantined: random.below(2) == 0,
                     grant: random.below(2) == 0
                         ? nil : .init(nonce: .init(rawValue: random.next()), index: LogIndex(number()))))
-        case 8: body = .heartbeatReply(match: LogIndex(number()), wall: WallTime(rawValue: number(50)), followed)
+        case 8: body = .heartbeatReply(match: LogIndex(number()), wall: WallTime(rawValue: number(50)), report)
         case 9: body = .newDisk(.init(rawValue: random.next()), all: random.next())
         case 10: body = .allDisksNew(.init(rawValue: random.next()))
         default: body = .timeoutNow
