@@ -45,12 +45,12 @@ struct FollowerProgress: Sendable {
     var waitsForReply = false
     var loading = false
     var loadFailedAt: MonotonicTime?
-    var snapshotAskedAt: MonotonicTime?
+    var snapshotRequestedAt: MonotonicTime?
     var lastHeard: MonotonicTime
     /// Highest sequence that the follower has answered.
     var answered: UInt64 = 0
     /// Heartbeats whose answers will tell the follower's clock, oldest first. Several may be on their way.
-    private var clockQuestions = Deque<(sequence: UInt64, at: MonotonicTime)>()
+    private var clockProbes = Deque<(sequence: UInt64, at: MonotonicTime)>()
     /// By how much the follower's wall clock was ahead of the leader's.
     var clock: (aheadMicros: Int64, at: MonotonicTime)?
     /// The follower may have forgotten votes and acknowledgements. The leader does not count it until that is settled.
@@ -66,7 +66,7 @@ struct FollowerProgress: Sendable {
     var departSequence: UInt64?
 
     /// Enough for round trips of up to about a second.
-    private static let maximumClockQuestions = 20
+    private static let maximumClockProbes = 20
 
     init(replica: ReplicaID, next: LogIndex, now: MonotonicTime) {
         self.replica = replica
@@ -78,18 +78,18 @@ struct FollowerProgress: Sendable {
     var hasRoom: Bool { inflightEntries < Limits.maximumInflightEntries && inflightBytes < Limits.maximumInflightBytes }
 
     /// Remembers when this heartbeat left. Read rounds send many heartbeats; only some of them are remembered.
-    mutating func askForClock(_ sequence: UInt64, at now: MonotonicTime) {
-        if let last = clockQuestions.last, (now - last.at) * 2 < Limits.heartbeatInterval { return }
-        if clockQuestions.count == Self.maximumClockQuestions { clockQuestions.removeFirst() }
-        clockQuestions.append((sequence, now))
+    mutating func noteClockProbe(_ sequence: UInt64, at now: MonotonicTime) {
+        if let last = clockProbes.last, (now - last.at) * 2 < Limits.heartbeatInterval { return }
+        if clockProbes.count == Self.maximumClockProbes { clockProbes.removeFirst() }
+        clockProbes.append((sequence, now))
     }
 
     /// When the leader sent the heartbeat that this reply answers; `nil` if it was not remembered.
-    mutating func clockAnswered(_ sequence: UInt64) -> MonotonicTime? {
+    mutating func takeClockProbe(_ sequence: UInt64) -> MonotonicTime? {
         var asked: MonotonicTime?
-        while let first = clockQuestions.first, first.sequence <= sequence {
+        while let first = clockProbes.first, first.sequence <= sequence {
             asked = first.at
-            clockQuestions.removeFirst()
+            clockProbes.removeFirst()
         }
         return asked
     }
@@ -97,7 +97,7 @@ struct FollowerProgress: Sendable {
     /// Also forgets the open questions, so that their answers are ignored.
     mutating func forgetClock() {
         clock = nil
-        clockQuestions.removeAll()
+        clockProbes.removeAll()
     }
 
     mutating func sent(through last: LogIndex, bytes: Int) {

@@ -135,7 +135,7 @@ extension RaftReplica {
 
     /// Reads a follower's clock from the answer to a heartbeat. The way back takes half of the round trip.
     mutating func sampleClock(_ position: Int, _ theirs: WallTime, _ report: RaftMessage.FollowerReport) {
-        let asked = followers[position].clockAnswered(report.sequence)
+        let asked = followers[position].takeClockProbe(report.sequence)
         guard let asked, wall > .zero, theirs > .zero else { return }
         let wayBack = Self.micros(now - asked) / 2
         followers[position].clock = (Self.micros(theirs) + wayBack - Self.micros(wall), now)

@@ -97,7 +97,7 @@ extension RaftReplica {
             let report = RaftMessage.FollowerReport(sequence: 0, matched: .zero, lastIndex: log.lastIndex)
             send(.heartbeatReply(match: .zero, wall: wall, report), to: message.from, &effects)
             // The reply ends that leadership. While it lasted, the old leader ignored this candidate: ask it again.
-            if role == .candidate, askedForVotes { askForVote(of: message.from, &effects) }
+            if role == .candidate, hasRequestedVotes { requestVote(of: message.from, &effects) }
         default: break
         }
         return false
@@ -159,7 +159,7 @@ extension RaftReplica {
         vote = me
         granted = []
         refused = []
-        askedForVotes = false
+        hasRequestedVotes = false
         candidacyIsTransfer = transfer
         hardStateChanged = true
         persistHardState(&effects)
@@ -168,14 +168,14 @@ extension RaftReplica {
     }
 
     /// The candidate's own vote and its log are durable, so it may ask the others now.
-    mutating func askForVotes(_ effects: inout [RaftEffect]) {
-        askedForVotes = true
+    mutating func requestVotes(_ effects: inout [RaftEffect]) {
+        hasRequestedVotes = true
         granted.append(me)
-        for voter in memberships.current.voters where voter != me { askForVote(of: voter, &effects) }
+        for voter in memberships.current.voters where voter != me { requestVote(of: voter, &effects) }
         tally(&effects)
     }
 
-    private mutating func askForVote(of voter: ReplicaID, _ effects: inout [RaftEffect]) {
+    private mutating func requestVote(of voter: ReplicaID, _ effects: inout [RaftEffect]) {
         let candidacy = RaftMessage.Candidacy(
             lastIndex: log.lastIndex, lastTerm: log.lastTerm, transfer: candidacyIsTransfer)
         send(.vote(candidacy), to: voter, &effects)
@@ -203,7 +203,7 @@ extension RaftReplica {
     mutating func handlePreVote(
         _ message: RaftMessage, _ candidacy: RaftMessage.Candidacy, _ effects: inout [RaftEffect]
     ) {
-        if role == .leader { teachRemoved(message.from, candidacy, &effects) }
+        if role == .leader { notifyRemoved(message.from, candidacy, &effects) }
         let couldVote = message.term > term || (leader == nil && (vote == nil || vote == message.from))
         guard mayVote, couldVote, !leaderIsLive, isUpToDate(candidacy), !isRival(message, candidacy) else {
             send(.preVoteReply(granted: false), to: message.from, &effects)

@@ -63,7 +63,7 @@ extension RaftReplica {
     }
 
     /// A replica outside the membership asks for votes, so it does not know that it was removed. The leader tells it.
-    mutating func teachRemoved(_ replica: ReplicaID, _ candidacy: RaftMessage.Candidacy, _ effects: inout [RaftEffect])
+    mutating func notifyRemoved(_ replica: ReplicaID, _ candidacy: RaftMessage.Candidacy, _ effects: inout [RaftEffect])
     {
         guard !membership.contains(replica), follower(replica) == nil, followers.count < Limits.maximumReplicas * 2
         else { return }

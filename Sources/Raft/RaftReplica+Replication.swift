@@ -51,7 +51,7 @@ extension RaftReplica {
             checkClock()
             advanceRecoveries(&effects)
             sendHeartbeats(&effects)
-            askForSnapshots(&effects)
+            requestSnapshots(&effects)
         }
         followers.removeAll { $0.departing != nil && now >= $0.departBy }
     }
@@ -123,7 +123,7 @@ extension RaftReplica {
             }
             guard let previousTerm = log.term(at: next.previous) else {
                 followers[position].become(.snapshot, next: next)
-                followers[position].snapshotAskedAt = now
+                followers[position].snapshotRequestedAt = now
                 effects.append(.needsSnapshot(for: followers[position].replica))
                 return
             }
@@ -204,15 +204,15 @@ extension RaftReplica {
     /// Tells the followers what is committed, if no later entry will tell them. Without this they, and their
     /// subscribers, would have to wait for the next heartbeat. Call this after `tick`.
     public mutating func tellCommit(_ effects: inout [RaftEffect]) {
-        if role == .leader, commit > toldCommit, commit == log.lastIndex { sendHeartbeats(&effects) }
+        if role == .leader, commit > broadcastCommitIndex, commit == log.lastIndex { sendHeartbeats(&effects) }
     }
 
     mutating func sendHeartbeats(_ effects: inout [RaftEffect]) {
-        toldCommit = commit
+        broadcastCommitIndex = commit
         sequence += 1
         for position in followers.indices {
             let follower = followers[position]
-            followers[position].askForClock(sequence, at: now)
+            followers[position].noteClockProbe(sequence, at: now)
             if let departing = follower.departing, follower.departSequence == nil,
                 min(commit, follower.match) >= departing
             {

@@ -56,17 +56,17 @@ extension RaftReplica {
         let (next, agreed) = (followers[position].next, max(followers[position].match, report.matched))
         // A follower in doubt may not acknowledge these entries, but it has them. So further entries can be sent.
         if report.nonce != nil { followers[position].acknowledged(through: agreed) }
-        let answersNewest = report.sequence >= followers[position].appendSequence
+        let isReplyToNewest = report.sequence >= followers[position].appendSequence
         switch followers[position].state {
         case .probe:
             if agreed >= next.previous {
                 followers[position].become(.replicate, next: agreed.next)
-            } else if answersNewest {
+            } else if isReplyToNewest {
                 followers[position].waitsForReply = false
             }
         case .replicate:
             if next <= agreed { followers[position].next = agreed.next }
-            guard answersNewest else { break }
+            guard isReplyToNewest else { break }
             followers[position].waitsForReply = false
             // The follower has received everything that was sent, but some entries are missing: a message was lost.
             if agreed < next.previous { followers[position].become(.replicate, next: agreed.next) }

@@ -3,11 +3,11 @@ import ClearingModel
 // The start of the log moves forward (`compact`). A follower that needs older entries gets a snapshot.
 extension RaftReplica {
     /// Asks again for missing snapshots, once a second for each follower.
-    mutating func askForSnapshots(_ effects: inout [RaftEffect]) {
+    mutating func requestSnapshots(_ effects: inout [RaftEffect]) {
         for position in followers.indices where followers[position].state == .snapshot {
             let follower = followers[position]
-            if let asked = follower.snapshotAskedAt, now - asked < .seconds(1) { continue }
-            followers[position].snapshotAskedAt = now
+            if let asked = follower.snapshotRequestedAt, now - asked < .seconds(1) { continue }
+            followers[position].snapshotRequestedAt = now
             effects.append(.needsSnapshot(for: follower.replica))
         }
     }

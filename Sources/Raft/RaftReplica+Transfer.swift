@@ -96,7 +96,7 @@ extension RaftReplica {
         guard role != .leader, mayCampaign else { return }
         leaderHeardAt = now
         becomeCandidate(transfer: true, &effects)
-        if hardStateIsDurable { askForVotes(&effects) }
+        if hardStateIsDurable { requestVotes(&effects) }
     }
 
     // MARK: - Disk

@@ -98,7 +98,7 @@ public struct RaftReplica: Sendable {
     var granted: [ReplicaID] = []
     var refused: [ReplicaID] = []
     /// The candidate's own vote is durable, and it has asked the others.
-    var askedForVotes = false
+    var hasRequestedVotes = false
     var candidacyIsTransfer = false
 
     // Leader
@@ -108,7 +108,7 @@ public struct RaftReplica: Sendable {
     var leaderSince: MonotonicTime
     var heartbeatDue: MonotonicTime
     /// The commit index in the last heartbeat.
-    var toldCommit = LogIndex.zero
+    var broadcastCommitIndex = LogIndex.zero
     var transfer: Transfer?
     var nextForcedTransfer: MonotonicTime
     var preferredStableSince: MonotonicTime?
@@ -232,7 +232,7 @@ public struct RaftReplica: Sendable {
             // A refusal decides nothing: the replica may grant the pre-vote as soon as it misses the leader too.
             if role == .preCandidate, granted, message.term == term.next { count(message.from, true, &effects) }
         case .vote(let candidacy): handleVote(message, candidacy, &effects)
-        case .voteReply(let granted): if role == .candidate, askedForVotes { count(message.from, granted, &effects) }
+        case .voteReply(let granted): if role == .candidate, hasRequestedVotes { count(message.from, granted, &effects) }
         case .append(let append): handleAppend(message.from, append, &effects)
         case .heartbeat(let heartbeat): handleHeartbeat(message.from, heartbeat, &effects)
         case .appendReply(let match, let report):
@@ -254,7 +254,7 @@ public struct RaftReplica: Sendable {
         if hardStateIsDurable {
             for message in votesWaitingForDisk { effects.append(.send(message)) }
             votesWaitingForDisk.removeAll()
-            if role == .candidate, !askedForVotes { askForVotes(&effects) }
+            if role == .candidate, !hasRequestedVotes { requestVotes(&effects) }
         }
         if role == .leader { advanceCommit(&effects) } else { acknowledgeDurable(&effects) }
         finish(&effects)

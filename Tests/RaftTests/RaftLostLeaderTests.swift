@@ -94,14 +94,14 @@ struct RaftLostLeaderTests {
     @Test(
         "a leader that wakes during the election of a replica with fewer entries leads again soon",
         arguments: [3, 5] as [UInt32], [false, true])
-    func wokenLeader(voters: UInt32, hasAskedForVotes: Bool) {
+    func wokenLeader(voters: UInt32, hasRequestedVotes: Bool) {
         let cluster = ReplicaGroup(voters)
         cluster.elect(1)
         miss(2...voters, in: cluster)
         cluster.deliverAll { $0.to != replica(1) }
         cluster.deliverAll { $0.to == replica(2) }
         #expect(cluster[2].role == .candidate)
-        if hasAskedForVotes { cluster.sync(replica(2)) }
+        if hasRequestedVotes { cluster.sync(replica(2)) }
         cluster.propose(1, "late")
         cluster.deliverAll { $0.from == replica(1) }
         cluster.run(.milliseconds(50))
