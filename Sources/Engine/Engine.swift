@@ -167,7 +167,7 @@ public final class Engine {
                 if !hasReadSockets { $0.holdEvaluation(now) }
                 $0.tick(now: now, wall: self.wall, &$1)
                 $0.logSyncAge(age, now: now, &$1)
-                $0.tellCommit(&$1)
+                $0.broadcastCommit(&$1)
             }
             if group.postponed.isDue(now) { refusePostponed(group) }
         }

@@ -203,7 +203,7 @@ extension RaftReplica {
 
     /// Tells the followers what is committed, if no later entry will tell them. Without this they, and their
     /// subscribers, would have to wait for the next heartbeat. Call this after `tick`.
-    public mutating func tellCommit(_ effects: inout [RaftEffect]) {
+    public mutating func broadcastCommit(_ effects: inout [RaftEffect]) {
         if role == .leader, commit > broadcastCommitIndex, commit == log.lastIndex { sendHeartbeats(&effects) }
     }
 

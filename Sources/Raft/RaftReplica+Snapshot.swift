@@ -40,7 +40,7 @@ extension RaftReplica {
     }
 
     /// A follower said that it has lost its state. For some seconds the leader does not hand over to it.
-    public mutating func heardOfLostState(at replica: ReplicaID) {
+    public mutating func noteLostState(at replica: ReplicaID) {
         guard let position = followers.firstIndex(where: { $0.replica == replica }) else { return }
         followers[position].stateWantedAt = now
     }

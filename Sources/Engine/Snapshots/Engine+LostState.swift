@@ -86,7 +86,7 @@ extension Engine {
     /// A follower needs a state that includes the entry at `reaching`.
     func wanted(_ shard: ShardID, reaching: LogIndex, by replica: ReplicaID) {
         guard let group = groups[shard], group.isLeader, reaching <= group.applied else { return }
-        group.raft.heardOfLostState(at: replica)
+        group.raft.noteLostState(at: replica)
         snapshotSender.begin(of: group, to: replica, reaching: reaching, in: self)
     }
 
