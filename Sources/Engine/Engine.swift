@@ -152,7 +152,7 @@ public final class Engine {
     /// - Parameter hasReadSockets: if false, the engine judges nobody. It only does what is due.
     public func tick(now: MonotonicTime, wall: WallTime, hasReadSockets: Bool = true) {
         observe(now, wall)
-        if !hasReadSockets { linkWatch.holdEvaluation(now) }
+        if !hasReadSockets { linkWatch.holdFailureDetection(now) }
         if phase == .starting {
             // Recovery may take long. Without notices, the peers would mistake the silence for a network failure.
             if linkWatch.isDue(now) { sendNotices() }
@@ -164,7 +164,7 @@ public final class Engine {
         for group in groups.all {
             let age = max(syncAge, retryRead(of: group))
             raft(of: group) {
-                if !hasReadSockets { $0.holdEvaluation(now) }
+                if !hasReadSockets { $0.holdFailureDetection(now) }
                 $0.tick(now: now, wall: self.wall, &$1)
                 $0.logSyncAge(age, now: now, &$1)
                 $0.broadcastCommit(&$1)

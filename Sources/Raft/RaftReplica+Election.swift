@@ -26,7 +26,7 @@ extension RaftReplica {
     }
 
     mutating func tickElection(_ effects: inout [RaftEffect]) {
-        guard now >= electionDeadline, now >= judgeAfter else { return }
+        guard now >= electionDeadline, now >= suspectAfter else { return }
         leader = nil
         guard mayCampaign else {
             role = .follower

@@ -67,7 +67,7 @@ extension RaftReplica {
     private var hasQuorumContact: Bool { hasContact(withQuorumOf: memberships.current) }
 
     func hasContact(withQuorumOf members: Membership) -> Bool {
-        guard now >= judgeAfter else { return true }
+        guard now >= suspectAfter else { return true }
         let heard = Quorum.reached(by: members) { voter in
             if voter == me { return now }
             guard let position = follower(voter), !followers[position].isRecovering else { return MonotonicTime(0) }

@@ -63,7 +63,7 @@ public struct RaftReplica: Sendable {
     var wall = WallTime.zero
     /// After the caller was blocked for a while, this replica first reads the messages that arrived meanwhile. Until
     /// this time it does not judge which peers are live.
-    var judgeAfter: MonotonicTime
+    var suspectAfter: MonotonicTime
     var electionDeadline: MonotonicTime
     /// When this replica last heard from a leader, or last led itself. It stays when the leader is lost.
     public internal(set) var leaderHeardAt: MonotonicTime?
@@ -170,7 +170,7 @@ public struct RaftReplica: Sendable {
 
         self.now = now
         random = SeededRandom(seed: seed)
-        judgeAfter = now
+        suspectAfter = now
         electionDeadline = now
         commitSavedAt = now
         leaderSince = now
@@ -205,8 +205,8 @@ public struct RaftReplica: Sendable {
     }
 
     /// Judges no other replica at this moment, because their messages may still be unread.
-    public mutating func holdEvaluation(_ now: MonotonicTime) {
-        judgeAfter = max(judgeAfter, now + MonotonicTime.Span(nanoseconds: 1))
+    public mutating func holdFailureDetection(_ now: MonotonicTime) {
+        suspectAfter = max(suspectAfter, now + MonotonicTime.Span(nanoseconds: 1))
     }
 
     /// Handles a message of another replica. Messages may arrive in any order and more than once.
@@ -274,7 +274,7 @@ public struct RaftReplica: Sendable {
     mutating func observe(_ now: MonotonicTime, _ wall: WallTime) {
         self.wall = wall
         guard now > self.now else { return }
-        if now - self.now > Limits.heartbeatInterval * 2 { judgeAfter = now + Limits.heartbeatInterval }
+        if now - self.now > Limits.heartbeatInterval * 2 { suspectAfter = now + Limits.heartbeatInterval }
         self.now = now
     }
 

@@ -95,7 +95,7 @@ extension Engine {
     func watchClientReach() {
         for peer in peers { peer.redirects.review(now: now) }
         // After a stall, the clients' bytes may still be unread.
-        guard linkWatch.mayJudge(now) else { return }
+        guard linkWatch.maySuspect(now) else { return }
         for connection in connections.all { clientReach.note(connection, now: now) }
         let wasUnreached = clientReach.isUnreached
         clientReach.judge(redirected: peers.flatMap { $0.notice?.redirected ?? [] }.map(\.id), now: now)

@@ -101,12 +101,12 @@ extension Engine {
             if case .greeting = connection.kind {
                 // A network failure may have interrupted the greeting between two nodes.
                 if connection.authority.node != nil { endIfSilent(connection) }
-                if linkWatch.mayJudge(now), now - connection.openedAt >= .seconds(5) {
+                if linkWatch.maySuspect(now), now - connection.openedAt >= .seconds(5) {
                     refuseAndClose(connection, .malformed, "no hello within 5 s")
                 }
             }
             // A link between nodes may be slow. `endSilentLinks` ends it if it is dead.
-            if connection.authority.node == nil, linkWatch.mayJudge(now), let began = connection.frameBegan,
+            if connection.authority.node == nil, linkWatch.maySuspect(now), let began = connection.frameBegan,
                 now - began >= Limits.frameTime
             {
                 refuseAndClose(connection, .malformed, "a frame did not arrive whole within 30 s")

@@ -4,7 +4,7 @@ import ClearingModel
 struct LinkWatch {
     /// `nil` before the first notices.
     private var noticesSentAt: MonotonicTime?
-    private var judgesAfter = MonotonicTime(0)
+    private var suspectAfter = MonotonicTime(0)
 
     func isDue(_ now: MonotonicTime) -> Bool { noticesSentAt.map { now - $0 >= Limits.heartbeatInterval } ?? true }
 
@@ -16,19 +16,19 @@ struct LinkWatch {
     /// - Returns: the time since the last notices.
     mutating func noteStall(_ now: MonotonicTime) -> MonotonicTime.Span {
         let pause = noticesSentAt.map { now - $0 } ?? .zero
-        if pause > Limits.heartbeatInterval * 2 { judgesAfter = now + Limits.heartbeatInterval }
+        if pause > Limits.heartbeatInterval * 2 { suspectAfter = now + Limits.heartbeatInterval }
         return pause
     }
 
     /// Judges nobody at this moment, because messages from peers may still be unread.
-    mutating func holdEvaluation(_ now: MonotonicTime) {
-        judgesAfter = max(judgesAfter, now + MonotonicTime.Span(nanoseconds: 1))
+    mutating func holdFailureDetection(_ now: MonotonicTime) {
+        suspectAfter = max(suspectAfter, now + MonotonicTime.Span(nanoseconds: 1))
     }
 
     /// Whether the node has had time to read what others sent, so that it may call somebody silent.
-    func mayJudge(_ now: MonotonicTime) -> Bool { now >= judgesAfter }
+    func maySuspect(_ now: MonotonicTime) -> Bool { now >= suspectAfter }
 
     func isSilent(_ link: Connection, now: MonotonicTime) -> Bool {
-        mayJudge(now) && !link.isClosing && now - link.heardAt >= Limits.linkSilence
+        maySuspect(now) && !link.isClosing && now - link.heardAt >= Limits.linkSilence
     }
 }

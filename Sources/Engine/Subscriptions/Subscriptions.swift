@@ -118,7 +118,7 @@ final class Subscriptions {
 
     /// Runs at every heartbeat.
     func watch(in engine: Engine) {
-        guard engine.linkWatch.mayJudge(engine.now) else { return }
+        guard engine.linkWatch.maySuspect(engine.now) else { return }
         for shard in engine.groups.clearing where !shard.feeds.isEmpty && !isInSync(shard, in: engine) {
             for feed in shard.feeds.all { leave(feed, "this replica hears no leader: ask another one", in: engine) }
         }
