@@ -99,11 +99,11 @@ extension RecordHeader {
     }
 
     /// The header of a hard state record, with the hard state and the doubts of a shard.
-    init(_ shard: ShardID, _ hard: HardState, _ doubt: Fence, _ doubtTerm: Term) {
+    init(_ shard: ShardID, _ hard: HardState, _ fence: Fence, _ fenceTerm: Term) {
         let vote = hard.vote.map { UInt64($0.node.rawValue) | UInt64($0.incarnation.rawValue) << 32 }
         self.init(
-            kind: .hardState, detail: doubt.savedBits, shard: shard, term: hard.term, index: hard.commit,
-            extra: vote ?? 0, previousTerm: doubtTerm.rawValue)
+            kind: .hardState, detail: fence.savedBits, shard: shard, term: hard.term, index: hard.commit,
+            extra: vote ?? 0, previousTerm: fenceTerm.rawValue)
     }
 }
 

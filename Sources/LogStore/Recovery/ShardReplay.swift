@@ -67,8 +67,8 @@ struct ShardReplay {
             trust()
         case .hardState:
             tail.hard = HardState(header)
-            tail.doubt = Fence(savedBits: header.detail)
-            tail.doubtTerm = Term(header.previousTerm)
+            tail.fence = Fence(savedBits: header.detail)
+            tail.fenceTerm = Term(header.previousTerm)
             isHardStateSuspect = false
         case .logStart: takeStart(record, segment)
         case .lost: lost(at: address, withHardState: header.detail != 0)
@@ -237,8 +237,8 @@ struct ShardReplay {
         // vote.
         if isEndSuspect || isHardStateSuspect {
             RareEvent.voteInDoubt.happened()
-            tail.doubt.insert(.noVote)
-            tail.doubtTerm = max(tail.hard.term, tail.lastTerm)
+            tail.fence.insert(.noVote)
+            tail.fenceTerm = max(tail.hard.term, tail.lastTerm)
         }
         // A commit hint behind the damage may speak of entries that replaced the entries here. So use the hint before
         // the damage.
@@ -254,7 +254,7 @@ struct ShardReplay {
         var hard = tail.hard
         hard.commit = min(hint, tail.last)
         written = ShardWritten(
-            start: tail.start, hard: hard, doubt: tail.doubt, doubtTerm: tail.doubtTerm, last: tail.last,
+            start: tail.start, hard: hard, fence: tail.fence, fenceTerm: tail.fenceTerm, last: tail.last,
             lastTerm: tail.lastTerm)
     }
 

@@ -69,12 +69,12 @@ struct ShardLog {
 
     mutating func set(_ state: HardState) -> StagedRecord {
         tail.hard = state
-        return StagedRecord(header: RecordHeader(shard, tail.hard, tail.doubt, tail.doubtTerm))
+        return StagedRecord(header: RecordHeader(shard, tail.hard, tail.fence, tail.fenceTerm))
     }
 
     mutating func set(_ fence: Fence) -> StagedRecord {
-        if !tail.doubt.contains(.noVote) { tail.doubtTerm = tail.hard.term }
-        tail.doubt = fence.subtracting(.evident)
+        if !tail.fence.contains(.noVote) { tail.fenceTerm = tail.hard.term }
+        tail.fence = fence.subtracting(.evident)
         return set(tail.hard)
     }
 
@@ -91,7 +91,7 @@ struct ShardLog {
     /// these records.
     var openingRecords: [StagedRecord] {
         [
-            StagedRecord(header: RecordHeader(shard, written.hard, written.doubt, written.doubtTerm)),
+            StagedRecord(header: RecordHeader(shard, written.hard, written.fence, written.fenceTerm)),
             StagedRecord(written.start, shard, last: written.last, lastTerm: written.lastTerm, keepsSuffix: true),
         ]
     }
@@ -117,8 +117,8 @@ struct ShardLog {
             written.lastTerm = Term(header.previousTerm)
         case .hardState:
             written.hard = HardState(header)
-            written.doubt = Fence(savedBits: header.detail)
-            written.doubtTerm = Term(header.previousTerm)
+            written.fence = Fence(savedBits: header.detail)
+            written.fenceTerm = Term(header.previousTerm)
         case .lost: preconditionFailure("a mark of lost records outside of a table")
         case .logStart:
             guard let start = record.start else { preconditionFailure("a log start without its membership") }

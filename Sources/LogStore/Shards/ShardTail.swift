@@ -19,9 +19,9 @@ struct ShardTail {
     var configurations: [(index: LogIndex, membership: Membership)] = []
     var hard = HardState.initial
     /// The doubts about the replica that the log keeps over restarts.
-    var doubt: Fence = []
+    var fence: Fence = []
     /// The term in which the doubt arose. The node does not use this term. It helps people who examine the log.
-    var doubtTerm = Term.zero
+    var fenceTerm = Term.zero
 
     var lastTerm: Term { runs.last?.term ?? start.term }
 
@@ -96,7 +96,7 @@ struct ShardTail {
         RecoveredState(
             hardState: hard, membership: start.membership, snapshotIndex: start.index, snapshotTerm: start.term,
             termRuns: runs, lastIndex: last, configurationEntries: configurations.map { ($0.index, $0.membership) },
-            fence: holes.isEmpty ? doubt : doubt.union(.noCampaign), holeIndex: holes.first?.from,
+            fence: holes.isEmpty ? fence : fence.union(.noCampaign), holeIndex: holes.first?.from,
             guessed: guesses(holes))
     }
 
@@ -110,8 +110,8 @@ struct ShardTail {
 struct ShardWritten {
     var start = LogStart()
     var hard = HardState.initial
-    var doubt: Fence = []
-    var doubtTerm = Term.zero
+    var fence: Fence = []
+    var fenceTerm = Term.zero
     var last = LogIndex.zero
     var lastTerm = Term.zero
 }
