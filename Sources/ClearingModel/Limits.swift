@@ -150,7 +150,7 @@ public enum Limits {
 
     // Log
     public static let segmentBytes = 256 << 20
-    public static let groupAlignment = 4_096
+    public static let batchAlignment = 4_096
     /// Log bytes that are written and not synced yet, over all shards of a node.
     public static let maximumUnsyncedBytes = 64 << 20
     /// Bytes of entries that a shard applies between two checkpoints.
@@ -198,7 +198,7 @@ public enum Limits {
         // A slow node must lose an election before its connections are closed.
         precondition(linkSilence > electionTimeoutMaximum)
         precondition(leaderSyncWarning < leaderSyncFailure)
-        precondition(segmentBytes % groupAlignment == 0 && maximumUnsyncedBytes > maximumEntryBytes)
+        precondition(segmentBytes % batchAlignment == 0 && maximumUnsyncedBytes > maximumEntryBytes)
         // A position is the sum of at most 2^40 payments in each direction. This bound keeps the sum within Int128.
         precondition(maximumAmount < 1 << 40)
     }

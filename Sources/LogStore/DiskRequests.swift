@@ -13,7 +13,7 @@ struct DiskRequests {
         case recoveredSynced
         /// A write or another step of the log itself. If it fails, the log stops.
         case logWrite
-        case groupSynced
+        case batchSynced
         case sealed
         case segmentNamed
         case spareStep(isLast: Bool)

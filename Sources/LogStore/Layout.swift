@@ -3,17 +3,17 @@ import Wire
 
 /// Sizes, magic numbers and small helpers for all file formats. docs/reference/log.md describes these formats.
 enum Layout {
-    static let alignment = Limits.groupAlignment
+    static let alignment = Limits.batchAlignment
     /// A device loses at least this many bytes at a time.
     static let sector = 512
     /// The largest size of a group. It is limited because a reader may hold a whole group in memory.
-    static let maximumGroupBytes = 8 << 20
+    static let maximumBatchBytes = 8 << 20
     /// The largest number of payloads in a group. One vectored write can take them together with the slab of headers.
-    static let maximumGroupPayloads = 1_000
-    static let maximumGroupRecords = 8_192
+    static let maximumBatchPayloads = 1_000
+    static let maximumBatchRecords = 8_192
     static let version: UInt16 = 1
 
-    static let groupMagic: UInt32 = 0x4752_5053  // "SPRG"
+    static let batchMagic: UInt32 = 0x4752_5053  // "SPRG"
     static let segmentMagic: UInt64 = 0x4745_534E_4150_5553  // "SUPANSEG"
     static let tableMagic: UInt64 = 0x4C42_544E_4150_5553  // "SUPANTBL"
     static let identityMagic: UInt64 = 0x4644_494E_4150_5553  // "SUPANIDF"

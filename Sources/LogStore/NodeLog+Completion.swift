@@ -21,7 +21,7 @@ extension NodeLog {
         case .identityNamed: if succeeded(result, &events) { identityNamed() }
         case .recoveredSynced: if succeeded(result, &events) { startLife() }
         case .logWrite: _ = succeeded(result, &events)
-        case .groupSynced: if succeeded(result, &events) { groupSynced(&events) }
+        case .batchSynced: if succeeded(result, &events) { batchSynced(&events) }
         case .sealed: if succeeded(result, &events) { sealed() }
         case .segmentNamed: if succeeded(result, &events) { segmentNamed() }
         case .spareStep(let isLast): spareStepped(spare.stepped(result, isLast: isLast, &disk), &events)

@@ -19,7 +19,7 @@ import Raft
 ///   of 4 KiB)  └────────────┴────────┴────────┴─ ─┴────────┴─────────┴───────────┴───────────┴─ ─┘
 ///              one slab, made when the group is closed                payload slabs, not copied
 ///
-///  append ──▶ ShardLog, StagedRecords ──▶ flush ──▶ GroupsInFlight: write, sync ──▶ .durable(through:)
+///  append ──▶ ShardLog, StagedRecords ──▶ flush ──▶ WriteBatchesInFlight: write, sync ──▶ .durable(through:)
 /// ```
 /// docs/reference/log.md describes every byte. The log is not thread-safe, so only one thread may use it at a time.
 public struct NodeLog {
@@ -31,7 +31,7 @@ public struct NodeLog {
     public struct Options: Hashable, Sendable {
         public var segmentBytes = Limits.segmentBytes
         /// The largest size of a group. Only a group with a single new record may be larger.
-        public var groupBytes = 4 << 20
+        public var batchBytes = 4 << 20
         public var diskReserveBytes = Limits.diskReserveBytes
         /// The log asks for the free space each time it has written this many bytes.
         public var freeSpaceIntervalBytes = 16 << 20
@@ -55,7 +55,7 @@ public struct NodeLog {
     /// The logs of the shards, in the order of `shards`.
     var logs: [ShardLog]
     var staged = StagedRecords()
-    var groups = GroupsInFlight()
+    var groups = WriteBatchesInFlight()
     var segments: SegmentCatalog
     var active = ActiveSegment()
     var spare: SpareSegment
@@ -70,7 +70,7 @@ public struct NodeLog {
     /// - Parameter shards: the shards that have a replica on this node.
     public init(cluster: ClusterID, me: ReplicaID, shards: [ShardID], options: Options = Options()) {
         precondition(options.segmentBytes % Layout.alignment == 0 && options.segmentBytes >= 16 * Layout.alignment)
-        precondition(options.segmentBytes <= 1 << 31 && options.groupBytes <= Layout.maximumGroupBytes / 2)
+        precondition(options.segmentBytes <= 1 << 31 && options.batchBytes <= Layout.maximumBatchBytes / 2)
         precondition(shards.allSatisfy { Int($0.rawValue) < ShardSet.capacity })
         self.cluster = cluster
         self.me = me

@@ -186,7 +186,7 @@ struct ClusterTests {
     func overload() throws {
         let scenario = try Scenario {
             $0.logOptions.segmentBytes = 16 << 20
-            $0.logOptions.groupBytes = 4 << 20
+            $0.logOptions.batchBytes = 4 << 20
         }
         let cluster = scenario.cluster
         let (source, destination, creditor) = try scenario.crossing()

@@ -25,7 +25,7 @@ public final class LogHarness {
     ) {
         var options = NodeLog.Options()
         options.segmentBytes = segmentBytes
-        options.groupBytes = 64 << 10
+        options.batchBytes = 64 << 10
         options.diskReserveBytes = 1 << 20
         options.freeSpaceIntervalBytes = 128 << 10
         options.recentTables = 1

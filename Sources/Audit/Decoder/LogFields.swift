@@ -82,7 +82,7 @@ struct SegmentFooter {
 }
 
 /// The first 192 bytes of every group.
-struct GroupHeader {
+struct WriteBatchHeader {
     static let size = 192
     static let alignment = 4_096
     static let maximumBytes = 8 << 20

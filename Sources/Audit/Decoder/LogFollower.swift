@@ -61,9 +61,9 @@ public final class LogFollower {
         if let end = durableEnds.last(where: { $0.segment == segment }), place < end {
             return "a write at \(place) overwrites what is durable up to \(end.offset)"
         }
-        guard let head = parts.first, head.count >= GroupHeader.size,
-            let header = GroupHeader(head, at: place, cluster: cluster, replica: replica, fileSize: Int(UInt32.max)),
-            GroupHeader.size + header.records * WrittenRecord.size <= head.count
+        guard let head = parts.first, head.count >= WriteBatchHeader.size,
+            let header = WriteBatchHeader(head, at: place, cluster: cluster, replica: replica, fileSize: Int(UInt32.max)),
+            WriteBatchHeader.size + header.records * WrittenRecord.size <= head.count
         else { return nil }
         var group = Group(place: place, end: LogPosition(segment: segment, offset: place.offset + header.length))
         group.records.reserveCapacity(header.records)
@@ -73,7 +73,7 @@ public final class LogFollower {
         for slot in 0..<header.records {
             guard
                 var record = WrittenRecord(
-                    head.slice(GroupHeader.size + slot * WrittenRecord.size, WrittenRecord.size)),
+                    head.slice(WriteBatchHeader.size + slot * WrittenRecord.size, WrittenRecord.size)),
                 Int(record.shard.rawValue) <= shardCount, record.group == header.number
             else { return "record \(slot) of the group at \(place) is not valid" }
             var payload = UnsafeRawBufferPointer(start: nil, count: 0)

@@ -205,13 +205,13 @@ final class NodeReader {
     /// started.
     private func sweep(_ walk: SegmentWalk, _ bounds: inout SegmentWalk.Bounds) {
         let window = FileWindow(walk.file, buffer)
-        var headers: [GroupHeader] = []
+        var headers: [WriteBatchHeader] = []
         var offset = FileHeader.size
         while offset < window.fileSize {
             // Not inside a group: clients choose many bytes of their payments, and some may look like a group header.
             let header = walk.header(window, offset)
             if let header { headers.append(header) }
-            offset += header?.length ?? GroupHeader.alignment
+            offset += header?.length ?? WriteBatchHeader.alignment
         }
         for header in headers { bounds.lives[header.life] = header.lifeStart }
         for header in headers where !bounds.isVoid(header) { highestSynced = max(highestSynced, header.synced) }

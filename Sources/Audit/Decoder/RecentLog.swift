@@ -105,13 +105,13 @@ public final class RecentLog {
         var found: [Entry] = []
         var place = LogPosition(segment: number, offset: FileHeader.size)
         var lastGroup: UInt64 = 0
-        while let bytes = file.bytes(place.offset, GroupHeader.size) {
+        while let bytes = file.bytes(place.offset, WriteBatchHeader.size) {
             if isOver() { return nil }
             let header = bytes.withUnsafeBytes {
-                GroupHeader($0, at: place, cluster: cluster, replica: replica, fileSize: size)
+                WriteBatchHeader($0, at: place, cluster: cluster, replica: replica, fileSize: size)
             }
             guard let header, header.number > lastGroup else { break }
-            let table = file.bytes(place.offset + GroupHeader.size, header.records * WrittenRecord.size) ?? []
+            let table = file.bytes(place.offset + WriteBatchHeader.size, header.records * WrittenRecord.size) ?? []
             for slot in 0..<table.count / WrittenRecord.size {
                 let record = table.withUnsafeBytes {
                     WrittenRecord($0.slice(slot * WrittenRecord.size, WrittenRecord.size))

@@ -60,7 +60,7 @@ struct SegmentWalk {
         /// valid.
         var lives: [UInt64: LogPosition]
 
-        func isVoid(_ header: GroupHeader) -> Bool {
+        func isVoid(_ header: WriteBatchHeader) -> Bool {
             lives.contains { $0.key > header.life && $0.value <= header.place }
         }
     }
@@ -68,14 +68,14 @@ struct SegmentWalk {
     private func place(_ offset: Int) -> LogPosition { LogPosition(segment: number, offset: offset) }
 
     /// The header of the group at an offset; `nil` if there is none.
-    func header(_ window: FileWindow, _ offset: Int) -> GroupHeader? {
-        window.bytes(offset, GroupHeader.size).flatMap {
-            GroupHeader($0, at: place(offset), cluster: cluster, replica: replica, fileSize: window.fileSize)
+    func header(_ window: FileWindow, _ offset: Int) -> WriteBatchHeader? {
+        window.bytes(offset, WriteBatchHeader.size).flatMap {
+            WriteBatchHeader($0, at: place(offset), cluster: cluster, replica: replica, fileSize: window.fileSize)
         }
     }
 
     /// The header at `position`; `nil` if the log does not continue there.
-    private func next(_ window: FileWindow, _ bounds: Bounds) -> GroupHeader? {
+    private func next(_ window: FileWindow, _ bounds: Bounds) -> WriteBatchHeader? {
         guard let header = header(window, position), header.number > lastGroup, !bounds.isVoid(header) else {
             return nil
         }
@@ -90,7 +90,7 @@ struct SegmentWalk {
     ) -> Int {
         let window = FileWindow(file, buffer)
         let limit = min(bounds.limit, window.fileSize)
-        while position + GroupHeader.alignment <= limit {
+        while position + WriteBatchHeader.alignment <= limit {
             let known = records.count
             if let header = next(window, bounds) {
                 lives[header.life] = header.lifeStart
@@ -108,8 +108,8 @@ struct SegmentWalk {
             salvage(window, &records)
             let start = position
             repeat {
-                position += GroupHeader.alignment
-            } while position + GroupHeader.alignment <= limit && next(window, bounds) == nil
+                position += WriteBatchHeader.alignment
+            } while position + WriteBatchHeader.alignment <= limit && next(window, bounds) == nil
             damage(
                 start,
                 "no valid group header here; \(records.count - known) records saved, \(position - start) bytes skipped",
@@ -121,7 +121,7 @@ struct SegmentWalk {
     /// Reads the records of a group. Returns `false` if it is a torn group at the end of the log. Its records do not
     /// count.
     private mutating func take(
-        _ header: GroupHeader, _ window: FileWindow, isDurable: Bool, _ records: inout [WrittenRecord],
+        _ header: WriteBatchHeader, _ window: FileWindow, isDurable: Bool, _ records: inout [WrittenRecord],
         _ damage: (Int, String, WrittenRecord?) -> Void
     ) -> Bool {
         guard let bytes = window.bytes(position, header.length) else {
@@ -133,7 +133,7 @@ struct SegmentWalk {
         }
         var crc = tableCRC
         for slot in 0..<header.records {
-            let at = GroupHeader.size + slot * WrittenRecord.size
+            let at = WriteBatchHeader.size + slot * WrittenRecord.size
             let raw = bytes.slice(at, WrittenRecord.size)
             crc = raw.crc(crc)
             guard var record = WrittenRecord(raw), record.group == header.number else {
@@ -160,15 +160,15 @@ struct SegmentWalk {
     private func isPayloadGood(_ record: WrittenRecord, _ group: UnsafeRawBufferPointer, groupStart: Int) -> Bool {
         guard record.length > 0 else { return true }
         let start = record.offset - groupStart
-        guard start >= GroupHeader.size, start + record.length <= group.count else { return false }
+        guard start >= WriteBatchHeader.size, start + record.length <= group.count else { return false }
         return group.slice(start, record.length).crc() == record.checksum
     }
 
     /// Reads the records of a group whose header is damaged. They are always at the same distance from the header.
     private mutating func salvage(_ window: FileWindow, _ records: inout [WrittenRecord]) {
         var group: UInt64 = 0
-        for slot in 0..<GroupHeader.maximumRecords {
-            guard let raw = window.bytes(position + GroupHeader.size + slot * WrittenRecord.size, WrittenRecord.size),
+        for slot in 0..<WriteBatchHeader.maximumRecords {
+            guard let raw = window.bytes(position + WriteBatchHeader.size + slot * WrittenRecord.size, WrittenRecord.size),
                 var record = WrittenRecord(raw), record.group > lastGroup, group == 0 || record.group == group
             else { break }
             group = record.group
@@ -181,7 +181,7 @@ struct SegmentWalk {
     /// Reads the payload of a record and sets `isGood`.
     func verify(_ record: inout WrittenRecord) {
         guard record.length > 0 else { return record.isGood = true }
-        let bytes = file.bytes(record.offset, min(record.length, GroupHeader.maximumBytes))
+        let bytes = file.bytes(record.offset, min(record.length, WriteBatchHeader.maximumBytes))
         record.isGood = bytes?.withUnsafeBytes { $0.crc() } == record.checksum
     }
 }

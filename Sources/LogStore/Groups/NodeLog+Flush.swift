@@ -18,7 +18,7 @@ extension NodeLog {
             let opening = active.opening != 0 ? logs.flatMap(\.openingRecords) : []
             let count = fitting(opening)
             if let count, count > 0 || active.opening != 0 {
-                closeGroup(opening, taking: count, flags: active.opening)
+                closeBatch(opening, taking: count, flags: active.opening)
             } else {
                 precondition(active.end > FileHeader.bytes, "a record does not fit in an empty segment")
                 roll = .draining
@@ -34,13 +34,13 @@ extension NodeLog {
         guard isRunning, staged.isEmpty, groups.isEmpty, roll == .none, active.opening == 0,
             !groups.isLastClosing, active.fits(bytes: Layout.alignment, records: 0)
         else { return }
-        closeGroup([], taking: 0, flags: GroupHeader.closingFlag)
+        closeBatch([], taking: 0, flags: WriteBatchHeader.closingFlag)
     }
 
     /// Returns how many staged records fit into the next group. Returns `nil` if the segment has no room for the group
     /// header and the opening records.
     private func fitting(_ opening: [StagedRecord]) -> Int? {
-        var bytes = GroupHeader.size + opening.reduce(0) { $0 + $1.bytes }
+        var bytes = WriteBatchHeader.size + opening.reduce(0) { $0 + $1.bytes }
         var payloads = opening.count
         guard active.fits(bytes: bytes, records: opening.count) else { return nil }
         var count = 0
@@ -48,19 +48,19 @@ extension NodeLog {
             bytes += record.bytes
             payloads += record.payload == nil ? 0 : 1
             let records = opening.count + count + 1
-            guard count == 0 || bytes <= options.groupBytes, payloads <= Layout.maximumGroupPayloads,
-                records <= Layout.maximumGroupRecords, active.fits(bytes: bytes, records: records)
+            guard count == 0 || bytes <= options.batchBytes, payloads <= Layout.maximumBatchPayloads,
+                records <= Layout.maximumBatchRecords, active.fits(bytes: bytes, records: records)
             else { break }
             count += 1
         }
         return count
     }
 
-    private mutating func closeGroup(_ opening: [StagedRecord], taking count: Int, flags: UInt16) {
+    private mutating func closeBatch(_ opening: [StagedRecord], taking count: Int, flags: UInt16) {
         var (records, through, bytes) = staged.take(count)
         if !opening.isEmpty { records.insert(contentsOf: opening, at: 0) }
         let payloadBytes = records.reduce(0) { $0 + ($1.payload?.count ?? 0) }
-        let length = Layout.aligned(GroupHeader.size + records.count * RecordHeader.size + payloadBytes)
+        let length = Layout.aligned(WriteBatchHeader.size + records.count * RecordHeader.size + payloadBytes)
         let address = active.address
         var group = groups.next(flags: flags, at: address, length: length, recordCount: records.count)
         // The first slab will contain the headers. They are filled in below.
@@ -90,21 +90,21 @@ extension NodeLog {
             if logs[slot].place(header, of: record, in: address.segment) { filled.append(header.shard) }
         }
         active.append(
-            length: length, headers: Layout.slice(block.bytes, GroupHeader.size, records.count * RecordHeader.size))
+            length: length, headers: Layout.slice(block.bytes, WriteBatchHeader.size, records.count * RecordHeader.size))
         block.zeros(block.room)
         slabs[0] = block.seal()
         staged.reuse(&records)
 
         let file = FileName.segment(address.segment)
         disk.emit(.write(file, offset: UInt64(address.offset), slabs), .write, .logWrite)
-        disk.emit(.sync(file), .write, .groupSynced)
-        groups.append(GroupsInFlight.Group(through: through, end: active.address, bytes: bytes, filled: filled))
+        disk.emit(.sync(file), .write, .batchSynced)
+        groups.append(WriteBatchesInFlight.Group(through: through, end: active.address, bytes: bytes, filled: filled))
         fillSpare()
         space.wrote(length, &disk)
     }
 
     /// Handles the sync of the oldest group under way.
-    mutating func groupSynced(_ events: inout [LogEvent]) {
+    mutating func batchSynced(_ events: inout [LogEvent]) {
         let before = groups.durableThrough
         let group = groups.completeFirst()
         if groups.durableThrough > before { events.append(.durable(through: groups.durableThrough)) }

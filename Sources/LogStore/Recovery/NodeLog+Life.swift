@@ -49,7 +49,7 @@ extension NodeLog {
         logs = recovery.shards.map { ShardLog($0) }
         segments = recovery.segments
         active = recovery.active
-        groups = GroupsInFlight(life: recovery.highestLife + 1, lastNumber: recovery.lastGroup)
+        groups = WriteBatchesInFlight(life: recovery.highestLife + 1, lastNumber: recovery.lastGroup)
         if active.number == 0 {
             // Create the first segment before the first life is saved. So if the identity file names a life and there
             // are no segments, the next start knows that segments were lost.
@@ -79,8 +79,8 @@ extension NodeLog {
     mutating func startLife() {
         // Everything that recovery found is durable.
         groups.synced = active.address
-        active.opening = GroupHeader.lifeOpeningFlag
-        if active.end == FileHeader.bytes { active.opening |= GroupHeader.segmentOpeningFlag }
+        active.opening = WriteBatchHeader.lifeOpeningFlag
+        if active.end == FileHeader.bytes { active.opening |= WriteBatchHeader.segmentOpeningFlag }
         prepareSpare()
         flush()
     }

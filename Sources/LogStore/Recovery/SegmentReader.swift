@@ -75,7 +75,7 @@ struct SegmentReader {
         case .segmentHeader: try takeHeader(bytes ?? .empty, &disk)
         case .tableFooter: takeFooter(bytes ?? .empty, &disk)
         case .tableBody: return takeTable(bytes ?? .empty, &disk)
-        case .nextGroup: takeNextGroup(bytes ?? .empty, &disk)
+        case .nextGroup: takeNextBatch(bytes ?? .empty, &disk)
         case .scanning:
             if let bytes, !isPatching { return takeWindow(bytes, &disk) }
             return takeBlock(bytes, &disk)
@@ -129,9 +129,9 @@ struct SegmentReader {
         }
     }
 
-    private mutating func takeNextGroup(_ bytes: Slab, _ disk: inout DiskRequests) {
+    private mutating func takeNextBatch(_ bytes: Slab, _ disk: inout DiskRequests) {
         if let following,
-            let header = GroupHeader(
+            let header = WriteBatchHeader(
                 bytes.bytes, at: LogAddress(segment: following, offset: FileHeader.bytes),
                 segmentBytes: Int(Int32.max), owner: owner),
             header.synced.segment == number, header.synced.offset <= size

@@ -58,14 +58,14 @@ extension SegmentScan {
     }
 
     /// Every group below this address was on disk once.
-    private func highestSynced(of groups: [ScannedGroup]) -> LogAddress {
+    private func highestSynced(of groups: [ScannedBatch]) -> LogAddress {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .cutBelowSynced { return .zero }
         #endif
         return groups.map(\.header.synced).max() ?? .zero
     }
 
-    private func take(_ group: ScannedGroup, _ result: inout Resolution) {
+    private func take(_ group: ScannedBatch, _ result: inout Resolution) {
         let header = group.header
         result.items += items(
             group.records,
@@ -88,7 +88,7 @@ extension SegmentScan {
     }
 
     /// Handles a region that has no valid group header, but was on disk once. Keeps the records that were found there.
-    private func lose(from offset: Int, to later: GroupHeader, _ result: inout Resolution) {
+    private func lose(from offset: Int, to later: WriteBatchHeader, _ result: inout Resolution) {
         let count = later.address.offset - offset
         result.isDamaged = true
         var records: [ScannedRecord?] = []

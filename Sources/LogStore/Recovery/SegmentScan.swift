@@ -11,8 +11,8 @@ struct ScannedRecord {
 }
 
 /// A group whose header is valid.
-struct ScannedGroup {
-    var header: GroupHeader
+struct ScannedBatch {
+    var header: WriteBatchHeader
     /// The records in log order. `nil` stands for a record whose header cannot be read.
     var records: [ScannedRecord?]
 
@@ -58,11 +58,11 @@ struct SegmentScan {
     var size: Int
     let owner: NodeIdentity
     /// The groups that were found, in file order.
-    private(set) var groups: [ScannedGroup] = []
+    private(set) var groups: [ScannedBatch] = []
     /// Records from regions without a valid group header. The key is the offset of the region.
     private(set) var salvaged: [Int: Salvage] = [:]
 
-    static let window = Layout.maximumGroupBytes
+    static let window = Layout.maximumBatchBytes
 
     /// Looks for groups in `bytes`, which come from the file offset `start` and are at most one window long. Returns
     /// the offset of the next window, or `nil` at the end of the segment.
@@ -70,9 +70,9 @@ struct SegmentScan {
         let wanted = min(Self.window, size - start)
         let isLast = start + wanted >= size || bytes.count < wanted
         var offset = start
-        while offset + GroupHeader.size <= start + bytes.count {
+        while offset + WriteBatchHeader.size <= start + bytes.count {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[(offset - start)...])
-            if let header = GroupHeader(
+            if let header = WriteBatchHeader(
                 rest, at: LogAddress(segment: number, offset: offset), segmentBytes: size, owner: owner)
             {
                 if header.length > rest.count, !isLast { return offset }
@@ -89,10 +89,10 @@ struct SegmentScan {
         return isLast ? nil : start + wanted
     }
 
-    private static func group(_ header: GroupHeader, _ bytes: UnsafeRawBufferPointer) -> ScannedGroup {
-        let headersEnd = GroupHeader.size + header.recordCount * RecordHeader.size
+    private static func group(_ header: WriteBatchHeader, _ bytes: UnsafeRawBufferPointer) -> ScannedBatch {
+        let headersEnd = WriteBatchHeader.size + header.recordCount * RecordHeader.size
         let records = (0..<header.recordCount).map { i -> ScannedRecord? in
-            let at = GroupHeader.size + i * RecordHeader.size
+            let at = WriteBatchHeader.size + i * RecordHeader.size
             guard at + RecordHeader.size <= bytes.count,
                 let record = RecordHeader(Layout.slice(bytes, at, RecordHeader.size)), record.group == header.number,
                 record.payloadLength == 0
@@ -101,7 +101,7 @@ struct SegmentScan {
             else { return nil }
             return scanned(record, bytes, base: header.address.offset)
         }
-        return ScannedGroup(header: header, records: records)
+        return ScannedBatch(header: header, records: records)
     }
 
     /// Compares the checksum of a payload. `base` is the offset of `bytes` in the segment.
@@ -117,14 +117,14 @@ struct SegmentScan {
     }
 
     /// Looks for records in a region whose group header is damaged. The record headers can still be found, because they
-    /// always begin `GroupHeader.size` bytes behind the start of a group.
+    /// always begin `WriteBatchHeader.size` bytes behind the start of a group.
     mutating func salvage(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
         var records: [ScannedRecord?] = []
         var group: UInt64?
         var payloadsStart = bytes.count
         var payloadsEnd = offset
-        for slot in 0..<Layout.maximumGroupRecords {
-            let at = GroupHeader.size + slot * RecordHeader.size
+        for slot in 0..<Layout.maximumBatchRecords {
+            let at = WriteBatchHeader.size + slot * RecordHeader.size
             guard at + RecordHeader.size <= payloadsStart else { break }
             guard let record = RecordHeader(Layout.slice(bytes, at, RecordHeader.size)),
                 record.group == group ?? record.group
@@ -140,7 +140,7 @@ struct SegmentScan {
             records += repeatElement(nil, count: slot - records.count)
             records.append(Self.scanned(record, bytes, base: offset))
         }
-        let headersEnd = GroupHeader.size + records.count * RecordHeader.size
+        let headersEnd = WriteBatchHeader.size + records.count * RecordHeader.size
         // A device loses whole sectors. If the headers end exactly at the end of a sector, the zeros behind them may
         // have been more headers.
         let isGapless =

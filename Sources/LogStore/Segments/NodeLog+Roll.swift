@@ -46,8 +46,8 @@ extension NodeLog {
         active = ActiveSegment(number: active.number + 1, size: options.segmentBytes)
         segments.open(active.number, size: active.size)
         if isFirst { return writeIdentity() }
-        active.opening = GroupHeader.segmentOpeningFlag
-        if !isRunning { active.opening |= GroupHeader.lifeOpeningFlag }
+        active.opening = WriteBatchHeader.segmentOpeningFlag
+        if !isRunning { active.opening |= WriteBatchHeader.lifeOpeningFlag }
         prepareSpare()
         flush()
     }

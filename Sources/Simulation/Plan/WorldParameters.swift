@@ -148,7 +148,7 @@ public struct WorldParameters: Sendable {
     var logOptions: NodeLog.Options {
         var options = NodeLog.Options()
         options.segmentBytes = segmentBytes
-        options.groupBytes = segmentBytes / 4
+        options.batchBytes = segmentBytes / 4
         return options
     }
 

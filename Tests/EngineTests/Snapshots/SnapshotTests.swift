@@ -9,7 +9,7 @@ struct SnapshotTests {
     /// Segments of some sixty payments, a checkpoint every fifty or so, no closed days kept.
     static func small(_ configuration: inout EngineConfiguration) {
         configuration.logOptions.segmentBytes = 256 << 10
-        configuration.logOptions.groupBytes = 64 << 10
+        configuration.logOptions.batchBytes = 64 << 10
         configuration.ledgerOptions.checkpointIntervalBytes = 16 << 10
         configuration.ledgerOptions.retainedClosedDays = 0
         configuration.checkpointLagSegments = 1

@@ -8,7 +8,7 @@ import Wire
 /// Damage to the active segment: what was durable once is a hole, what never was is cut.
 @Suite struct CorruptionTests {
     /// Ten groups, each with an entry of shards 1 and 2, and a closing mark.
-    private func tenGroups(closing: Bool = true) throws -> LogHarness {
+    private func tenBatches(closing: Bool = true) throws -> LogHarness {
         let harness = LogHarness.fresh()
         for i in 1...10 {
             harness.log.append([sample(UInt64(i), 1)], shard: one)
@@ -30,7 +30,7 @@ import Wire
     }
 
     @Test func aFlippedPayloadIsAHoleOfThatEntryAlone() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 4))
         harness.disk.flip(.segment(1), at: record.payloadOffset + 10)
         let recovered = harness.recover()
@@ -87,7 +87,7 @@ import Wire
     }
 
     @Test func aRepairDoesNotHideAHoleThatWasFoundMeanwhile() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
         harness.disk.flip(.segment(1), at: try #require(anatomy.entry(one, 4)).payloadOffset)
         harness.recover()
@@ -128,7 +128,7 @@ import Wire
     }
 
     @Test func whatAStagedTruncationMakesVoidIsNotRepaired() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         for index in [4, 8] {
             let record = try #require(harness.disk.anatomy().entry(one, UInt64(index)))
             harness.disk.flip(.segment(1), at: record.payloadOffset)
@@ -143,7 +143,7 @@ import Wire
     }
 
     @Test func whatStandsStagedAnewIsNotRepaired() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 8))
         harness.disk.flip(.segment(1), at: record.payloadOffset)
         harness.recover()
@@ -167,7 +167,7 @@ import Wire
     }
 
     @Test func aRepairFillsTheHoleForGood() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 4))
         harness.disk.flip(.segment(1), at: record.payloadOffset)
         harness.recover()
@@ -182,7 +182,7 @@ import Wire
     }
 
     @Test func aFlippedRecordHeaderHidesOneRecord() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 4))
         harness.disk.flip(.segment(1), at: record.offset + 20)
         let recovered = harness.recover()
@@ -194,7 +194,7 @@ import Wire
     }
 
     @Test func aFlippedGroupHeaderHidesNothing() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
         let group = anatomy.group(of: try #require(anatomy.entry(one, 4)))
         harness.disk.flip(.segment(1), at: group.offset + 50)
@@ -206,7 +206,7 @@ import Wire
     }
 
     @Test func aLostBlockIsAHoleInEveryShardThatHadRecordsThere() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
         let group = anatomy.group(of: try #require(anatomy.entry(one, 4)))
         harness.disk.overwrite(.segment(1), at: group.offset, with: repeatElement(0, count: group.length))
@@ -219,7 +219,7 @@ import Wire
 
     @Test func theLastGroupIsTornUnlessAMarkSaysThatItWasDurable() throws {
         for closing in [false, true] {
-            let harness = try tenGroups(closing: closing)
+            let harness = try tenBatches(closing: closing)
             let record = try #require(harness.disk.anatomy().entry(one, 10))
             harness.disk.flip(.segment(1), at: record.payloadOffset + 1)
             let recovered = harness.recover()
@@ -236,7 +236,7 @@ import Wire
     }
 
     @Test func aLostTailEntryLeavesTheVoteInDoubt() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 10))
         harness.disk.flip(.segment(1), at: record.offset + 33)
         let recovered = harness.recover()
@@ -247,7 +247,7 @@ import Wire
     }
 
     @Test func aLostHardStateForbidsVotesUntilToldOtherwise() throws {
-        let harness = try tenGroups(closing: false)
+        let harness = try tenBatches(closing: false)
         harness.log.appendHardState(HardState(term: Term(5), vote: LogHarness.me, commit: LogIndex(3)), shard: one)
         harness.settle()
         harness.write { $0.append([sample(11, 1)], shard: one) }
@@ -271,7 +271,7 @@ import Wire
     }
 
     @Test func aLostTruncationIsSeenByTheTermsBehindIt() throws {
-        let harness = try tenGroups(closing: false)
+        let harness = try tenBatches(closing: false)
         harness.write { $0.appendHardState(HardState(term: Term(1), vote: nil, commit: LogIndex(6)), shard: one) }
         harness.log.appendTruncate(shard: one, from: LogIndex(9), term: Term(2))
         harness.write { $0.append([sample(9, 2), sample(10, 2)], shard: one) }
@@ -296,7 +296,7 @@ import Wire
 
     @Test(arguments: [false, true], [false, true])
     func aLostTruncationThatNothingFollowsCommitsNothing(hint: Bool, sealed: Bool) throws {
-        let harness = try tenGroups(closing: false)
+        let harness = try tenBatches(closing: false)
         harness.write { $0.appendHardState(HardState(term: Term(1), vote: nil, commit: LogIndex(6)), shard: one) }
         harness.log.appendTruncate(shard: one, from: LogIndex(8), term: Term(2))
         harness.write { $0.append([sample(8, 2)], shard: one) }
@@ -325,7 +325,7 @@ import Wire
     }
 
     @Test func aCommitHintBehindTheDamageSaysNothingOfWhatStandsBefore() throws {
-        let harness = try tenGroups(closing: false)
+        let harness = try tenBatches(closing: false)
         harness.write { $0.appendHardState(HardState(term: Term(1), vote: nil, commit: LogIndex(3)), shard: one) }
         harness.log.appendTruncate(shard: one, from: LogIndex(5), term: Term(2))
         harness.write { $0.append((5...12).map { sample($0, 2) }, shard: one) }
@@ -346,7 +346,7 @@ import Wire
     }
 
     @Test func aGroupWrittenToAnotherPlaceIsDamageThere() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
         let from = anatomy.group(of: try #require(anatomy.entry(one, 3)))
         let over = anatomy.group(of: try #require(anatomy.entry(one, 6)))
@@ -364,7 +364,7 @@ import Wire
     }
 
     @Test func aBlockThatShowsOldDataIsDamage() throws {
-        let harness = try tenGroups(closing: false)
+        let harness = try tenBatches(closing: false)
         let before = harness.disk.bytes(.segment(1))
         let end = try #require(harness.disk.anatomy().groups.last)
         let place = end.offset + end.length
@@ -378,7 +378,7 @@ import Wire
     }
 
     @Test func aSurvivorBehindACutNeverComesBack() throws {
-        let harness = try tenGroups(closing: false)
+        let harness = try tenBatches(closing: false)
         // Two groups under way at once: the second does not know that the first is durable.
         harness.log.append([sample(11, 1, bytes: 100)], shard: one)
         harness.log.flush(&harness.ops)
@@ -414,7 +414,7 @@ import Wire
     @Test(arguments: 0..<40)
     func whatWasOnlyInThePageCacheIsNotCalledDurable(steps: Int) throws {
         for seed in 1...20 {
-            let harness = try tenGroups(closing: false)
+            let harness = try tenBatches(closing: false)
             for i in 11...13 { harness.log.append([sample(UInt64(i), 1, bytes: 5_000)], shard: one) }
             harness.log.flush(&harness.ops)
             // The write, and not the sync.
@@ -430,14 +430,14 @@ import Wire
     }
 
     @Test func aLostSegmentHeaderIsNoLoss() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         harness.disk.flip(.segment(1), at: 20)
         #expect(try shard(one, harness.recover()).raft.fence.isEmpty)
         expectWhole(harness, one)
     }
 
     @Test func aLostIdentityIsNoLoss() throws {
-        let harness = try tenGroups()
+        let harness = try tenBatches()
         harness.disk.flip(.identity, at: 9)
         #expect(try shard(one, harness.recover()).raft.fence.isEmpty, "the second copy is whole")
         harness.disk.flip(.identity, at: 9)

@@ -1,7 +1,7 @@
 import Wire
 
 /// The 192 bytes at the start of every group.
-struct GroupHeader {
+struct WriteBatchHeader {
     static let size = 192
 
     /// The values that `flags` can contain.
@@ -29,7 +29,7 @@ struct GroupHeader {
 
     func encode(into writer: inout some ByteSink & ~Copyable, owner: NodeIdentity) {
         let start = writer.count
-        writer.u32(Layout.groupMagic)
+        writer.u32(Layout.batchMagic)
         writer.u16(Layout.version)
         writer.u16(flags)
         owner.encode(into: &writer)
@@ -46,11 +46,11 @@ struct GroupHeader {
     }
 }
 
-extension GroupHeader {
+extension WriteBatchHeader {
     /// Reads the header of the group at `address`. Returns `nil` if the bytes are damaged, or were written for another
     /// place or by another node.
     init?(_ bytes: UnsafeRawBufferPointer, at address: LogAddress, segmentBytes: Int, owner: NodeIdentity) {
-        guard bytes.count >= Self.size, Layout.load(bytes, 0, UInt32.self) == Layout.groupMagic,
+        guard bytes.count >= Self.size, Layout.load(bytes, 0, UInt32.self) == Layout.batchMagic,
             Layout.isIntact(Layout.slice(bytes, 0, Self.size)), Layout.load(bytes, 4, UInt16.self) == Layout.version,
             NodeIdentity(bytes, 8) == owner, Layout.load(bytes, 32, UInt64.self) == address.rawValue
         else { return nil }
@@ -63,7 +63,7 @@ extension GroupHeader {
         recordCount = Int(Layout.load(bytes, 68, UInt32.self))
         shards = ShardSet(bytes, 72)
         hardShards = ShardSet(bytes, 112)
-        guard length % Layout.alignment == 0, length > 0, length <= Layout.maximumGroupBytes,
+        guard length % Layout.alignment == 0, length > 0, length <= Layout.maximumBatchBytes,
             address.offset + length <= segmentBytes, Self.size + recordCount * RecordHeader.size <= length
         else { return nil }
     }

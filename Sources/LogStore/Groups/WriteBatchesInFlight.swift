@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// Numbers the groups of this life, and tells which groups are durable.
-struct GroupsInFlight {
+struct WriteBatchesInFlight {
     /// A group whose write and sync are under way.
     struct Group {
         var through: LogSequence
@@ -33,14 +33,14 @@ struct GroupsInFlight {
     var hasRoom: Bool { groups.count < Self.maximum }
 
     /// Makes the header of the next group.
-    mutating func next(flags: UInt16, at address: LogAddress, length: Int, recordCount: Int) -> GroupHeader {
-        if flags & GroupHeader.lifeOpeningFlag != 0 {
+    mutating func next(flags: UInt16, at address: LogAddress, length: Int, recordCount: Int) -> WriteBatchHeader {
+        if flags & WriteBatchHeader.lifeOpeningFlag != 0 {
             lifeStart = address
             lastNumber = life << 40
         }
         lastNumber += 1
-        isLastClosing = flags & GroupHeader.closingFlag != 0
-        return GroupHeader(
+        isLastClosing = flags & WriteBatchHeader.closingFlag != 0
+        return WriteBatchHeader(
             flags: flags, address: address, number: lastNumber, synced: synced, lifeStart: lifeStart, length: length,
             recordCount: recordCount, shards: ShardSet(), hardShards: ShardSet())
     }
@@ -60,7 +60,7 @@ struct GroupsInFlight {
     }
 }
 
-extension GroupsInFlight {
+extension WriteBatchesInFlight {
     /// Continues after the groups that recovery found.
     init(life: UInt64, lastNumber: UInt64) {
         precondition(life < 1 << 24, "the directory was opened 16 million times")
