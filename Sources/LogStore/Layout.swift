@@ -6,9 +6,9 @@ enum Layout {
     static let alignment = Limits.batchAlignment
     /// A device loses at least this many bytes at a time.
     static let sector = 512
-    /// The largest size of a group. It is limited because a reader may hold a whole group in memory.
+    /// The largest size of a batch. It is limited because a reader may hold a whole batch in memory.
     static let maximumBatchBytes = 8 << 20
-    /// The largest number of payloads in a group. One vectored write can take them together with the slab of headers.
+    /// The largest number of payloads in a batch. One vectored write can take them together with the slab of headers.
     static let maximumBatchPayloads = 1_000
     static let maximumBatchRecords = 8_192
     static let version: UInt16 = 1

@@ -49,7 +49,7 @@ extension NodeLog {
             fail(error, &events)
         } else {
             phase = .failed
-            events.append(.recoveryFailed(.disk(error, doing: "writing the first group of the log")))
+            events.append(.recoveryFailed(.disk(error, doing: "writing the first batch of the log")))
         }
         return false
     }

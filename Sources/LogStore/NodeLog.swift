@@ -10,27 +10,27 @@ import Raft
 ///
 ///  segment     0      4 KiB                                                              size
 ///              ┌──────┬─────────┬─────────┬──── ─ ─ ────┬─────────┬ ─ ─ unused ─ ─┬───────┬──────┐
-///              │header│ group   │ group   │             │ group   │               │ table │footer│  only when sealed
+///              │header│ batch   │ batch   │             │ batch   │               │ table │footer│  only when sealed
 ///              └──────┴─────────┴─────────┴──── ─ ─ ────┴─────────┴ ─ ─ ─ ─ ─ ─ ─ ┴───────┴──────┘
 ///
-///  group       ┌────────────┬────────┬────────┬─ ─┬────────┬─ zeros ─┬───────────┬───────────┬─ ─┐
-///  (begins at  │group header│record 1│record 2│   │record n│         │ payload 1 │ payload 2 │   │
+///  batch       ┌────────────┬────────┬────────┬─ ─┬────────┬─ zeros ─┬───────────┬───────────┬─ ─┐
+///  (begins at  │batch header│record 1│record 2│   │record n│         │ payload 1 │ payload 2 │   │
 ///   a multiple │ 192 bytes  │ header │ header │   │ header │         │           │           │   │
 ///   of 4 KiB)  └────────────┴────────┴────────┴─ ─┴────────┴─────────┴───────────┴───────────┴─ ─┘
-///              one slab, made when the group is closed                payload slabs, not copied
+///              one slab, made when the batch is closed                payload slabs, not copied
 ///
 ///  append ──▶ ShardLog, StagedRecords ──▶ flush ──▶ WriteBatchesInFlight: write, sync ──▶ .durable(through:)
 /// ```
 /// docs/reference/log.md describes every byte. The log is not thread-safe, so only one thread may use it at a time.
 public struct NodeLog {
     /// The version in the headers of all files. It changes with every format in the directory, also with
-    /// `EntryHeader.schema`. Groups have their own version.
+    /// `EntryHeader.schema`. Batches have their own version.
     public static let formatVersion: UInt32 = 6
 
     /// Limits and sizes. Tests use smaller ones.
     public struct Options: Hashable, Sendable {
         public var segmentBytes = Limits.segmentBytes
-        /// The largest size of a group. Only a group with a single new record may be larger.
+        /// The largest size of a batch. Only a batch with a single new record may be larger.
         public var batchBytes = 4 << 20
         public var diskReserveBytes = Limits.diskReserveBytes
         /// The log asks for the free space each time it has written this many bytes.
@@ -55,7 +55,7 @@ public struct NodeLog {
     /// The logs of the shards, in the order of `shards`.
     var logs: [ShardLog]
     var staged = StagedRecords()
-    var groups = WriteBatchesInFlight()
+    var batches = WriteBatchesInFlight()
     var segments: SegmentCatalog
     var active = ActiveSegment()
     var spare: SpareSegment
@@ -85,12 +85,12 @@ public struct NodeLog {
 
     /// The size of all records that are not durable yet, including the staged records. The owner keeps this size below
     /// `Limits.maximumUnsyncedBytes`.
-    public var unsyncedBytes: Int { staged.bytes + groups.bytes }
+    public var unsyncedBytes: Int { staged.bytes + batches.bytes }
     /// The newest record that was appended.
     public var appendedThrough: LogSequence { staged.through }
     /// The newest record that is durable.
-    public var syncedThrough: LogSequence { groups.durableThrough }
-    /// The address of the next group.
+    public var syncedThrough: LogSequence { batches.durableThrough }
+    /// The address of the next batch.
     public var lastAddress: LogAddress { active.address }
     /// Whether the disk has too little space for new work.
     public var isDiskFull: Bool { space.isFull }

@@ -150,13 +150,13 @@ import Wire
     @Test func oneClosingMarkIsWrittenWhenIdle() throws {
         let harness = LogHarness.fresh()
         harness.write { $0.append([sample(1, 1)], shard: one) }
-        let before = harness.disk.anatomy().groups.count
+        let before = harness.disk.anatomy().batches.count
         for _ in 0..<3 {
             harness.closeIdle()
         }
-        let groups = harness.disk.anatomy().groups
-        #expect(groups.count == before + 1)
-        #expect(groups.last?.flags == 1 && groups.last?.records.isEmpty == true)
+        let batches = harness.disk.anatomy().batches
+        #expect(batches.count == before + 1)
+        #expect(batches.last?.flags == 1 && batches.last?.records.isEmpty == true)
     }
 
     @Test func aSegmentGoesOnlyWhenNothingNeedsIt() throws {

@@ -2,7 +2,7 @@ import ClearingModel
 
 /// Finds its way in a segment's bytes by docs/reference/log.md, so that tests can damage what they mean to damage.
 public struct SegmentAnatomy {
-    public struct Group {
+    public struct Batch {
         public var offset: Int
         public var length: Int
         public var records: [Record]
@@ -21,7 +21,7 @@ public struct SegmentAnatomy {
         public var payloadLength: Int
     }
 
-    public private(set) var groups: [Group] = []
+    public private(set) var batches: [Batch] = []
 
     init(_ bytes: [UInt8]) {
         func integer(_ at: Int, _ count: Int) -> UInt64 {
@@ -37,23 +37,23 @@ public struct SegmentAnatomy {
                     index: integer(record + 24, 8), payloadOffset: Int(integer(record + 8, 4)),
                     payloadLength: Int(integer(record + 4, 4)))
             }
-            groups.append(
-                Group(
+            batches.append(
+                Batch(
                     offset: at, length: length, records: records, flags: Int(integer(at + 6, 2)),
                     number: integer(at + 40, 8), synced: integer(at + 48, 8)))
             at += length
         }
     }
 
-    public var records: [Record] { groups.flatMap(\.records) }
+    public var records: [Record] { batches.flatMap(\.records) }
 
     /// The record of an entry.
     public func entry(_ shard: ShardID, _ index: UInt64) -> Record? {
         records.last { $0.kind == 1 && $0.shard == Int(shard.rawValue) && $0.index == index }
     }
 
-    public func group(of record: Record) -> Group {
-        groups.first { $0.offset <= record.offset && record.offset < $0.offset + $0.length }!
+    public func batch(of record: Record) -> Batch {
+        batches.first { $0.offset <= record.offset && record.offset < $0.offset + $0.length }!
     }
 }
 
@@ -65,9 +65,9 @@ extension MemoryDisk {
         names.compactMap { if case .segment(let number) = $0 { number } else { nil } }.sorted()
     }
 
-    /// The newest group of the log holds no record: a closing mark.
+    /// The newest batch of the log holds no record: a closing mark.
     public var endsWithClosingMark: Bool {
-        guard let newest = segmentNumbers.last, let group = anatomy(newest).groups.last else { return false }
-        return group.flags & 1 == 1
+        guard let newest = segmentNumbers.last, let batch = anatomy(newest).batches.last else { return false }
+        return batch.flags & 1 == 1
     }
 }

@@ -81,7 +81,7 @@ struct SegmentFooter {
     }
 }
 
-/// The first 192 bytes of every group.
+/// The first 192 bytes of every batch.
 struct WriteBatchHeader {
     static let size = 192
     static let alignment = 4_096
@@ -137,7 +137,7 @@ public struct WrittenRecord: Sendable {
     public var checksum: UInt32
     public var term: Term
     public var index: LogIndex
-    var group: UInt64
+    var batch: UInt64
     var extra: UInt64
     public var previousTerm: Term
     /// Whether the payload was read and has the correct checksum.
@@ -155,7 +155,7 @@ public struct WrittenRecord: Sendable {
         checksum = bytes.little(12)
         term = Term(bytes.little(16))
         index = LogIndex(bytes.little(24))
-        group = bytes.little(32)
+        batch = bytes.little(32)
         extra = bytes.little(40)
         previousTerm = Term(bytes.little(48))
         guard shard.rawValue < 320 else { return nil }
@@ -165,7 +165,7 @@ public struct WrittenRecord: Sendable {
     var hasVoters: Bool { kind == .logStart || ((kind == .entry || kind == .repair) && detail == Self.membership) }
 }
 
-/// The members of a group.
+/// The members of a batch.
 struct Voters: Equatable {
     var voters: [ReplicaID]
     var learners: [ReplicaID]

@@ -13,7 +13,7 @@ public struct HeldEntry: Hashable, Sendable {
 ///
 /// It knows nothing about the process that writes. It regards as durable what the disk was told to sync.
 public final class LogFollower {
-    private struct Group {
+    private struct Batch {
         var place: LogPosition
         var end: LogPosition
         var records: [(record: WrittenRecord, membership: Voters?)] = []
@@ -24,9 +24,9 @@ public final class LogFollower {
     private let shardCount: Int
     private var logs: [ReplicaLog]
     private var votesChanged = false
-    /// Groups that are written and not synced yet, oldest first.
-    private var pending: [Group] = []
-    /// For each segment, in ascending order, the end of the last group that was seen to become durable.
+    /// Batches that are written and not synced yet, oldest first.
+    private var pending: [Batch] = []
+    /// For each segment, in ascending order, the end of the last batch that was seen to become durable.
     private var durableEnds: [LogPosition] = []
     private var reader: NodeReader?
     /// Whether nothing was written since all files were read.
@@ -50,7 +50,7 @@ public final class LogFollower {
     /// Data was written to a segment. Calls `body` with each record and its payload. The payload is valid only inside
     /// `body`.
     ///
-    /// - Returns: what is wrong with the write; `nil` if it is correct. Writes that are not groups (headers and tables
+    /// - Returns: what is wrong with the write; `nil` if it is correct. Writes that are not batches (headers and tables
     ///   of segments) are ignored.
     public func wrote(
         segment: UInt64, offset: UInt64, _ parts: [UnsafeRawBufferPointer],
@@ -65,8 +65,8 @@ public final class LogFollower {
             let header = WriteBatchHeader(head, at: place, cluster: cluster, replica: replica, fileSize: Int(UInt32.max)),
             WriteBatchHeader.size + header.records * WrittenRecord.size <= head.count
         else { return nil }
-        var group = Group(place: place, end: LogPosition(segment: segment, offset: place.offset + header.length))
-        group.records.reserveCapacity(header.records)
+        var batch = Batch(place: place, end: LogPosition(segment: segment, offset: place.offset + header.length))
+        batch.records.reserveCapacity(header.records)
         var part = 1
         var partOffset = head.count
         var fault: String?
@@ -74,35 +74,35 @@ public final class LogFollower {
             guard
                 var record = WrittenRecord(
                     head.slice(WriteBatchHeader.size + slot * WrittenRecord.size, WrittenRecord.size)),
-                Int(record.shard.rawValue) <= shardCount, record.group == header.number
-            else { return "record \(slot) of the group at \(place) is not valid" }
+                Int(record.shard.rawValue) <= shardCount, record.batch == header.number
+            else { return "record \(slot) of the batch at \(place) is not valid" }
             var payload = UnsafeRawBufferPointer(start: nil, count: 0)
             if record.length > 0 {
                 guard part < parts.count, record.offset - Int(offset) == partOffset, record.length == parts[part].count
-                else { return "the payload of record \(slot) of the group at \(place) is not where it should be" }
+                else { return "the payload of record \(slot) of the batch at \(place) is not where it should be" }
                 payload = parts[part]
                 partOffset += record.length
                 part += 1
             }
             record.isGood = payload.crc() == record.checksum
-            if !record.isGood { fault = "the payload of record \(slot) of the group at \(place) has another checksum" }
-            group.records.append((record, record.hasVoters ? Voters(payload) : nil))
+            if !record.isGood { fault = "the payload of record \(slot) of the batch at \(place) has another checksum" }
+            batch.records.append((record, record.hasVoters ? Voters(payload) : nil))
             body(record, payload)
         }
         if let end = durableEnds.last, place < end {
-            fault = "the group at \(place) overwrites what is durable up to \(end)"
+            fault = "the batch at \(place) overwrites what is durable up to \(end)"
         }
         while let last = pending.last, last.place >= place { pending.removeLast() }
-        pending.append(group)
+        pending.append(batch)
         return fault
     }
 
     /// Everything that was written to this segment so far is durable.
     public func synced(segment: UInt64) {
         // Each segment is synced before the next one is written.
-        while let group = pending.first, group.place.segment == segment {
+        while let batch = pending.first, batch.place.segment == segment {
             pending.removeFirst()
-            for (record, membership) in group.records {
+            for (record, membership) in batch.records {
                 if record.kind == .hardState { votesChanged = true }
                 let shard = Int(record.shard.rawValue)
                 if !logs[shard].apply(record, segment: segment, membership: membership) {
@@ -110,7 +110,7 @@ public final class LogFollower {
                 }
             }
             if durableEnds.last?.segment == segment { durableEnds.removeLast() }
-            durableEnds.append(group.end)
+            durableEnds.append(batch.end)
         }
     }
 

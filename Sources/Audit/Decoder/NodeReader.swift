@@ -128,7 +128,7 @@ final class NodeReader {
                     check(header: number, replica)
                     walk = SegmentWalk(
                         file: file, number: number, cluster: cluster, replica: replica,
-                        lastGroup: walk?.lastGroup ?? 0)
+                        lastBatch: walk?.lastBatch ?? 0)
                 }
                 read(isActive: number == newest, next: at + 1 < numbers.count ? numbers[at + 1] : nil)
                 if isStale { return }
@@ -164,7 +164,7 @@ final class NodeReader {
     private func check(header number: UInt64, _ replica: ReplicaID) {
         guard let header = header(ofSegment: number) else {
             return findings.note(
-                "node \(node): the header of \(path(ofSegment: number)) is damaged; its groups are read anyway")
+                "node \(node): the header of \(path(ofSegment: number)) is damaged; its batches are read anyway")
         }
         if header.cluster != cluster || header.replica != replica || header.number != number {
             findings.note(
@@ -175,7 +175,7 @@ final class NodeReader {
 
     private func read(isActive: Bool, next: UInt64?) {
         guard var walk else { return }
-        let (start, resumedAfter) = (walk.position, walk.lastGroup)
+        let (start, resumedAfter) = (walk.position, walk.lastBatch)
         var bounds = SegmentWalk.Bounds(limit: walk.file.size, synced: LogPosition(UInt64.max), lives: lives)
         let footer = isActive ? nil : footer(of: walk)
         if isActive {
@@ -201,14 +201,14 @@ final class NodeReader {
         self.walk = walk
     }
 
-    /// Reads all group headers of the active segment. Finds the highest synced address in them, and where each process
+    /// Reads all batch headers of the active segment. Finds the highest synced address in them, and where each process
     /// started.
     private func sweep(_ walk: SegmentWalk, _ bounds: inout SegmentWalk.Bounds) {
         let window = FileWindow(walk.file, buffer)
         var headers: [WriteBatchHeader] = []
         var offset = FileHeader.size
         while offset < window.fileSize {
-            // Not inside a group: clients choose many bytes of their payments, and some may look like a group header.
+            // Not inside a batch: clients choose many bytes of their payments, and some may look like a batch header.
             let header = walk.header(window, offset)
             if let header { headers.append(header) }
             offset += header?.length ?? WriteBatchHeader.alignment
@@ -224,7 +224,7 @@ final class NodeReader {
             SegmentFooter($0, cluster: cluster, number: walk.number)
         }
         if let footer, footer.end <= size, footer.records <= size / WrittenRecord.size { return footer }
-        findings.note("node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its groups were scanned")
+        findings.note("node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its batches were scanned")
         return nil
     }
 
@@ -234,10 +234,10 @@ final class NodeReader {
         return walk.header(FileWindow(file, buffer), FileHeader.size)?.synced
     }
 
-    /// Compares the table of a sealed segment with its groups. If the groups are damaged, the records come from the
+    /// Compares the table of a sealed segment with its batches. If the batches are damaged, the records come from the
     /// table.
     private func compare(
-        _ footer: SegmentFooter, _ walk: SegmentWalk, after group: UInt64, _ records: inout [WrittenRecord]
+        _ footer: SegmentFooter, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord]
     ) {
         let size = walk.file.size
         let start = size - SegmentFooter.size - footer.records * WrittenRecord.size
@@ -245,13 +245,13 @@ final class NodeReader {
             table.withUnsafeBytes({ $0.crc() }) == footer.tableCRC
         else {
             return findings.note(
-                "node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its groups were scanned")
+                "node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its batches were scanned")
         }
         guard walk.isDamaged else {
             if !footer.isIncomplete, footer.records != walk.recordCount || footer.tableCRC != walk.tableCRC {
                 findings.problem(
-                    "node \(node): the table of \(path(ofSegment: walk.number)) does not match its groups "
-                        + "(\(footer.records) records, groups have \(walk.recordCount)): rejoin the node")
+                    "node \(node): the table of \(path(ofSegment: walk.number)) does not match its batches "
+                        + "(\(footer.records) records, batches have \(walk.recordCount)): rejoin the node")
             }
             return
         }
@@ -259,7 +259,7 @@ final class NodeReader {
         records = table.withUnsafeBytes { table in
             (0..<footer.records).compactMap { slot in
                 guard var record = WrittenRecord(table.slice(slot * WrittenRecord.size, WrittenRecord.size)),
-                    record.group > group
+                    record.batch > batch
                 else { return nil }
                 walk.verify(&record)
                 return record

@@ -104,13 +104,13 @@ public final class RecentLog {
         let size = file.size
         var found: [Entry] = []
         var place = LogPosition(segment: number, offset: FileHeader.size)
-        var lastGroup: UInt64 = 0
+        var lastBatch: UInt64 = 0
         while let bytes = file.bytes(place.offset, WriteBatchHeader.size) {
             if isOver() { return nil }
             let header = bytes.withUnsafeBytes {
                 WriteBatchHeader($0, at: place, cluster: cluster, replica: replica, fileSize: size)
             }
-            guard let header, header.number > lastGroup else { break }
+            guard let header, header.number > lastBatch else { break }
             let table = file.bytes(place.offset + WriteBatchHeader.size, header.records * WrittenRecord.size) ?? []
             for slot in 0..<table.count / WrittenRecord.size {
                 let record = table.withUnsafeBytes {
@@ -121,7 +121,7 @@ public final class RecentLog {
                 while let last = found.last, last.record.index >= record.index { found.removeLast() }
                 found.append(Entry(record: record, file: file))
             }
-            lastGroup = header.number
+            lastBatch = header.number
             place = LogPosition(segment: number, offset: place.offset + header.length)
         }
         return found

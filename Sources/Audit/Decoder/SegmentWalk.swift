@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Reads a file in large pieces, so that small groups need no system call of their own.
+/// Reads a file in large pieces, so that small batches need no system call of their own.
 final class FileWindow {
     private let file: DataFile
     private let buffer: ScratchBuffer
@@ -33,7 +33,7 @@ final class FileWindow {
     }
 }
 
-/// Reads the groups of one segment in order, without the segment's table (docs/reference/log.md, "Scanning a segment without its
+/// Reads the batches of one segment in order, without the segment's table (docs/reference/log.md, "Scanning a segment without its
 /// table").
 ///
 /// It keeps its position and continues there when the file has grown.
@@ -44,7 +44,7 @@ struct SegmentWalk {
     let replica: ReplicaID
 
     private(set) var position = FileHeader.size
-    private(set) var lastGroup: UInt64 = 0
+    private(set) var lastBatch: UInt64 = 0
     /// Checksum of all record headers so far, in order. The table of a sealed segment must have the same one.
     private(set) var tableCRC: UInt32 = 0
     private(set) var recordCount = 0
@@ -52,11 +52,11 @@ struct SegmentWalk {
 
     /// Facts about the whole log that are needed to read one segment.
     struct Bounds {
-        /// No group continues after this offset.
+        /// No batch continues after this offset.
         var limit: Int
         /// Everything before this place was durable.
         var synced: LogPosition
-        /// For each process, where it started to write. Groups of earlier processes from that place on are no longer
+        /// For each process, where it started to write. Batches of earlier processes from that place on are no longer
         /// valid.
         var lives: [UInt64: LogPosition]
 
@@ -67,7 +67,7 @@ struct SegmentWalk {
 
     private func place(_ offset: Int) -> LogPosition { LogPosition(segment: number, offset: offset) }
 
-    /// The header of the group at an offset; `nil` if there is none.
+    /// The header of the batch at an offset; `nil` if there is none.
     func header(_ window: FileWindow, _ offset: Int) -> WriteBatchHeader? {
         window.bytes(offset, WriteBatchHeader.size).flatMap {
             WriteBatchHeader($0, at: place(offset), cluster: cluster, replica: replica, fileSize: window.fileSize)
@@ -76,13 +76,13 @@ struct SegmentWalk {
 
     /// The header at `position`; `nil` if the log does not continue there.
     private func next(_ window: FileWindow, _ bounds: Bounds) -> WriteBatchHeader? {
-        guard let header = header(window, position), header.number > lastGroup, !bounds.isVoid(header) else {
+        guard let header = header(window, position), header.number > lastBatch, !bounds.isVoid(header) else {
             return nil
         }
         return header
     }
 
-    /// Reads on to the end of the log, and past damaged groups. `damage` gets the offset of each damage, and the record
+    /// Reads on to the end of the log, and past damaged batches. `damage` gets the offset of each damage, and the record
     /// if only its payload is damaged. Returns the number of bytes that were read.
     mutating func advance(
         _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord], lives: inout [UInt64: LogPosition],
@@ -99,10 +99,10 @@ struct SegmentWalk {
                     break
                 }
                 position += header.length
-                lastGroup = header.number
+                lastBatch = header.number
                 continue
             }
-            // This group was never known to be durable, so it is a torn tail. The log ends before it.
+            // This batch was never known to be durable, so it is a torn tail. The log ends before it.
             guard place(position) < bounds.synced else { break }
             isDamaged = true
             salvage(window, &records)
@@ -112,13 +112,13 @@ struct SegmentWalk {
             } while position + WriteBatchHeader.alignment <= limit && next(window, bounds) == nil
             damage(
                 start,
-                "no valid group header here; \(records.count - known) records saved, \(position - start) bytes skipped",
+                "no valid batch header here; \(records.count - known) records saved, \(position - start) bytes skipped",
                 nil)
         }
         return window.bytesRead
     }
 
-    /// Reads the records of a group. Returns `false` if it is a torn group at the end of the log. Its records do not
+    /// Reads the records of a batch. Returns `false` if it is a torn batch at the end of the log. Its records do not
     /// count.
     private mutating func take(
         _ header: WriteBatchHeader, _ window: FileWindow, isDurable: Bool, _ records: inout [WrittenRecord],
@@ -127,7 +127,7 @@ struct SegmentWalk {
         guard let bytes = window.bytes(position, header.length) else {
             if isDurable {
                 isDamaged = true
-                damage(position, "only a part of this group can be read", nil)
+                damage(position, "only a part of this batch can be read", nil)
             }
             return isDurable
         }
@@ -136,13 +136,13 @@ struct SegmentWalk {
             let at = WriteBatchHeader.size + slot * WrittenRecord.size
             let raw = bytes.slice(at, WrittenRecord.size)
             crc = raw.crc(crc)
-            guard var record = WrittenRecord(raw), record.group == header.number else {
+            guard var record = WrittenRecord(raw), record.batch == header.number else {
                 guard isDurable else { return false }
                 isDamaged = true
                 damage(position + at, "the header of a record is damaged", nil)
                 continue
             }
-            record.isGood = isPayloadGood(record, bytes, groupStart: position)
+            record.isGood = isPayloadGood(record, bytes, batchStart: position)
             if !record.isGood {
                 guard isDurable else { return false }
                 isDamaged = true
@@ -157,25 +157,25 @@ struct SegmentWalk {
         return true
     }
 
-    private func isPayloadGood(_ record: WrittenRecord, _ group: UnsafeRawBufferPointer, groupStart: Int) -> Bool {
+    private func isPayloadGood(_ record: WrittenRecord, _ batch: UnsafeRawBufferPointer, batchStart: Int) -> Bool {
         guard record.length > 0 else { return true }
-        let start = record.offset - groupStart
-        guard start >= WriteBatchHeader.size, start + record.length <= group.count else { return false }
-        return group.slice(start, record.length).crc() == record.checksum
+        let start = record.offset - batchStart
+        guard start >= WriteBatchHeader.size, start + record.length <= batch.count else { return false }
+        return batch.slice(start, record.length).crc() == record.checksum
     }
 
-    /// Reads the records of a group whose header is damaged. They are always at the same distance from the header.
+    /// Reads the records of a batch whose header is damaged. They are always at the same distance from the header.
     private mutating func salvage(_ window: FileWindow, _ records: inout [WrittenRecord]) {
-        var group: UInt64 = 0
+        var batch: UInt64 = 0
         for slot in 0..<WriteBatchHeader.maximumRecords {
             guard let raw = window.bytes(position + WriteBatchHeader.size + slot * WrittenRecord.size, WrittenRecord.size),
-                var record = WrittenRecord(raw), record.group > lastGroup, group == 0 || record.group == group
+                var record = WrittenRecord(raw), record.batch > lastBatch, batch == 0 || record.batch == batch
             else { break }
-            group = record.group
+            batch = record.batch
             verify(&record)
             records.append(record)
         }
-        lastGroup = max(lastGroup, group)
+        lastBatch = max(lastBatch, batch)
     }
 
     /// Reads the payload of a record and sets `isGood`.

@@ -2,7 +2,7 @@ import ClearingModel
 import Wire
 
 extension NodeLog {
-    /// Closes a group with the staged records, and emits the group's write and sync. If two groups are already under
+    /// Closes a batch with the staged records, and emits the batch's write and sync. If two batches are already under
     /// way, the records wait until one of them is durable.
     ///
     /// Call this at the end of every turn of the event loop. Then all records of the turn share one sync. Records that
@@ -14,7 +14,7 @@ extension NodeLog {
 
     mutating func flush() {
         guard isRunning || active.opening != 0, !hasFailed else { return }
-        while groups.hasRoom, roll == .none, !staged.isEmpty || active.opening != 0 {
+        while batches.hasRoom, roll == .none, !staged.isEmpty || active.opening != 0 {
             let opening = active.opening != 0 ? logs.flatMap(\.openingRecords) : []
             let count = fitting(opening)
             if let count, count > 0 || active.opening != 0 {
@@ -27,17 +27,17 @@ extension NodeLog {
         }
     }
 
-    /// Writes a closing mark if everything is durable and the last group is not a closing mark. Because of the mark, a
-    /// later start can tell damage in the last group from an interrupted write.
+    /// Writes a closing mark if everything is durable and the last batch is not a closing mark. Because of the mark, a
+    /// later start can tell damage in the last batch from an interrupted write.
     public mutating func closeIdle(_ ops: inout [DiskOperation]) {
         defer { disk.handOver(to: &ops) }
-        guard isRunning, staged.isEmpty, groups.isEmpty, roll == .none, active.opening == 0,
-            !groups.isLastClosing, active.fits(bytes: Layout.alignment, records: 0)
+        guard isRunning, staged.isEmpty, batches.isEmpty, roll == .none, active.opening == 0,
+            !batches.isLastClosing, active.fits(bytes: Layout.alignment, records: 0)
         else { return }
         closeBatch([], taking: 0, flags: WriteBatchHeader.closingFlag)
     }
 
-    /// Returns how many staged records fit into the next group. Returns `nil` if the segment has no room for the group
+    /// Returns how many staged records fit into the next batch. Returns `nil` if the segment has no room for the batch
     /// header and the opening records.
     private func fitting(_ opening: [StagedRecord]) -> Int? {
         var bytes = WriteBatchHeader.size + opening.reduce(0) { $0 + $1.bytes }
@@ -62,22 +62,22 @@ extension NodeLog {
         let payloadBytes = records.reduce(0) { $0 + ($1.payload?.count ?? 0) }
         let length = Layout.aligned(WriteBatchHeader.size + records.count * RecordHeader.size + payloadBytes)
         let address = active.address
-        var group = groups.next(flags: flags, at: address, length: length, recordCount: records.count)
+        var batch = batches.next(flags: flags, at: address, length: length, recordCount: records.count)
         // The first slab will contain the headers. They are filled in below.
         var slabs = [Slab.empty]
         slabs.reserveCapacity(records.count + 1)
         for record in records {
-            group.shards.insert(record.header.shard)
-            if record.header.kind == .hardState { group.hardShards.insert(record.header.shard) }
+            batch.shards.insert(record.header.shard)
+            if record.header.kind == .hardState { batch.hardShards.insert(record.header.shard) }
             if let payload = record.payload, payload.count > 0 { slabs.append(payload) }
         }
         var block = SlabBuilder(capacity: length - payloadBytes)
-        group.encode(into: &block, owner: owner)
+        batch.encode(into: &block, owner: owner)
         var offset = address.offset + length - payloadBytes
         var filled: [ShardID] = []
         for record in records {
             var header = record.header
-            header.group = group.number
+            header.batch = batch.number
             if let payload = record.payload {
                 header.payloadLength = UInt32(payload.count)
                 header.payloadOffset = UInt32(offset)
@@ -98,19 +98,19 @@ extension NodeLog {
         let file = FileName.segment(address.segment)
         disk.emit(.write(file, offset: UInt64(address.offset), slabs), .write, .logWrite)
         disk.emit(.sync(file), .write, .batchSynced)
-        groups.append(WriteBatchesInFlight.Group(through: through, end: active.address, bytes: bytes, filled: filled))
+        batches.append(WriteBatchesInFlight.Batch(through: through, end: active.address, bytes: bytes, filled: filled))
         fillSpare()
         space.wrote(length, &disk)
     }
 
-    /// Handles the sync of the oldest group under way.
+    /// Handles the sync of the oldest batch under way.
     mutating func batchSynced(_ events: inout [LogEvent]) {
-        let before = groups.durableThrough
-        let group = groups.completeFirst()
-        if groups.durableThrough > before { events.append(.durable(through: groups.durableThrough)) }
+        let before = batches.durableThrough
+        let batch = batches.completeFirst()
+        if batches.durableThrough > before { events.append(.durable(through: batches.durableThrough)) }
         // A read may have found another hole while the repair of the last hole was under way. In this case the event
         // comes after the repair of the new hole.
-        for shard in group.filled where holes(of: shard).isEmpty { events.append(.holesFilled(shard)) }
+        for shard in batch.filled where holes(of: shard).isEmpty { events.append(.holesFilled(shard)) }
         if !isRunning { lifeOpened(&events) }
         advanceRoll()
         advanceExpiry()

@@ -19,7 +19,7 @@ enum RecordKind: UInt8 {
     case lost = 6
 }
 
-/// The 64 bytes that describe one record. A group contains them, and so does the table of the segment.
+/// The 64 bytes that describe one record. A batch contains them, and so does the table of the segment.
 struct RecordHeader {
     static let size = 64
 
@@ -37,8 +37,8 @@ struct RecordHeader {
     /// Entry, repair: the entry's index. Truncation: the first void entry. Hard state: the commit hint. Log start: the
     /// last entry before the start.
     var index: LogIndex
-    /// The number of the group that contains the record.
-    var group: UInt64 = 0
+    /// The number of the batch that contains the record.
+    var batch: UInt64 = 0
     /// Entry, repair: the ordinal of the first payment. Hard state: the vote, with the node in the low 32 bits and the
     /// incarnation in the high 32 bits. Log start: the last entry of the log.
     var extra: UInt64 = 0
@@ -59,7 +59,7 @@ struct RecordHeader {
         writer.u32(payloadChecksum)
         writer.id(term)
         writer.id(index)
-        writer.u64(group)
+        writer.u64(batch)
         writer.u64(extra)
         writer.u64(previousTerm)
         writer.u32(recordCount)
@@ -91,7 +91,7 @@ extension RecordHeader {
         payloadChecksum = Layout.load(bytes, 12)
         term = Layout.id(bytes, 16)
         index = Layout.id(bytes, 24)
-        group = Layout.load(bytes, 32)
+        batch = Layout.load(bytes, 32)
         extra = Layout.load(bytes, 40)
         previousTerm = Layout.load(bytes, 48)
         recordCount = Layout.load(bytes, 56)

@@ -1,7 +1,7 @@
 import ClearingModel
 import Raft
 
-/// Records that are not in a group yet, in the order of their appends.
+/// Records that are not in a batch yet, in the order of their appends.
 struct StagedRecords {
     private(set) var records: [StagedRecord] = []
     private(set) var bytes = 0
@@ -30,7 +30,7 @@ struct StagedRecords {
         return (oldest, taken, bytesTaken)
     }
 
-    /// Reuses the memory of `old` for the next records. The records in `old` are in a group now.
+    /// Reuses the memory of `old` for the next records. The records in `old` are in a batch now.
     mutating func reuse(_ old: inout [StagedRecord]) {
         guard records.isEmpty else { return }
         old.removeAll(keepingCapacity: true)

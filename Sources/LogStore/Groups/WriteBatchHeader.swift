@@ -1,6 +1,6 @@
 import Wire
 
-/// The 192 bytes at the start of every group.
+/// The 192 bytes at the start of every batch.
 struct WriteBatchHeader {
     static let size = 192
 
@@ -13,14 +13,14 @@ struct WriteBatchHeader {
     var address: LogAddress
     /// The number of the life in the high 24 bits, and a count within this life in the low 40 bits.
     var number: UInt64
-    /// Everything below this address was durable when the group was closed.
+    /// Everything below this address was durable when the batch was closed.
     var synced: LogAddress
-    /// The address of the first group of this life. All groups of older lives at or above this address are void.
+    /// The address of the first batch of this life. All batches of older lives at or above this address are void.
     var lifeStart: LogAddress
-    /// The length of the whole group in bytes, including the zeros that fill it up.
+    /// The length of the whole batch in bytes, including the zeros that fill it up.
     var length: Int
     var recordCount: Int
-    /// The shards that have records in the group, and the shards that have hard states in the group.
+    /// The shards that have records in the batch, and the shards that have hard states in the batch.
     var shards: ShardSet
     var hardShards: ShardSet
 
@@ -47,7 +47,7 @@ struct WriteBatchHeader {
 }
 
 extension WriteBatchHeader {
-    /// Reads the header of the group at `address`. Returns `nil` if the bytes are damaged, or were written for another
+    /// Reads the header of the batch at `address`. Returns `nil` if the bytes are damaged, or were written for another
     /// place or by another node.
     init?(_ bytes: UnsafeRawBufferPointer, at address: LogAddress, segmentBytes: Int, owner: NodeIdentity) {
         guard bytes.count >= Self.size, Layout.load(bytes, 0, UInt32.self) == Layout.batchMagic,

@@ -59,7 +59,7 @@ extension NodeLog {
     }
 
     mutating func readPart(_ id: UInt64, _ part: Int, _ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
-        guard let job = reads.take(part, of: id, result, synced: groups.synced, &disk) else { return }
+        guard let job = reads.take(part, of: id, result, synced: batches.synced, &disk) else { return }
         switch job.request.content {
         case .entries, .past: finishEntries(job, &events)
         case .records(let ordinals, let isWhole): finishRecords(job, ordinals, isWhole: isWhole, &events)
@@ -90,7 +90,7 @@ extension NodeLog {
             index = index.next
         }
         guard !parts.isEmpty else { return events.append(.readFailed(token: read.token, .damaged)) }
-        reads.start(ReadJob(request: read, segment: extent.segment, parts: parts), synced: groups.synced, &disk)
+        reads.start(ReadJob(request: read, segment: extent.segment, parts: parts), synced: batches.synced, &disk)
     }
 
     /// Finds the entry that contains the payment, or the next one with payments, and reads from there.
@@ -193,7 +193,7 @@ extension NodeLog {
             }
             var job = ReadJob(request: read, segment: extent.segment, parts: parts)
             job.request.content = .records(ordinals, verify: isWhole)
-            return reads.start(job, synced: groups.synced, &disk)
+            return reads.start(job, synced: batches.synced, &disk)
         }
         events.append(.readFailed(token: read.token, holes(of: read.shard).isEmpty ? .notFound : .damaged))
     }

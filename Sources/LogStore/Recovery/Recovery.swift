@@ -23,8 +23,8 @@ final class Recovery {
     private(set) var segments: SegmentCatalog
     /// The newest segment. Its number is 0 if the directory never had a log.
     private(set) var active = ActiveSegment()
-    /// The number of the last group, and the highest life that any file names.
-    private(set) var lastGroup: UInt64 = 0
+    /// The number of the last batch, and the highest life that any file names.
+    private(set) var lastBatch: UInt64 = 0
     private(set) var highestLife: UInt64 = 0
     /// Whether `identity` has told the highest life.
     private var isLifeKnown = false
@@ -135,7 +135,7 @@ final class Recovery {
         guard let (number, size) = segmentFiles.first else { return readMemberships(&disk) }
         step = .segment
         reader = SegmentReader(
-            number, fileSize: size, following: segmentFiles.dropFirst().first?.number, lastGroup: lastGroup,
+            number, fileSize: size, following: segmentFiles.dropFirst().first?.number, lastBatch: lastBatch,
             owner: owner, &disk)
     }
 
@@ -160,15 +160,15 @@ final class Recovery {
             for record in records {
                 replay(.record(ScannedRecord(header: record, isWhole: !record.isUnreadable)), segment: number)
             }
-            lastGroup = last
+            lastBatch = last
             highestLife = max(highestLife, last >> 40)
-        case .groups(let resolution, let life):
+        case .batches(let resolution, let life):
             if reader.isNewest {
                 active = ActiveSegment(number: number, size: reader.size, resolution, shards: shards.map(\.shard))
             }
             for item in resolution.items { replay(item, segment: number) }
-            lastGroup = resolution.lastGroup
-            // In a payment that was not written completely, a client may have forged a group header of any life.
+            lastBatch = resolution.lastBatch
+            // In a payment that was not written completely, a client may have forged a batch header of any life.
             if !isLifeKnown { highestLife = max(highestLife, life) }
         }
         readSegment(&disk)

@@ -2,31 +2,31 @@ import ClearingModel
 import Wire
 
 /// Reads one segment: first its header, then its table. The newest segment has no table yet, and a table may be
-/// damaged. In both cases the reader scans the groups instead.
+/// damaged. In both cases the reader scans the batches instead.
 ///
 /// ```
 /// header ─┬─▶ table ─┬─────────────────────────────────────────────────────────────▶ .table
-///         └──────────┴─▶ windows of groups ──▶ regions without a group header ──▶ .groups
+///         └──────────┴─▶ windows of batches ──▶ regions without a batch header ──▶ .batches
 /// ```
 struct SegmentReader {
     enum Step {
         case segmentHeader
         case tableFooter
         case tableBody
-        case nextGroup
+        case nextBatch
         case scanning
         case salvaging
     }
 
     /// The content of the segment in log order.
     enum Content {
-        case table([RecordHeader], lastGroup: UInt64)
-        case groups(Resolution, highestLife: UInt64)
+        case table([RecordHeader], lastBatch: UInt64)
+        case batches(Resolution, highestLife: UInt64)
     }
 
     private(set) var step = Step.segmentHeader
-    /// Whether the table is damaged. The reader then scans the groups. If the footer is damaged too, the first group of
-    /// the next segment tells where the groups of this segment end.
+    /// Whether the table is damaged. The reader then scans the batches. If the footer is damaged too, the first batch of
+    /// the next segment tells where the batches of this segment end.
     private(set) var isTableDamaged = false
 
     var number: UInt64 { scan.number }
@@ -35,10 +35,10 @@ struct SegmentReader {
 
     private var owner: NodeIdentity { scan.owner }
     private let following: UInt64?
-    /// The number of the last group in the previous segment.
-    private let lastGroup: UInt64
+    /// The number of the last batch in the previous segment.
+    private let lastBatch: UInt64
     private var footer: TableFooter?
-    /// Where the groups end, if this is known.
+    /// Where the batches end, if this is known.
     private var limit: Int?
     private var scan: SegmentScan
     private var windowStart = FileHeader.bytes
@@ -46,16 +46,16 @@ struct SegmentReader {
     /// `patchwork` contains the blocks that were read so far.
     private var isPatching = false
     private var patchwork: [UInt8] = []
-    /// Regions without a valid group header in which the reader still has to look for records.
+    /// Regions without a valid batch header in which the reader still has to look for records.
     private var regions: [Resolution.Region] = []
 
     /// - Parameter following: the number of the next segment, or `nil` if this is the newest segment.
     init(
-        _ number: UInt64, fileSize: Int, following: UInt64?, lastGroup: UInt64, owner: NodeIdentity,
+        _ number: UInt64, fileSize: Int, following: UInt64?, lastBatch: UInt64, owner: NodeIdentity,
         _ disk: inout DiskRequests
     ) {
         self.following = following
-        self.lastGroup = lastGroup
+        self.lastBatch = lastBatch
         scan = SegmentScan(number: number, size: fileSize, owner: owner)
         read(.segmentHeader, offset: 0, count: FileHeader.bytes, &disk)
     }
@@ -75,7 +75,7 @@ struct SegmentReader {
         case .segmentHeader: try takeHeader(bytes ?? .empty, &disk)
         case .tableFooter: takeFooter(bytes ?? .empty, &disk)
         case .tableBody: return takeTable(bytes ?? .empty, &disk)
-        case .nextGroup: takeNextBatch(bytes ?? .empty, &disk)
+        case .nextBatch: takeNextBatch(bytes ?? .empty, &disk)
         case .scanning:
             if let bytes, !isPatching { return takeWindow(bytes, &disk) }
             return takeBlock(bytes, &disk)
@@ -90,7 +90,7 @@ struct SegmentReader {
         if let header = FileHeader(bytes.bytes, magic: Layout.segmentMagic) {
             try owner.check(header, of: .segment(number))
             // A header with another segment number was written to the wrong place, so its size may be wrong too. The
-            // segment can still be used, because each group contains its own address.
+            // segment can still be used, because each batch contains its own address.
             if header.number == number { scan.size = header.size }
         }
         if isNewest {
@@ -116,14 +116,14 @@ struct SegmentReader {
             scanInstead(&disk)
             return nil
         }
-        return .table(records, lastGroup: footer.lastGroup)
+        return .table(records, lastBatch: footer.lastBatch)
     }
 
     private mutating func scanInstead(_ disk: inout DiskRequests) {
         isTableDamaged = true
         RareEvent.tableRebuilt.happened()
         if limit == nil, let following {
-            read(.nextGroup, of: following, offset: FileHeader.bytes, count: Layout.alignment, &disk)
+            read(.nextBatch, of: following, offset: FileHeader.bytes, count: Layout.alignment, &disk)
         } else {
             readWindow(&disk)
         }
@@ -141,7 +141,7 @@ struct SegmentReader {
         readWindow(&disk)
     }
 
-    // MARK: - The groups
+    // MARK: - The batches
 
     private mutating func readWindow(_ disk: inout DiskRequests) {
         read(.scanning, offset: windowStart, count: max(0, min(SegmentScan.window, size - windowStart)), &disk)
@@ -176,10 +176,10 @@ struct SegmentReader {
     }
 
     private mutating func readRegion(_ disk: inout DiskRequests) -> Content? {
-        guard let region = regions.first else { return .groups(resolve(), highestLife: scan.highestLife) }
+        guard let region = regions.first else { return .batches(resolve(), highestLife: scan.highestLife) }
         read(.salvaging, offset: region.offset, count: region.count, &disk)
         return nil
     }
 
-    private func resolve() -> Resolution { scan.resolve(lastGroup: lastGroup, isSealed: !isNewest, limit: limit) }
+    private func resolve() -> Resolution { scan.resolve(lastBatch: lastBatch, isSealed: !isNewest, limit: limit) }
 }

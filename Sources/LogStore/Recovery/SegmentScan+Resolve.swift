@@ -3,10 +3,10 @@ import ClearingModel
 /// The result of a scan: the content of the segment, and the place where the log continues.
 struct Resolution {
     var items: [LogItem] = []
-    /// Where the next group goes: the end of the last group that belongs to the log.
+    /// Where the next batch goes: the end of the last batch that belongs to the log.
     var end = FileHeader.bytes
-    var lastGroup: UInt64
-    /// Regions without a valid group header. The reader still has to look for records in them.
+    var lastBatch: UInt64
+    /// Regions without a valid batch header. The reader still has to look for records in them.
     var regions: [Region] = []
     var isDamaged = false
 
@@ -17,36 +17,36 @@ struct Resolution {
 }
 
 extension SegmentScan {
-    /// The highest life in any group header of the segment.
-    var highestLife: UInt64 { groups.map(\.header.life).max() ?? 0 }
+    /// The highest life in any batch header of the segment.
+    var highestLife: UInt64 { batches.map(\.header.life).max() ?? 0 }
 
-    /// Walks through the groups of the segment that belong to the log.
+    /// Walks through the batches of the segment that belong to the log.
     ///
     /// - Parameters:
-    ///   - lastGroup: the number of the last group in the previous segment.
-    ///   - isSealed: whether a later segment exists. If so, all groups of this segment were on disk once.
-    ///   - limit: where the groups of a sealed segment end, if this is known.
-    func resolve(lastGroup: UInt64, isSealed: Bool, limit: Int? = nil) -> Resolution {
-        let groups = self.groups.filter { $0.header.end <= limit ?? size }
-        let synced = isSealed ? LogAddress(segment: number, offset: size) : highestSynced(of: groups)
-        var result = Resolution(lastGroup: lastGroup)
+    ///   - lastBatch: the number of the last batch in the previous segment.
+    ///   - isSealed: whether a later segment exists. If so, all batches of this segment were on disk once.
+    ///   - limit: where the batches of a sealed segment end, if this is known.
+    func resolve(lastBatch: UInt64, isSealed: Bool, limit: Int? = nil) -> Resolution {
+        let batches = self.batches.filter { $0.header.end <= limit ?? size }
+        let synced = isSealed ? LogAddress(segment: number, offset: size) : highestSynced(of: batches)
+        var result = Resolution(lastBatch: lastBatch)
         var next = 0
         while true {
-            while next < groups.count, groups[next].header.address.offset < result.end { next += 1 }
+            while next < batches.count, batches[next].header.address.offset < result.end { next += 1 }
             let here = LogAddress(segment: number, offset: result.end)
-            if next < groups.count, groups[next].header.address == here, groups[next].header.number > result.lastGroup {
-                let group = groups[next]
-                // No group header says that this damaged group was on disk. So the group is an interrupted write, and
+            if next < batches.count, batches[next].header.address == here, batches[next].header.number > result.lastBatch {
+                let batch = batches[next]
+                // No batch header says that this damaged batch was on disk. So the batch is an interrupted write, and
                 // the log ends before it.
-                if !group.isWhole, synced <= here {
+                if !batch.isWhole, synced <= here {
                     RareEvent.tornTailCut.happened()
-                    if group.hasWholeRecordBehindTorn { RareEvent.tornTailWithLaterRecord.happened() }
+                    if batch.hasWholeRecordBehindTorn { RareEvent.tornTailWithLaterRecord.happened() }
                     break
                 }
-                take(group, &result)
+                take(batch, &result)
                 continue
             }
-            let later = groups[next...].first { $0.header.number > result.lastGroup }
+            let later = batches[next...].first { $0.header.number > result.lastBatch }
             guard synced > here, let later else { break }
             lose(from: result.end, to: later.header, &result)
         }
@@ -57,25 +57,25 @@ extension SegmentScan {
         return result
     }
 
-    /// Every group below this address was on disk once.
-    private func highestSynced(of groups: [ScannedBatch]) -> LogAddress {
+    /// Every batch below this address was on disk once.
+    private func highestSynced(of batches: [ScannedBatch]) -> LogAddress {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .cutBelowSynced { return .zero }
         #endif
-        return groups.map(\.header.synced).max() ?? .zero
+        return batches.map(\.header.synced).max() ?? .zero
     }
 
-    private func take(_ group: ScannedBatch, _ result: inout Resolution) {
-        let header = group.header
+    private func take(_ batch: ScannedBatch, _ result: inout Resolution) {
+        let header = batch.header
         result.items += items(
-            group.records,
+            batch.records,
             lost: .damage(offset: header.address.offset, shards: header.shards, hardShards: header.hardShards))
-        if !group.isWhole { result.isDamaged = true }
+        if !batch.isWhole { result.isDamaged = true }
         result.end = header.end
-        result.lastGroup = header.number
+        result.lastBatch = header.number
     }
 
-    /// Returns the records of a group in log order, with a mark at each place where records were lost. The replay needs
+    /// Returns the records of a batch in log order, with a mark at each place where records were lost. The replay needs
     /// the exact place, because a commit hint behind it proves nothing about the entries before it.
     private func items(_ records: [ScannedRecord?], lost: LogItem) -> [LogItem] {
         var items: [LogItem] = []
@@ -87,15 +87,15 @@ extension SegmentScan {
         return items
     }
 
-    /// Handles a region that has no valid group header, but was on disk once. Keeps the records that were found there.
+    /// Handles a region that has no valid batch header, but was on disk once. Keeps the records that were found there.
     private func lose(from offset: Int, to later: WriteBatchHeader, _ result: inout Resolution) {
         let count = later.address.offset - offset
         result.isDamaged = true
         var records: [ScannedRecord?] = []
         var isComplete = false
         if let salvaged = salvaged[offset] {
-            let numbers = result.lastGroup + 1..<later.number
-            records = salvaged.records.map { record in record.flatMap { numbers.contains($0.header.group) ? $0 : nil } }
+            let numbers = result.lastBatch + 1..<later.number
+            records = salvaged.records.map { record in record.flatMap { numbers.contains($0.header.batch) ? $0 : nil } }
             // The records fill the region completely, so no other records were lost.
             isComplete = salvaged.end == later.address.offset && !records.contains { $0 == nil }
         } else if count > 0 {
@@ -104,6 +104,6 @@ extension SegmentScan {
         if !isComplete { records.append(nil) }
         result.items += items(records, lost: .damage(offset: offset, shards: .all, hardShards: .all))
         result.end = later.address.offset
-        result.lastGroup = max(result.lastGroup, later.number - 1)
+        result.lastBatch = max(result.lastBatch, later.number - 1)
     }
 }

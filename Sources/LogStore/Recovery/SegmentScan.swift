@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// A record that recovery found in the groups or in the table of a segment.
+/// A record that recovery found in the batches or in the table of a segment.
 struct ScannedRecord {
     var header: RecordHeader
     /// Whether the payload has the right checksum.
@@ -10,7 +10,7 @@ struct ScannedRecord {
     var payload: Slab?
 }
 
-/// A group whose header is valid.
+/// A batch whose header is valid.
 struct ScannedBatch {
     var header: WriteBatchHeader
     /// The records in log order. `nil` stands for a record whose header cannot be read.
@@ -24,7 +24,7 @@ struct ScannedBatch {
     }
 }
 
-/// The records that were found in a region without a valid group header.
+/// The records that were found in a region without a valid batch header.
 struct Salvage {
     /// The records in log order, up to the last one that was found. `nil` stands for a record whose header cannot be
     /// read.
@@ -41,30 +41,30 @@ enum LogItem {
     case damage(offset: Int, shards: ShardSet, hardShards: ShardSet)
 }
 
-/// Finds the groups of one segment without the segment's table.
+/// Finds the batches of one segment without the segment's table.
 ///
-/// The scan looks for a group header at every 4 KiB boundary of the file that is not inside an undamaged group. It needs
-/// the groups behind a damaged place, because they tell whether the damaged group was on disk once. `resolve` then walks
-/// from group to group:
+/// The scan looks for a batch header at every 4 KiB boundary of the file that is not inside an undamaged batch. It needs
+/// the batches behind a damaged place, because they tell whether the damaged batch was on disk once. `resolve` then walks
+/// from batch to batch:
 /// ```
-///   group n     damaged           group n+2, its `synced` is the end of group n+1
-///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → group n+1 was on disk once, so it is corrupt. Go on with n+2.
+///   batch n     damaged           batch n+2, its `synced` is the end of batch n+1
+///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → batch n+1 was on disk once, so it is corrupt. Go on with n+2.
 ///
-///   group n     damaged           group n+2, its `synced` is the end of group n
-///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → group n+1 was perhaps never on disk. The log ends after n.
+///   batch n     damaged           batch n+2, its `synced` is the end of batch n
+///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → batch n+1 was perhaps never on disk. The log ends after n.
 /// ```
 struct SegmentScan {
     let number: UInt64
     var size: Int
     let owner: NodeIdentity
-    /// The groups that were found, in file order.
-    private(set) var groups: [ScannedBatch] = []
-    /// Records from regions without a valid group header. The key is the offset of the region.
+    /// The batches that were found, in file order.
+    private(set) var batches: [ScannedBatch] = []
+    /// Records from regions without a valid batch header. The key is the offset of the region.
     private(set) var salvaged: [Int: Salvage] = [:]
 
     static let window = Layout.maximumBatchBytes
 
-    /// Looks for groups in `bytes`, which come from the file offset `start` and are at most one window long. Returns
+    /// Looks for batches in `bytes`, which come from the file offset `start` and are at most one window long. Returns
     /// the offset of the next window, or `nil` at the end of the segment.
     mutating func feed(_ bytes: UnsafeRawBufferPointer, at start: Int) -> Int? {
         let wanted = min(Self.window, size - start)
@@ -76,10 +76,10 @@ struct SegmentScan {
                 rest, at: LogAddress(segment: number, offset: offset), segmentBytes: size, owner: owner)
             {
                 if header.length > rest.count, !isLast { return offset }
-                let group = Self.group(header, rest)
-                groups.append(group)
-                // Clients choose the bytes of their payments, and some may look like a group header.
-                if group.isWhole {
+                let batch = Self.batch(header, rest)
+                batches.append(batch)
+                // Clients choose the bytes of their payments, and some may look like a batch header.
+                if batch.isWhole {
                     offset += header.length
                     continue
                 }
@@ -89,12 +89,12 @@ struct SegmentScan {
         return isLast ? nil : start + wanted
     }
 
-    private static func group(_ header: WriteBatchHeader, _ bytes: UnsafeRawBufferPointer) -> ScannedBatch {
+    private static func batch(_ header: WriteBatchHeader, _ bytes: UnsafeRawBufferPointer) -> ScannedBatch {
         let headersEnd = WriteBatchHeader.size + header.recordCount * RecordHeader.size
         let records = (0..<header.recordCount).map { i -> ScannedRecord? in
             let at = WriteBatchHeader.size + i * RecordHeader.size
             guard at + RecordHeader.size <= bytes.count,
-                let record = RecordHeader(Layout.slice(bytes, at, RecordHeader.size)), record.group == header.number,
+                let record = RecordHeader(Layout.slice(bytes, at, RecordHeader.size)), record.batch == header.number,
                 record.payloadLength == 0
                     || Int(record.payloadOffset) >= header.address.offset + headersEnd
                         && Int(record.payloadOffset) + Int(record.payloadLength) <= header.end
@@ -116,18 +116,18 @@ struct SegmentScan {
             header: record, isWhole: isWhole, payload: isWhole && record.wantsPayload ? Slab(copying: payload) : nil)
     }
 
-    /// Looks for records in a region whose group header is damaged. The record headers can still be found, because they
-    /// always begin `WriteBatchHeader.size` bytes behind the start of a group.
+    /// Looks for records in a region whose batch header is damaged. The record headers can still be found, because they
+    /// always begin `WriteBatchHeader.size` bytes behind the start of a batch.
     mutating func salvage(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
         var records: [ScannedRecord?] = []
-        var group: UInt64?
+        var batch: UInt64?
         var payloadsStart = bytes.count
         var payloadsEnd = offset
         for slot in 0..<Layout.maximumBatchRecords {
             let at = WriteBatchHeader.size + slot * RecordHeader.size
             guard at + RecordHeader.size <= payloadsStart else { break }
             guard let record = RecordHeader(Layout.slice(bytes, at, RecordHeader.size)),
-                record.group == group ?? record.group
+                record.batch == batch ?? record.batch
             else { continue }
             if record.payloadLength > 0 {
                 let start = Int(record.payloadOffset) - offset
@@ -136,7 +136,7 @@ struct SegmentScan {
                 payloadsStart = min(payloadsStart, start)
                 payloadsEnd = max(payloadsEnd, offset + end)
             }
-            group = record.group
+            batch = record.batch
             records += repeatElement(nil, count: slot - records.count)
             records.append(Self.scanned(record, bytes, base: offset))
         }

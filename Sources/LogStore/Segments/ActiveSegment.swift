@@ -1,20 +1,20 @@
 import ClearingModel
 import Wire
 
-/// The segment that receives new groups. It keeps room for its table, which is written when the segment is sealed.
+/// The segment that receives new batches. It keeps room for its table, which is written when the segment is sealed.
 struct ActiveSegment {
     /// The number of the segment, or 0 if there is no segment yet.
     private(set) var number: UInt64 = 0
     private(set) var size = 0
-    /// The offset of the next group.
+    /// The offset of the next batch.
     private(set) var end = 0
-    /// The flags of the next group, if this group has to begin with an opening. Otherwise 0.
+    /// The flags of the next batch, if this batch has to begin with an opening. Otherwise 0.
     var opening: UInt16 = 0
     /// The headers of all records in the segment.
     private var table = WireWriter()
     private var tableFlags: UInt32 = 0
 
-    /// The address of the next group.
+    /// The address of the next batch.
     var address: LogAddress { LogAddress(segment: number, offset: end) }
 
     private var recordCount: Int { table.count / RecordHeader.size }
@@ -22,16 +22,16 @@ struct ActiveSegment {
     /// Where the table would begin if there were no zeros before it.
     private var tableStart: Int { size - TableFooter.size - table.count }
 
-    /// Whether the groups left enough room for the table. Marks for lost records may have made the table too long.
+    /// Whether the batches left enough room for the table. Marks for lost records may have made the table too long.
     var hasTableRoom: Bool { tableStart >= end }
 
-    /// Whether the segment has room for such a group, and after it still for the table.
+    /// Whether the segment has room for such a batch, and after it still for the table.
     func fits(bytes: Int, records: Int) -> Bool {
         let table = TableFooter.size + (recordCount + records) * RecordHeader.size
         return end + Layout.aligned(bytes) + Layout.aligned(table) <= size
     }
 
-    /// Adds a group at `address`. `headers` are the headers of its records.
+    /// Adds a batch at `address`. `headers` are the headers of its records.
     mutating func append(length: Int, headers: UnsafeRawBufferPointer) {
         table.raw(headers)
         end += length
@@ -41,11 +41,11 @@ struct ActiveSegment {
     /// The table with its footer, and zeros before them to fill up the first block.
     ///
     /// If the table is too long, returns one block of zeros instead. Then the next start finds no table, and scans the
-    /// groups. Returns `nil` if there is no room for this block either.
-    func sealedTable(cluster: ClusterID, lastGroup: UInt64) -> (Slab, offset: Int)? {
+    /// batches. Returns `nil` if there is no room for this block either.
+    func sealedTable(cluster: ClusterID, lastBatch: UInt64) -> (Slab, offset: Int)? {
         let offset = tableStart / Layout.alignment * Layout.alignment
         guard offset >= end else {
-            precondition(tableFlags != 0, "the table would overwrite a group")
+            precondition(tableFlags != 0, "the table would overwrite a batch")
             let last = size - Layout.alignment
             return last >= end ? (Slab([UInt8](repeating: 0, count: Layout.alignment)), last) : nil
         }
@@ -54,7 +54,7 @@ struct ActiveSegment {
         table.bytes.withUnsafeBytes { writer.raw($0) }
         let checksum = table.bytes.withUnsafeBytes { crc32c($0) }
         TableFooter(
-            cluster: cluster, segment: number, recordCount: recordCount, lastGroup: lastGroup, end: end,
+            cluster: cluster, segment: number, recordCount: recordCount, lastBatch: lastBatch, end: end,
             flags: tableFlags, tableChecksum: checksum
         ).encode(into: &writer)
         return (Slab(writer.bytes), offset)

@@ -54,8 +54,8 @@ extension NodeLog {
 
     /// Removes the files when the new log starts are durable.
     mutating func advanceExpiry() {
-        guard let expiry, !expiry.isRemoving, groups.durableThrough >= expiry.after,
-            groups.synced.segment == active.number
+        guard let expiry, !expiry.isRemoving, batches.durableThrough >= expiry.after,
+            batches.synced.segment == active.number
         else { return }
         self.expiry?.isRemoving = true
         for slot in shards.indices { logs[slot].index.expire(through: expiry.through) }

@@ -1,8 +1,8 @@
-/// The steps of the change to the next segment. The log writes no group during this change. So the whole old segment is
-/// durable before the next segment gets its first group.
+/// The steps of the change to the next segment. The log writes no batch during this change. So the whole old segment is
+/// durable before the next segment gets its first batch.
 enum Roll: Hashable {
     case none
-    /// Waits for the groups under way.
+    /// Waits for the batches under way.
     case draining
     /// Waits until the table is durable.
     case sealing
@@ -16,10 +16,10 @@ extension NodeLog {
     /// Continues the change to the next segment, as far as the completed disk operations allow.
     mutating func advanceRoll() {
         switch roll {
-        case .draining where groups.isEmpty:
+        case .draining where batches.isEmpty:
             roll = .sealing
             let file = FileName.segment(active.number)
-            if let (slab, offset) = active.sealedTable(cluster: cluster, lastGroup: groups.lastNumber) {
+            if let (slab, offset) = active.sealedTable(cluster: cluster, lastBatch: batches.lastNumber) {
                 disk.emit(.write(file, offset: UInt64(offset), [slab]), .write, .logWrite)
             }
             disk.emit(.sync(file), .write, .sealed)

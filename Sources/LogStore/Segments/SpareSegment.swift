@@ -29,7 +29,7 @@ struct SpareSegment {
     var isMissing: Bool { state == .none }
     var hasFailed: Bool { state == .failed }
     /// Whether the file can become a segment. It cannot while a piece of zeros is being written, because these zeros
-    /// could overwrite the first groups.
+    /// could overwrite the first batches.
     var isReady: Bool { state == .ready && !isFilling }
     var isWhole: Bool { filled == size }
 

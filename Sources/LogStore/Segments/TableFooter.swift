@@ -10,8 +10,8 @@ struct TableFooter {
     var cluster: ClusterID
     var segment: UInt64
     var recordCount: Int
-    var lastGroup: UInt64
-    /// Where the groups end.
+    var lastBatch: UInt64
+    /// Where the batches end.
     var end: Int
     var flags: UInt32
     var tableChecksum: UInt32
@@ -23,7 +23,7 @@ struct TableFooter {
         writer.u32(UInt32(recordCount))
         writer.cluster(cluster)
         writer.u64(segment)
-        writer.u64(lastGroup)
+        writer.u64(lastBatch)
         writer.u32(UInt32(end))
         writer.u32(flags)
         writer.u32(tableChecksum)
@@ -43,7 +43,7 @@ extension TableFooter {
         self.cluster = cluster
         self.segment = segment
         recordCount = Int(Layout.load(bytes, 12, UInt32.self))
-        lastGroup = Layout.load(bytes, 40)
+        lastBatch = Layout.load(bytes, 40)
         end = Int(Layout.load(bytes, 48, UInt32.self))
         flags = Layout.load(bytes, 52)
         tableChecksum = Layout.load(bytes, 56)

@@ -4,14 +4,14 @@ import Raft
 /// The log of one shard.
 ///
 /// ```
-/// append ──▶ `tail` changes, and a record is staged ──▶ a group takes the record ──▶ `written` and `index` change
+/// append ──▶ `tail` changes, and a record is staged ──▶ a batch takes the record ──▶ `written` and `index` change
 /// ```
 struct ShardLog {
     let shard: ShardID
     var checkpoints: ShardCheckpoints
     /// The state of the log after all appends, including staged records.
     private(set) var tail: ShardTail
-    /// The state of the log according to the records in groups. Staged records are not included.
+    /// The state of the log according to the records in batches. Staged records are not included.
     private(set) var written: ShardWritten
     /// Where each entry is that can be read back.
     var index: ShardIndex
@@ -87,7 +87,7 @@ struct ShardLog {
 
     // MARK: - Writing
 
-    /// The hard state and the log start of the shard, according to the groups. Every segment and every life opens with
+    /// The hard state and the log start of the shard, according to the batches. Every segment and every life opens with
     /// these records.
     var openingRecords: [StagedRecord] {
         [
@@ -96,7 +96,7 @@ struct ShardLog {
         ]
     }
 
-    /// Updates the log when a staged record gets its place in a group. `header` contains this place.
+    /// Updates the log when a staged record gets its place in a batch. `header` contains this place.
     /// - Returns: whether the record removed the shard's last hole.
     mutating func place(_ header: RecordHeader, of record: StagedRecord, in segment: UInt64) -> Bool {
         switch header.kind {

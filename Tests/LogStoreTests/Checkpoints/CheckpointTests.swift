@@ -175,7 +175,7 @@ import Wire
         let recovered = try harness.recovered(one)
         #expect(recovered.raft.snapshotIndex == LogIndex(9) && recovered.raft.hardState.term == Term(5))
         let raft = RaftReplica(
-            group: one, me: ReplicaID(1), recovered: recovered.raft, preferred: nil, seed: 1, now: MonotonicTime(1))
+            batch: one, me: ReplicaID(1), recovered: recovered.raft, preferred: nil, seed: 1, now: MonotonicTime(1))
         #expect(raft.term == Term(5) && raft.fence.isEmpty)
     }
 

@@ -228,7 +228,7 @@ import Wire
         harness.log.flush(&harness.ops)
         while harness.step() {}
         let anatomy = harness.disk.anatomy()
-        let lost = anatomy.group(of: try #require(anatomy.entry(one, 11)))
+        let lost = anatomy.batch(of: try #require(anatomy.entry(one, 11)))
         harness.disk.overwrite(.segment(1), at: lost.offset, with: repeatElement(0, count: lost.length))
         harness.recover()
         // The next record does not fit: the segment is sealed with nothing but the new life's opening behind the cut.

@@ -7,7 +7,7 @@ import Wire
 
 /// Damage to the active segment: what was durable once is a hole, what never was is cut.
 @Suite struct CorruptionTests {
-    /// Ten groups, each with an entry of shards 1 and 2, and a closing mark.
+    /// Ten batches, each with an entry of shards 1 and 2, and a closing mark.
     private func tenBatches(closing: Bool = true) throws -> LogHarness {
         let harness = LogHarness.fresh()
         for i in 1...10 {
@@ -43,7 +43,7 @@ import Wire
         expectWhole(harness, two, salt: 5)
     }
 
-    /// Clients choose many bytes of their payments. If they look like the header of a later group, recovery must not
+    /// Clients choose many bytes of their payments. If they look like the header of a later batch, recovery must not
     /// believe them.
     @Test func aPayloadThatLooksLikeAGroupIsNone() throws {
         /// A log whose second entry has these bytes, and the place of the first byte in the segment.
@@ -56,13 +56,13 @@ import Wire
         }
         var payload = [UInt8](repeating: 0, count: 12_000)
         let (honest, start) = try log(payload)
-        let model = try #require(honest.disk.anatomy().groups.last)
+        let model = try #require(honest.disk.anatomy().batches.last)
         let place = (start + 4_095) / 4_096 * 4_096
         var forged = WireWriter()
         let header = honest.disk.bytes(.segment(1))[model.offset..<model.offset + 188]
         header.withUnsafeBytes { forged.raw($0) }
         var bytes = forged.bytes
-        /// `docs/reference/log.md`: the group's address is at 32, its number at 40, and the length at 64.
+        /// `docs/reference/log.md`: the batch's address is at 32, its number at 40, and the length at 64.
         func put(_ value: UInt64, at offset: Int, _ count: Int = 8) {
             for i in 0..<count { bytes[offset + i] = UInt8(truncatingIfNeeded: value >> UInt64(8 * i)) }
         }
@@ -82,7 +82,7 @@ import Wire
             let last = try harness.recovered(one).raft.lastIndex
             #expect(last == LogIndex(isTorn ? 1 : 2))
             harness.write { $0.append([sample(last.rawValue + 1, 1)], shard: one) }
-            #expect(try #require(harness.disk.anatomy().groups.last).number >> 40 < 10, "torn: \(isTorn)")
+            #expect(try #require(harness.disk.anatomy().batches.last).number >> 40 < 10, "torn: \(isTorn)")
         }
     }
 
@@ -196,8 +196,8 @@ import Wire
     @Test func aFlippedGroupHeaderHidesNothing() throws {
         let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
-        let group = anatomy.group(of: try #require(anatomy.entry(one, 4)))
-        harness.disk.flip(.segment(1), at: group.offset + 50)
+        let batch = anatomy.batch(of: try #require(anatomy.entry(one, 4)))
+        harness.disk.flip(.segment(1), at: batch.offset + 50)
         let recovered = harness.recover()
         for id in [one, two] { #expect(try shard(id, recovered).raft.fence.isEmpty) }
         expectWhole(harness, one)
@@ -208,8 +208,8 @@ import Wire
     @Test func aLostBlockIsAHoleInEveryShardThatHadRecordsThere() throws {
         let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
-        let group = anatomy.group(of: try #require(anatomy.entry(one, 4)))
-        harness.disk.overwrite(.segment(1), at: group.offset, with: repeatElement(0, count: group.length))
+        let batch = anatomy.batch(of: try #require(anatomy.entry(one, 4)))
+        harness.disk.overwrite(.segment(1), at: batch.offset, with: repeatElement(0, count: batch.length))
         let recovered = harness.recover()
         for id in [one, two] {
             #expect(try shard(id, recovered).holes == [IndexRange(from: LogIndex(4), through: LogIndex(4))])
@@ -243,7 +243,7 @@ import Wire
         #expect(try shard(one, recovered).raft.lastIndex == LogIndex(9))
         #expect(try shard(one, recovered).raft.fence == .noVote)
         #expect(try shard(two, recovered).raft.fence.isEmpty, "what stands behind the lost header fits")
-        #expect(try shard(ShardID(0), recovered).raft.fence.isEmpty, "the group's shard set does not name it")
+        #expect(try shard(ShardID(0), recovered).raft.fence.isEmpty, "the batch's shard set does not name it")
     }
 
     @Test func aLostHardStateForbidsVotesUntilToldOtherwise() throws {
@@ -277,8 +277,8 @@ import Wire
         harness.write { $0.append([sample(9, 2), sample(10, 2)], shard: one) }
         harness.write { $0.append([sample(11, 2)], shard: one) }
         let anatomy = harness.disk.anatomy()
-        let group = anatomy.group(of: try #require(anatomy.records.first { $0.kind == 2 }))
-        harness.disk.overwrite(.segment(1), at: group.offset, with: repeatElement(0, count: group.length))
+        let batch = anatomy.batch(of: try #require(anatomy.records.first { $0.kind == 2 }))
+        harness.disk.overwrite(.segment(1), at: batch.offset, with: repeatElement(0, count: batch.length))
         let recovered = try shard(one, harness.recover())
         // Entries above the commit hint may be the wrong ones; 11 is the right one.
         #expect(recovered.holes == [IndexRange(from: LogIndex(7), through: LogIndex(10))])
@@ -287,7 +287,7 @@ import Wire
         #expect(read == [sample(11, 2)])
         harness.write { $0.appendRepair([sample(7, 1), sample(8, 1), sample(9, 2), sample(10, 2)], shard: one) }
         let repaired = try shard(one, harness.recover())
-        #expect(repaired.raft.fence == .noVote, "the lost group may have held a hard state")
+        #expect(repaired.raft.fence == .noVote, "the lost batch may have held a hard state")
         let firstOfTwo = TermRun(firstIndex: LogIndex(9), term: Term(2))
         #expect(repaired.raft.termRuns == [TermRun(firstIndex: LogIndex(1), term: Term(1)), firstOfTwo])
         let all = harness.readAll(one, from: LogIndex(7), through: LogIndex(11))
@@ -306,8 +306,8 @@ import Wire
         }
         harness.closeIdle()
         let anatomy = harness.disk.anatomy()
-        let group = anatomy.group(of: try #require(anatomy.records.first { $0.kind == 2 }))
-        harness.disk.overwrite(.segment(1), at: group.offset, with: repeatElement(0, count: group.length))
+        let batch = anatomy.batch(of: try #require(anatomy.records.first { $0.kind == 2 }))
+        harness.disk.overwrite(.segment(1), at: batch.offset, with: repeatElement(0, count: batch.length))
         for _ in 0..<2 {
             // The void entries 8 to 10 are here, and nothing in the log contradicts them.
             let recovered = try shard(one, harness.recover())
@@ -332,8 +332,8 @@ import Wire
         harness.log.appendHardState(HardState(term: Term(2), vote: nil, commit: LogIndex(12)), shard: one)
         harness.write { $0.append([sample(13, 2)], shard: one) }
         let anatomy = harness.disk.anatomy()
-        let group = anatomy.group(of: try #require(anatomy.records.first { $0.kind == 2 }))
-        harness.disk.overwrite(.segment(1), at: group.offset, with: repeatElement(0, count: group.length))
+        let batch = anatomy.batch(of: try #require(anatomy.records.first { $0.kind == 2 }))
+        harness.disk.overwrite(.segment(1), at: batch.offset, with: repeatElement(0, count: batch.length))
         let recovered = try shard(one, harness.recover())
         #expect(recovered.holes == [IndexRange(from: LogIndex(4), through: LogIndex(12))])
         // Nor does it when the segment is sealed and read by its table.
@@ -348,15 +348,15 @@ import Wire
     @Test func aGroupWrittenToAnotherPlaceIsDamageThere() throws {
         let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
-        let from = anatomy.group(of: try #require(anatomy.entry(one, 3)))
-        let over = anatomy.group(of: try #require(anatomy.entry(one, 6)))
-        let end = try #require(anatomy.groups.last)
+        let from = anatomy.batch(of: try #require(anatomy.entry(one, 3)))
+        let over = anatomy.batch(of: try #require(anatomy.entry(one, 6)))
+        let end = try #require(anatomy.batches.last)
         harness.disk.edit(.segment(1)) { bytes in
-            let group = Array(bytes[from.offset..<from.offset + from.length])
-            bytes.replaceSubrange(over.offset..<over.offset + group.count, with: group)
+            let batch = Array(bytes[from.offset..<from.offset + from.length])
+            bytes.replaceSubrange(over.offset..<over.offset + batch.count, with: batch)
             // And once more behind the end.
             let behind = end.offset + end.length
-            bytes.replaceSubrange(behind..<behind + group.count, with: group)
+            bytes.replaceSubrange(behind..<behind + batch.count, with: batch)
         }
         let recovered = try shard(one, harness.recover())
         #expect(recovered.holes == [IndexRange(from: LogIndex(6), through: LogIndex(6))])
@@ -366,7 +366,7 @@ import Wire
     @Test func aBlockThatShowsOldDataIsDamage() throws {
         let harness = try tenBatches(closing: false)
         let before = harness.disk.bytes(.segment(1))
-        let end = try #require(harness.disk.anatomy().groups.last)
+        let end = try #require(harness.disk.anatomy().batches.last)
         let place = end.offset + end.length
         for index in 11...13 {
             harness.write { $0.append([sample(UInt64(index), 1)], shard: one) }
@@ -379,27 +379,27 @@ import Wire
 
     @Test func aSurvivorBehindACutNeverComesBack() throws {
         let harness = try tenBatches(closing: false)
-        // Two groups under way at once: the second does not know that the first is durable.
+        // Two batches under way at once: the second does not know that the first is durable.
         harness.log.append([sample(11, 1, bytes: 100)], shard: one)
         harness.log.flush(&harness.ops)
         harness.log.append([sample(12, 1, bytes: 100)], shard: one)
         harness.log.flush(&harness.ops)
         while harness.step() {}
         let anatomy = harness.disk.anatomy()
-        let lost = anatomy.group(of: try #require(anatomy.entry(one, 11)))
-        let survivor = anatomy.group(of: try #require(anatomy.entry(one, 12)))
+        let lost = anatomy.batch(of: try #require(anatomy.entry(one, 11)))
+        let survivor = anatomy.batch(of: try #require(anatomy.entry(one, 12)))
         #expect(survivor.synced <= 1 << 32 + UInt64(lost.offset))
         harness.disk.overwrite(.segment(1), at: lost.offset, with: repeatElement(0, count: lost.length))
         let recovered = try shard(one, harness.recover())
         #expect(recovered.raft.lastIndex == LogIndex(10))
         #expect(recovered.raft.fence.isEmpty)
-        // The new life's first group has the size of the lost one: the survivor stands right behind it.
+        // The new life's first batch has the size of the lost one: the survivor stands right behind it.
         let now = harness.disk.anatomy()
-        #expect(now.groups.contains { $0.offset == survivor.offset })
+        #expect(now.batches.contains { $0.offset == survivor.offset })
         let again = try shard(one, harness.recover())
         #expect(again.raft.lastIndex == LogIndex(10))
         #expect(again.raft.fence.isEmpty)
-        // Nor when the new life's group is damaged in its turn.
+        // Nor when the new life's batch is damaged in its turn.
         harness.disk.flip(.segment(1), at: lost.offset + 8)
         let third = try shard(one, harness.recover())
         #expect(third.raft.lastIndex == LogIndex(10))
@@ -442,9 +442,9 @@ import Wire
         #expect(try shard(one, harness.recover()).raft.fence.isEmpty, "the second copy is whole")
         harness.disk.flip(.identity, at: 9)
         harness.disk.flip(.identity, at: 4_096 + 41)
-        let lives = harness.disk.anatomy().groups.map { $0.number >> 40 }
+        let lives = harness.disk.anatomy().batches.map { $0.number >> 40 }
         #expect(try shard(one, harness.recover()).raft.fence.isEmpty)
-        let newLife = try #require(harness.disk.anatomy().groups.last).number >> 40
+        let newLife = try #require(harness.disk.anatomy().batches.last).number >> 40
         #expect(newLife > lives.max()!)
         expectWhole(harness, one)
     }

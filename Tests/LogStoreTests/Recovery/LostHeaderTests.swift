@@ -35,7 +35,7 @@ import Wire
         #expect(harness.readAll(one, from: LogIndex(7), through: LogIndex(11)) == (7...11).map { sample($0, 2) })
     }
 
-    /// An old leader's entries 5 to 11 are replaced, the group that says so begins with 11, and a hint that speaks of
+    /// An old leader's entries 5 to 11 are replaced, the batch that says so begins with 11, and a hint that speaks of
     /// the new ones ends it.
     @Test(arguments: [false, true])
     func aCommitHintBehindALostTruncationInItsGroupSaysNothingOfWhatStandsBefore(isFollowed: Bool) throws {
@@ -63,7 +63,7 @@ import Wire
         }
     }
 
-    /// The group lost a bit of its header, and the sector behind its 61st record, where a vote stood.
+    /// The batch lost a bit of its header, and the sector behind its 61st record, where a vote stood.
     @Test func aSectorOfHeadersThatReadsAsZerosBehindALostGroupHeaderMayHaveHeldAVote() throws {
         let harness = LogHarness.fresh()
         harness.write { $0.appendHardState(HardState(term: Term(5), vote: nil, commit: .zero), shard: one) }
@@ -71,10 +71,10 @@ import Wire
         harness.write { $0.appendHardState(HardState(term: Term(6), vote: LogHarness.me, commit: .zero), shard: one) }
         harness.closeIdle()
         let anatomy = harness.disk.anatomy()
-        let group = anatomy.group(of: try #require(anatomy.entry(one, 61)))
-        let sector = group.offset + 4_096
-        try #require(group.records.last?.offset == sector && group.records[0].payloadOffset >= sector + 512)
-        harness.disk.flip(.segment(1), at: group.offset + 50)
+        let batch = anatomy.batch(of: try #require(anatomy.entry(one, 61)))
+        let sector = batch.offset + 4_096
+        try #require(batch.records.last?.offset == sector && batch.records[0].payloadOffset >= sector + 512)
+        harness.disk.flip(.segment(1), at: batch.offset + 50)
         harness.disk.overwrite(.segment(1), at: sector, with: repeatElement(0, count: 512))
 
         let recovered = try harness.recovered(one)

@@ -80,7 +80,7 @@ private struct Model {
                 let next = randomAppend(shard, model, &random)
                 model.apply(next)
                 let sequence = append(next, &harness.log)
-                // A group may end within an append: each entry is durable by itself.
+                // A batch may end within an append: each entry is durable by itself.
                 if case .entries(let entries, _) = next {
                     for (i, entry) in entries.enumerated() {
                         let own = LogSequence(sequence.rawValue - UInt64(entries.count - 1 - i))

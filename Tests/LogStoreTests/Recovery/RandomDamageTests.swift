@@ -152,7 +152,7 @@ import Testing
         }
         harness.closeIdle()
         let anatomy = harness.disk.anatomy()
-        let bad = anatomy.group(of: try #require(anatomy.entry(one, 4))).offset
+        let bad = anatomy.batch(of: try #require(anatomy.entry(one, 4))).offset
         harness.disk.fault = { kind in
             guard case .read(.segment, let offset, let count) = kind, Int(offset) < bad + 4_096,
                 bad < Int(offset) + count
