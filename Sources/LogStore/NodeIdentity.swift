@@ -13,7 +13,7 @@ public struct NodeIdentity: Hashable, Sendable {
     }
 
     /// The bytes of the identity file (`FileName.identity`) for a directory that no node has used yet.
-    public var encoded: [UInt8] { identityFile(life: 0) }
+    public var encoded: [UInt8] { identityFile(generation: 0) }
 
     /// Reads an identity file. Returns `nil` if both copies in the file are damaged.
     public init?(_ bytes: [UInt8]) {
@@ -21,9 +21,9 @@ public struct NodeIdentity: Hashable, Sendable {
         self = file.owner
     }
 
-    /// The bytes of the identity file: two copies of the same block, with the number of the last life.
-    func identityFile(life: UInt64) -> [UInt8] {
-        let block = FileHeader(magic: Layout.identityMagic, owner: self, number: life).encoded()
+    /// The bytes of the identity file: two copies of the same block, with the number of the last generation.
+    func identityFile(generation: UInt64) -> [UInt8] {
+        let block = FileHeader(magic: Layout.identityMagic, owner: self, number: generation).encoded()
         return block + block
     }
 
@@ -60,7 +60,7 @@ struct FileHeader {
     var magic: UInt64
     var version = NodeLog.formatVersion
     var owner: NodeIdentity
-    /// The number of the segment, or the number of the last life.
+    /// The number of the segment, or the number of the last generation.
     var number: UInt64
     /// The size of the segment in bytes. 0 in the identity file.
     var size = 0

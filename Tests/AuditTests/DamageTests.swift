@@ -119,7 +119,7 @@ struct DamageTests {
         #expect(report.payments == UInt64(cluster.accepted))
     }
 
-    /// Found as seed 9816: the entries in front of the next life's log start were taken for those behind it.
+    /// Found as seed 9816: the entries in front of the next generation's log start were taken for those behind it.
     @Test func aLostStartOfTheLogMovesNoEntry() {
         let cluster = cluster(rounds: 3, segmentBytes: 1 << 20)
         cluster.settle()
@@ -136,7 +136,7 @@ struct DamageTests {
         let place = cluster.nodes[0].log.lastAddress
         #expect(cluster.nodes[0].recover() != nil)
         let bytes = Array(cluster.nodes[0].disk.bytes(.segment(1))[place.offset...])
-        // The group that opens the life, as it is written: its head, then the payloads.
+        // The group that opens the generation, as it is written: its head, then the payloads.
         func word(_ at: Int) -> Int { (0..<4).reduce(0) { $0 | Int(bytes[at + $1]) << (8 * $1) } }
         let payloads = (0..<word(68)).map { word(192 + 64 * $0 + 4) }.filter { $0 > 0 }
         bytes.withUnsafeBytes { raw in

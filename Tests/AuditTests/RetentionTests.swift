@@ -103,7 +103,7 @@ struct RetentionTests {
         for _ in 0..<10 { cluster.round() }
         let report = cluster.expect(.valid)
         #expect(report.payments == UInt64(cluster.accepted))
-        // One that both others have damaged is read from the backfilled copy, in the next life too.
+        // One that both others have damaged is read from the backfilled copy, in the next generation too.
         #expect(cluster.nodes[2].recover() != nil)
         let id = TransactionID(String(cluster.journal[5].split(separator: "\"")[3]))!
         for at in 0..<2 { #expect(cluster.nodes[at].disk.flip(id)) }

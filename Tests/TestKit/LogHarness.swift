@@ -76,7 +76,7 @@ public final class LogHarness {
         return events
     }
 
-    /// Begins to recover from what the disk holds: a new life of the log, by default of the same owner.
+    /// Begins to recover from what the disk holds: a new generation of the log, by default of the same owner.
     public func reopen(cluster: ClusterID? = nil, me: ReplicaID? = nil, shards: [ShardID]? = nil) {
         log = NodeLog(
             cluster: cluster ?? log.cluster, me: me ?? log.me, shards: shards ?? log.shards, options: log.options)

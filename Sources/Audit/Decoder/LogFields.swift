@@ -91,11 +91,11 @@ struct WriteBatchHeader {
     var place: LogPosition
     var number: UInt64
     var synced: LogPosition
-    var lifeStart: LogPosition
+    var generationStart: LogPosition
     var length: Int
     var records: Int
 
-    var life: UInt64 { number >> 40 }
+    var generation: UInt64 { number >> 40 }
 
     /// `nil` unless the header is valid at this place in every respect.
     init?(_ bytes: UnsafeRawBufferPointer, at place: LogPosition, cluster: ClusterID, replica: ReplicaID, fileSize: Int) {
@@ -106,7 +106,7 @@ struct WriteBatchHeader {
         self.place = place
         number = bytes.little(40)
         synced = LogPosition(bytes.little(48))
-        lifeStart = LogPosition(bytes.little(56))
+        generationStart = LogPosition(bytes.little(56))
         length = Int(bytes.little(64, UInt32.self))
         records = Int(bytes.little(68, UInt32.self))
         guard length > 0, length % Self.alignment == 0, length <= Self.maximumBytes,

@@ -18,7 +18,7 @@ final class NodeReader {
     private(set) var bytesRead = 0
 
     private var walk: SegmentWalk?
-    private var lives: [UInt64: LogPosition] = [:]
+    private var generations: [UInt64: LogPosition] = [:]
     private var highestSynced = LogPosition(0)
     /// The damaged places of the log. If only the payload of a record is damaged, also the record.
     private var damage: [(text: String, record: WrittenRecord?)] = []
@@ -176,14 +176,14 @@ final class NodeReader {
     private func read(isActive: Bool, next: UInt64?) {
         guard var walk else { return }
         let (start, resumedAfter) = (walk.position, walk.lastBatch)
-        var bounds = SegmentWalk.Bounds(limit: walk.file.size, synced: LogPosition(UInt64.max), lives: lives)
+        var bounds = SegmentWalk.Bounds(limit: walk.file.size, synced: LogPosition(UInt64.max), generations: generations)
         let footer = isActive ? nil : footer(of: walk)
         if isActive {
             sweep(walk, &bounds)
             // If a process started below the end of what was read, the node has restarted and has removed a part of it.
             let read = LogPosition(segment: walk.number, offset: walk.position)
-            let life = resumedAfter >> 40
-            if start > FileHeader.size, bounds.lives.contains(where: { $0.key > life && $0.value < read }) {
+            let generation = resumedAfter >> 40
+            if start > FileHeader.size, bounds.generations.contains(where: { $0.key > generation && $0.value < read }) {
                 return cutBelow()
             }
         } else if let footer {
@@ -193,7 +193,7 @@ final class NodeReader {
         }
         var records: [WrittenRecord] = []
         let path = path(ofSegment: walk.number)
-        bytesRead += walk.advance(bounds, buffer: buffer, records: &records, lives: &lives) {
+        bytesRead += walk.advance(bounds, buffer: buffer, records: &records, generations: &generations) {
             damage.append(("node \(node): \(path), offset \($0): \($1)", $2))
         }
         if let footer { compare(footer, walk, after: resumedAfter, &records) }
@@ -213,7 +213,7 @@ final class NodeReader {
             if let header { headers.append(header) }
             offset += header?.length ?? WriteBatchHeader.alignment
         }
-        for header in headers { bounds.lives[header.life] = header.lifeStart }
+        for header in headers { bounds.generations[header.generation] = header.generationStart }
         for header in headers where !bounds.isVoid(header) { highestSynced = max(highestSynced, header.synced) }
         bounds.synced = highestSynced
     }

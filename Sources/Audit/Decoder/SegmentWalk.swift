@@ -58,10 +58,10 @@ struct SegmentWalk {
         var synced: LogPosition
         /// For each process, where it started to write. Batches of earlier processes from that place on are no longer
         /// valid.
-        var lives: [UInt64: LogPosition]
+        var generations: [UInt64: LogPosition]
 
         func isVoid(_ header: WriteBatchHeader) -> Bool {
-            lives.contains { $0.key > header.life && $0.value <= header.place }
+            generations.contains { $0.key > header.generation && $0.value <= header.place }
         }
     }
 
@@ -85,7 +85,7 @@ struct SegmentWalk {
     /// Reads on to the end of the log, and past damaged batches. `damage` gets the offset of each damage, and the record
     /// if only its payload is damaged. Returns the number of bytes that were read.
     mutating func advance(
-        _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord], lives: inout [UInt64: LogPosition],
+        _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord], generations: inout [UInt64: LogPosition],
         damage: (Int, String, WrittenRecord?) -> Void
     ) -> Int {
         let window = FileWindow(file, buffer)
@@ -93,7 +93,7 @@ struct SegmentWalk {
         while position + WriteBatchHeader.alignment <= limit {
             let known = records.count
             if let header = next(window, bounds) {
-                lives[header.life] = header.lifeStart
+                generations[header.generation] = header.generationStart
                 guard take(header, window, isDurable: header.place < bounds.synced, &records, damage) else {
                     records.removeLast(records.count - known)
                     break

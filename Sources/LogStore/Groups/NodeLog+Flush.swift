@@ -111,7 +111,7 @@ extension NodeLog {
         // A read may have found another hole while the repair of the last hole was under way. In this case the event
         // comes after the repair of the new hole.
         for shard in batch.filled where holes(of: shard).isEmpty { events.append(.holesFilled(shard)) }
-        if !isRunning { lifeOpened(&events) }
+        if !isRunning { generationOpened(&events) }
         advanceRoll()
         advanceExpiry()
     }

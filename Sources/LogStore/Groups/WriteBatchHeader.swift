@@ -7,16 +7,16 @@ struct WriteBatchHeader {
     /// The values that `flags` can contain.
     static let closingFlag: UInt16 = 1
     static let segmentOpeningFlag: UInt16 = 2
-    static let lifeOpeningFlag: UInt16 = 4
+    static let generationOpeningFlag: UInt16 = 4
 
     var flags: UInt16
     var address: LogAddress
-    /// The number of the life in the high 24 bits, and a count within this life in the low 40 bits.
+    /// The number of the generation in the high 24 bits, and a count within this generation in the low 40 bits.
     var number: UInt64
     /// Everything below this address was durable when the batch was closed.
     var synced: LogAddress
-    /// The address of the first batch of this life. All batches of older lives at or above this address are void.
-    var lifeStart: LogAddress
+    /// The address of the first batch of this generation. All batches of older generations at or above this address are void.
+    var generationStart: LogAddress
     /// The length of the whole batch in bytes, including the zeros that fill it up.
     var length: Int
     var recordCount: Int
@@ -24,7 +24,7 @@ struct WriteBatchHeader {
     var shards: ShardSet
     var hardShards: ShardSet
 
-    var life: UInt64 { number >> 40 }
+    var generation: UInt64 { number >> 40 }
     var end: Int { address.offset + length }
 
     func encode(into writer: inout some ByteSink & ~Copyable, owner: NodeIdentity) {
@@ -36,7 +36,7 @@ struct WriteBatchHeader {
         writer.id(address)
         writer.u64(number)
         writer.id(synced)
-        writer.id(lifeStart)
+        writer.id(generationStart)
         writer.u32(UInt32(length))
         writer.u32(UInt32(recordCount))
         shards.encode(into: &writer)
@@ -58,7 +58,7 @@ extension WriteBatchHeader {
         self.address = address
         number = Layout.load(bytes, 40)
         synced = Layout.id(bytes, 48)
-        lifeStart = Layout.id(bytes, 56)
+        generationStart = Layout.id(bytes, 56)
         length = Int(Layout.load(bytes, 64, UInt32.self))
         recordCount = Int(Layout.load(bytes, 68, UInt32.self))
         shards = ShardSet(bytes, 72)

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Numbers the batches of this life, and tells which batches are durable.
+/// Numbers the batches of this generation, and tells which batches are durable.
 struct WriteBatchesInFlight {
     /// A batch whose write and sync are under way.
     struct Batch {
@@ -23,9 +23,9 @@ struct WriteBatchesInFlight {
     /// Everything below this address is durable.
     var synced = LogAddress.zero
 
-    /// The number of this life. The high 24 bits of every batch number contain it.
-    private(set) var life: UInt64 = 0
-    private var lifeStart = LogAddress.zero
+    /// The number of this generation. The high 24 bits of every batch number contain it.
+    private(set) var generation: UInt64 = 0
+    private var generationStart = LogAddress.zero
     private(set) var lastNumber: UInt64 = 0
     private(set) var isLastClosing = false
 
@@ -34,14 +34,14 @@ struct WriteBatchesInFlight {
 
     /// Makes the header of the next batch.
     mutating func next(flags: UInt16, at address: LogAddress, length: Int, recordCount: Int) -> WriteBatchHeader {
-        if flags & WriteBatchHeader.lifeOpeningFlag != 0 {
-            lifeStart = address
-            lastNumber = life << 40
+        if flags & WriteBatchHeader.generationOpeningFlag != 0 {
+            generationStart = address
+            lastNumber = generation << 40
         }
         lastNumber += 1
         isLastClosing = flags & WriteBatchHeader.closingFlag != 0
         return WriteBatchHeader(
-            flags: flags, address: address, number: lastNumber, synced: synced, lifeStart: lifeStart, length: length,
+            flags: flags, address: address, number: lastNumber, synced: synced, generationStart: generationStart, length: length,
             recordCount: recordCount, shards: ShardSet(), hardShards: ShardSet())
     }
 
@@ -62,9 +62,9 @@ struct WriteBatchesInFlight {
 
 extension WriteBatchesInFlight {
     /// Continues after the batches that recovery found.
-    init(life: UInt64, lastNumber: UInt64) {
-        precondition(life < 1 << 24, "the directory was opened 16 million times")
-        self.life = life
+    init(generation: UInt64, lastNumber: UInt64) {
+        precondition(generation < 1 << 24, "the directory was opened 16 million times")
+        self.generation = generation
         self.lastNumber = lastNumber
     }
 }

@@ -23,11 +23,11 @@ final class Recovery {
     private(set) var segments: SegmentCatalog
     /// The newest segment. Its number is 0 if the directory never had a log.
     private(set) var active = ActiveSegment()
-    /// The number of the last batch, and the highest life that any file names.
+    /// The number of the last batch, and the highest generation that any file names.
     private(set) var lastBatch: UInt64 = 0
-    private(set) var highestLife: UInt64 = 0
-    /// Whether `identity` has told the highest life.
-    private var isLifeKnown = false
+    private(set) var highestGeneration: UInt64 = 0
+    /// Whether `identity` has told the highest generation.
+    private var isGenerationKnown = false
 
     private let owner: NodeIdentity
     private let slots: ShardSlots
@@ -104,8 +104,8 @@ final class Recovery {
         if let header = FileHeader(identityFile: bytes.bytes) {
             try owner.check(header, of: .identity)
             if header.number > 0, segmentFiles.isEmpty { throw .segmentsMissing(owner.replica.incarnation) }
-            highestLife = header.number
-            isLifeKnown = true
+            highestGeneration = header.number
+            isGenerationKnown = true
         }
         readCheckpoint(&disk)
     }
@@ -161,15 +161,15 @@ final class Recovery {
                 replay(.record(ScannedRecord(header: record, isWhole: !record.isUnreadable)), segment: number)
             }
             lastBatch = last
-            highestLife = max(highestLife, last >> 40)
-        case .batches(let resolution, let life):
+            highestGeneration = max(highestGeneration, last >> 40)
+        case .batches(let resolution, let generation):
             if reader.isNewest {
                 active = ActiveSegment(number: number, size: reader.size, resolution, shards: shards.map(\.shard))
             }
             for item in resolution.items { replay(item, segment: number) }
             lastBatch = resolution.lastBatch
-            // In a payment that was not written completely, a client may have forged a batch header of any life.
-            if !isLifeKnown { highestLife = max(highestLife, life) }
+            // In a payment that was not written completely, a client may have forged a batch header of any generation.
+            if !isGenerationKnown { highestGeneration = max(highestGeneration, generation) }
         }
         readSegment(&disk)
     }

@@ -21,7 +21,7 @@ struct SegmentReader {
     /// The content of the segment in log order.
     enum Content {
         case table([RecordHeader], lastBatch: UInt64)
-        case batches(Resolution, highestLife: UInt64)
+        case batches(Resolution, highestGeneration: UInt64)
     }
 
     private(set) var step = Step.segmentHeader
@@ -176,7 +176,7 @@ struct SegmentReader {
     }
 
     private mutating func readRegion(_ disk: inout DiskRequests) -> Content? {
-        guard let region = regions.first else { return .batches(resolve(), highestLife: scan.highestLife) }
+        guard let region = regions.first else { return .batches(resolve(), highestGeneration: scan.highestGeneration) }
         read(.salvaging, offset: region.offset, count: region.count, &disk)
         return nil
     }

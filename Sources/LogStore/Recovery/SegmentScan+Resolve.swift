@@ -17,8 +17,8 @@ struct Resolution {
 }
 
 extension SegmentScan {
-    /// The highest life in any batch header of the segment.
-    var highestLife: UInt64 { batches.map(\.header.life).max() ?? 0 }
+    /// The highest generation in any batch header of the segment.
+    var highestGeneration: UInt64 { batches.map(\.header.generation).max() ?? 0 }
 
     /// Walks through the batches of the segment that belong to the log.
     ///

@@ -14,7 +14,7 @@ struct FoundMembership {
 
 /// Replays the records of one shard in log order, and rebuilds the shard's log.
 ///
-/// Each entry contains the term of the entry before it. Each segment and each life begins with a record that names the
+/// Each entry contains the term of the entry before it. Each segment and each generation begins with a record that names the
 /// shard's last entry. So the next record behind damage shows what was lost: entries are missing, or a term does not
 /// fit. If no such record follows, the end of the shard's log stays in doubt. If the damage may have destroyed a hard
 /// state, and no newer hard state follows, the hard state stays in doubt too.
@@ -23,7 +23,7 @@ struct ShardReplay {
     var checkpoints: ShardCheckpoints
     private(set) var tail = ShardTail()
     private(set) var index = ShardIndex()
-    /// The state that the next segment and the next life open with. Its commit hint comes from the log only, never from
+    /// The state that the next segment and the next generation open with. Its commit hint comes from the log only, never from
     /// a checkpoint.
     private(set) var written = ShardWritten()
 

@@ -47,7 +47,7 @@ extension NodeLog {
         segments.open(active.number, size: active.size)
         if isFirst { return writeIdentity() }
         active.opening = WriteBatchHeader.segmentOpeningFlag
-        if !isRunning { active.opening |= WriteBatchHeader.lifeOpeningFlag }
+        if !isRunning { active.opening |= WriteBatchHeader.generationOpeningFlag }
         prepareSpare()
         flush()
     }

@@ -87,7 +87,7 @@ struct ShardLog {
 
     // MARK: - Writing
 
-    /// The hard state and the log start of the shard, according to the batches. Every segment and every life opens with
+    /// The hard state and the log start of the shard, according to the batches. Every segment and every generation opens with
     /// these records.
     var openingRecords: [StagedRecord] {
         [

@@ -231,7 +231,7 @@ import Wire
         let lost = anatomy.batch(of: try #require(anatomy.entry(one, 11)))
         harness.disk.overwrite(.segment(1), at: lost.offset, with: repeatElement(0, count: lost.length))
         harness.recover()
-        // The next record does not fit: the segment is sealed with nothing but the new life's opening behind the cut.
+        // The next record does not fit: the segment is sealed with nothing but the new generation's opening behind the cut.
         harness.write { $0.append([sample(11, 2, bytes: 30_000)], shard: one) }
         #expect(harness.disk.segmentNumbers == [1, 2])
         for at in [(64 << 10) - 10, (64 << 10) - 64 - 10] { harness.disk.flip(.segment(1), at: at) }

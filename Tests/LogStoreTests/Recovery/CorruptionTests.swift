@@ -255,7 +255,7 @@ import Wire
         let record = try #require(harness.disk.anatomy().records.last { $0.kind == 3 })
         harness.disk.flip(.segment(1), at: record.offset + 17)
         #expect(try shard(one, harness.recover()).raft.fence == .noVote)
-        // The doubt outlives a restart, though the next life opens with a hard state that is whole.
+        // The doubt outlives a restart, though the next generation opens with a hard state that is whole.
         let again = try shard(one, harness.recover())
         #expect(again.raft.fence == .noVote)
         // Nothing in the log ends it, not even that a leader of term 6 replicated and committed an entry of its term.
@@ -393,13 +393,13 @@ import Wire
         let recovered = try shard(one, harness.recover())
         #expect(recovered.raft.lastIndex == LogIndex(10))
         #expect(recovered.raft.fence.isEmpty)
-        // The new life's first batch has the size of the lost one: the survivor stands right behind it.
+        // The new generation's first batch has the size of the lost one: the survivor stands right behind it.
         let now = harness.disk.anatomy()
         #expect(now.batches.contains { $0.offset == survivor.offset })
         let again = try shard(one, harness.recover())
         #expect(again.raft.lastIndex == LogIndex(10))
         #expect(again.raft.fence.isEmpty)
-        // Nor when the new life's batch is damaged in its turn.
+        // Nor when the new generation's batch is damaged in its turn.
         harness.disk.flip(.segment(1), at: lost.offset + 8)
         let third = try shard(one, harness.recover())
         #expect(third.raft.lastIndex == LogIndex(10))
@@ -442,10 +442,10 @@ import Wire
         #expect(try shard(one, harness.recover()).raft.fence.isEmpty, "the second copy is whole")
         harness.disk.flip(.identity, at: 9)
         harness.disk.flip(.identity, at: 4_096 + 41)
-        let lives = harness.disk.anatomy().batches.map { $0.number >> 40 }
+        let generations = harness.disk.anatomy().batches.map { $0.number >> 40 }
         #expect(try shard(one, harness.recover()).raft.fence.isEmpty)
-        let newLife = try #require(harness.disk.anatomy().batches.last).number >> 40
-        #expect(newLife > lives.max()!)
+        let newGeneration = try #require(harness.disk.anatomy().batches.last).number >> 40
+        #expect(newGeneration > generations.max()!)
         expectWhole(harness, one)
     }
 

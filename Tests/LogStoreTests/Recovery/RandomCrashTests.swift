@@ -73,8 +73,8 @@ private struct Model {
             for appended in kept { model.apply(appended) }
             var appendedNow: [(Appended, LogSequence)] = []
             var acknowledged = harness.log.syncedThrough
-            let life = harness.log.appendedThrough
-            #expect(life == acknowledged)
+            let generation = harness.log.appendedThrough
+            #expect(generation == acknowledged)
             for _ in 0..<Int(random.below(60)) {
                 let shard = LogHarness.shards[Int(random.below(3))]
                 let next = randomAppend(shard, model, &random)

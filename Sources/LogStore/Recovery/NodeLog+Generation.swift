@@ -1,14 +1,14 @@
 import Wire
 
-/// The start of the log: recovery, then the first batch of a new life.
+/// The start of the log: recovery, then the first batch of a new generation.
 ///
-/// A life is the time from one start of the node to the next. Each life has its own number. This number is on disk, in
-/// the identity file, before the log writes the first batch of the life. Each batch number contains the number of the
-/// life. So the log never confuses its batches with old batches that an earlier life left in the file.
+/// A generation is the time from one start of the node to the next. Each generation has its own number. This number is on disk, in
+/// the identity file, before the log writes the first batch of the generation. Each batch number contains the number of the
+/// generation. So the log never confuses its batches with old batches that an earlier generation left in the file.
 ///
 /// ```
 /// Recovery ──▶ create the first segment, if there is none ──▶ write the identity file
-///          ──▶ sync the active segment ──▶ write the first batch of this life ──▶ .recovered
+///          ──▶ sync the active segment ──▶ write the first batch of this generation ──▶ .recovered
 /// ```
 extension NodeLog {
     /// How far the start of the log has come.
@@ -16,7 +16,7 @@ extension NodeLog {
         /// `recover` was not called yet.
         case closed
         case reading(Recovery)
-        /// The first batch of this life is not durable yet. The owner gets these events as soon as it is.
+        /// The first batch of this generation is not durable yet. The owner gets these events as soon as it is.
         case opening([LogEvent])
         case running
         /// Recovery, a write or a sync failed. The log reports nothing as durable any more.
@@ -49,9 +49,9 @@ extension NodeLog {
         logs = recovery.shards.map { ShardLog($0) }
         segments = recovery.segments
         active = recovery.active
-        batches = WriteBatchesInFlight(life: recovery.highestLife + 1, lastNumber: recovery.lastBatch)
+        batches = WriteBatchesInFlight(generation: recovery.highestGeneration + 1, lastNumber: recovery.lastBatch)
         if active.number == 0 {
-            // Create the first segment before the first life is saved. So if the identity file names a life and there
+            // Create the first segment before the first generation is saved. So if the identity file names a generation and there
             // are no segments, the next start knows that segments were lost.
             roll = .awaitingSpare
             advanceRoll()
@@ -62,7 +62,7 @@ extension NodeLog {
 
     mutating func writeIdentity() {
         let file = FileName.identityTemporary
-        let identity = Slab(owner.identityFile(life: batches.life))
+        let identity = Slab(owner.identityFile(generation: batches.generation))
         disk.emit(.open(file, create: true), .write, .logWrite)
         disk.emit(.write(file, offset: 0, [identity]), .write, .logWrite)
         disk.emit(.sync(file), .write, .logWrite)
@@ -76,18 +76,18 @@ extension NodeLog {
         disk.emit(.sync(.segment(active.number)), .write, .recoveredSynced)
     }
 
-    mutating func startLife() {
+    mutating func startGeneration() {
         // Everything that recovery found is durable.
         batches.synced = active.address
-        active.opening = WriteBatchHeader.lifeOpeningFlag
+        active.opening = WriteBatchHeader.generationOpeningFlag
         if active.end == FileHeader.bytes { active.opening |= WriteBatchHeader.segmentOpeningFlag }
         prepareSpare()
         flush()
     }
 
-    /// The first batch of this life is durable, and the log takes appends from now on. If recovery cut off a torn tail,
+    /// The first batch of this generation is durable, and the log takes appends from now on. If recovery cut off a torn tail,
     /// this batch has overwritten the beginning of the tail, so the cut is durable too.
-    mutating func lifeOpened(_ events: inout [LogEvent]) {
+    mutating func generationOpened(_ events: inout [LogEvent]) {
         guard case .opening(let found) = phase else { return }
         phase = .running
         events += found
