@@ -91,9 +91,9 @@ extension Engine {
         where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
             || decision.outcomeCode == Outcome.dayClosed.rawValue
         {
-            let comparison = Comparison(request, shard: shard, isQuery: false, decisions: Array(decisions))
-            comparison.takeRecords(of: entry)
-            return originals.start(comparison, in: self)
+            let check = PendingCheck(request, shard: shard, isQuery: false, decisions: Array(decisions))
+            check.takeRecords(of: entry)
+            return originals.start(check, in: self)
         }
         release(request)
         send(decisions, .submitReply, shard: shard.shard, to: request.reply)

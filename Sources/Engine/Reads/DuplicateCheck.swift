@@ -20,7 +20,7 @@ final class DuplicateCheck {
 
     /// Reads the next originals of a comparison, as many as are in the same entry.
     private struct Read {
-        let comparison: Comparison
+        let check: PendingCheck
         /// Nodes that can still be asked, or `nil` if no other node was needed yet.
         var peers: [NodeID]?
         /// The node that was asked, and when.
@@ -28,7 +28,7 @@ final class DuplicateCheck {
     }
 
     /// The comparisons that need another read.
-    private var waiting = FairQueue<Account?, Comparison>()
+    private var waiting = FairQueue<Account?, PendingCheck>()
     /// The reads that are under way, here or on a peer. At most `Limits.originalReads`.
     private var reads: [UInt64: Read] = [:]
     var readCount: Int { reads.count }
@@ -44,39 +44,39 @@ final class DuplicateCheck {
     func hasRoom(for account: Account) -> Bool { repeats[account] == 0 || repeats.hasRoom(for: 1, of: account) }
 
     /// Reads the original record for each decision that needs a comparison. Answers at once if no decision needs one.
-    func start(_ comparison: Comparison, in engine: Engine) {
-        comparison.begin()
-        engine.metrics.comparisons += UInt64(comparison.open.count)
-        count(comparison.repeats, of: comparison)
-        goOn(comparison, in: engine)
+    func start(_ check: PendingCheck, in engine: Engine) {
+        check.begin()
+        engine.metrics.comparisons += UInt64(check.open.count)
+        count(check.repeats, of: check)
+        goOn(check, in: engine)
     }
 
     /// Changes the number of waiting repeated payments.
-    private func count(_ change: Int, of comparison: Comparison) {
-        if let account = comparison.request.account { repeats.add(change, to: account) }
+    private func count(_ change: Int, of check: PendingCheck) {
+        if let account = check.request.account { repeats.add(change, to: account) }
     }
 
     /// Answers the request if all its records are compared. Otherwise it waits for its client's turn.
-    private func goOn(_ comparison: Comparison, in engine: Engine) {
-        if comparison.open.isEmpty {
-            finish(comparison, in: engine)
+    private func goOn(_ check: PendingCheck, in engine: Engine) {
+        if check.open.isEmpty {
+            finish(check, in: engine)
         } else {
-            waiting.join(comparison, of: comparison.request.account)
+            waiting.join(check, of: check.request.account)
         }
         beginReads(in: engine)
     }
 
     private func beginReads(in engine: Engine) {
-        while reads.count < Limits.originalReads, let comparison = waiting.next() {
-            guard engine.connections[comparison.request.reply.connection] != nil else {
+        while reads.count < Limits.originalReads, let check = waiting.next() {
+            guard engine.connections[check.request.reply.connection] != nil else {
                 // Nobody would get the answer.
-                finish(comparison, in: engine)
+                finish(check, in: engine)
                 continue
             }
             let token = engine.token()
-            reads[token] = Read(comparison: comparison)
+            reads[token] = Read(check: check)
             engine.log.readRecords(
-                shard: comparison.shard.shard, ordinals: comparison.ordinals, verify: comparison.needsVerified,
+                shard: check.shard.shard, ordinals: check.ordinals, verify: check.needsVerified,
                 token: token, ops: &engine.effects.disk, events: &engine.logEvents.waiting)
         }
     }
@@ -85,13 +85,13 @@ final class DuplicateCheck {
     func found(_ token: UInt64, _ originals: [StoredRecord], in engine: Engine) {
         if let inquiry = inquiries.removeValue(forKey: token) { return reply(originals, to: inquiry, in: engine) }
         guard let read = reads.removeValue(forKey: token) else { return }
-        let comparison = read.comparison
-        let fingerprint = comparison.shard.ledger.fingerprint
-        let sender = engine.connections[comparison.request.reply.connection]?.authority
-        for ((_, record), original) in zip(comparison.open, originals) {
+        let check = read.check
+        let fingerprint = check.shard.ledger.fingerprint
+        let sender = engine.connections[check.request.reply.connection]?.authority
+        for ((_, record), original) in zip(check.open, originals) {
             let answer = ShardLedger.compare(new: record, stored: original.instruction)
             if answer != .duplicate, !original.verified {
-                comparison.needsVerified = true
+                check.needsVerified = true
                 break
             }
             if answer == .chooseAnotherSequence {
@@ -102,9 +102,9 @@ final class DuplicateCheck {
                 }
                 RareEvent.fingerprintCollision.happened()
             }
-            comparison.resolve(answer, original, for: sender)
+            check.resolve(answer, original, for: sender)
         }
-        goOn(comparison, in: engine)
+        goOn(check, in: engine)
     }
 
     /// The log or a peer cannot read a record.
@@ -117,24 +117,24 @@ final class DuplicateCheck {
     /// because without the original there is no exact answer.
     private func unreadable(_ read: Read, _ why: String, in engine: Engine) {
         if askPeer(for: read, in: engine) { return }
-        let comparison = read.comparison
-        let ordinal = comparison.ordinals.first.map { "\($0)" } ?? ""
-        engine.emit(.originalUnreadable, of: comparison.shard.shard, ["ordinal": ordinal, "what": why])
-        finish(comparison, isUnreadable: true, in: engine)
+        let check = read.check
+        let ordinal = check.ordinals.first.map { "\($0)" } ?? ""
+        engine.emit(.originalUnreadable, of: check.shard.shard, ["ordinal": ordinal, "what": why])
+        finish(check, isUnreadable: true, in: engine)
         beginReads(in: engine)
     }
 
-    private func finish(_ comparison: Comparison, isUnreadable: Bool = false, in engine: Engine) {
-        let (request, shard) = (comparison.request, comparison.shard.shard)
-        count(-comparison.repeats, of: comparison)
-        if comparison.isQuery { engine.queries.end(request, in: engine) } else { engine.release(request) }
+    private func finish(_ check: PendingCheck, isUnreadable: Bool = false, in engine: Engine) {
+        let (request, shard) = (check.request, check.shard.shard)
+        count(-check.repeats, of: check)
+        if check.isQuery { engine.queries.end(request, in: engine) } else { engine.release(request) }
         if isUnreadable {
             return engine.refuse(
-                request.reply, shard: shard, .unavailable, inDoubt: !comparison.isQuery,
+                request.reply, shard: shard, .unavailable, inDoubt: !check.isQuery,
                 message: "the record of an earlier decision cannot be read on this replica")
         }
-        let type = comparison.isQuery ? FrameType.queryReply : .submitReply
-        engine.send(comparison.decisions[...], type, shard: shard, to: request.reply)
+        let type = check.isQuery ? FrameType.queryReply : .submitReply
+        engine.send(check.decisions[...], type, shard: shard, to: request.reply)
     }
 
     // MARK: Asking peers
@@ -142,7 +142,7 @@ final class DuplicateCheck {
     /// Asks the next replica of the group for records. Returns `false` if no replica is left.
     private func askPeer(for read: Read, in engine: Engine) -> Bool {
         var read = read
-        let group = read.comparison.shard.group
+        let group = read.check.shard.group
         var left = read.peers ?? group.memberNodes
         while let node = left.popLast() {
             guard engine.peer(node)?.isConnected ?? false else { continue }
@@ -153,7 +153,7 @@ final class DuplicateCheck {
             engine.sendFrame(.recordRequest, to: node) {
                 $0.id(group.shard)
                 $0.u64(token)
-                for ordinal in read.comparison.ordinals.prefix(Self.askedRecords) { $0.id(ordinal) }
+                for ordinal in read.check.ordinals.prefix(Self.askedRecords) { $0.id(ordinal) }
             }
             return true
         }

@@ -130,18 +130,18 @@ final class Queries {
     }
 
     private func answer(_ ids: [TransactionID], _ shard: ClearingShard, _ request: PendingRequest, in engine: Engine) {
-        let comparison = Comparison(request, shard: shard, isQuery: true)
+        let check = PendingCheck(request, shard: shard, isQuery: true)
         for (position, id) in ids.enumerated() {
             let hit = shard.ledger.lookup(id)
-            if hit != nil { comparison.open.append((position, .queryOrVoid(id))) }
+            if hit != nil { check.open.append((position, .queryOrVoid(id))) }
             let missing = shard.ledger.isExpired(id.day) ? SubmitStatus.expired : .notFound
-            comparison.decisions.append(
+            check.decisions.append(
                 Decision(
                     outcome: hit?.outcome ?? .unsupported, status: hit == nil ? missing : .needsDuplicateCheck, slot: 0,
                     window: shard.ledger.windowState.open, index: LogIndex(hit?.ordinal.rawValue ?? 0),
                     shard: shard.shard, ledgerTime: .zero))
         }
-        engine.originals.start(comparison, in: engine)
+        engine.originals.start(check, in: engine)
     }
 
     /// The read no longer counts towards the limits of its connection and of this node.

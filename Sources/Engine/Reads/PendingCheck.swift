@@ -5,7 +5,7 @@ import Raft
 
 /// A request that contains ids which the ledger already knows. The answer waits until the original records are read and
 /// compared.
-final class Comparison {
+final class PendingCheck {
     /// The request counts towards its connection's limits until it is answered.
     let request: PendingRequest
     let shard: ClearingShard
