@@ -41,7 +41,7 @@ extension Engine {
             isDiskFull = true
             emit(.diskFull, ["freeBytes": "\(bytes)"])
             sendNotices()
-            housekeeping.handOverAll(in: self)
+            housekeeping.transferAllLeaderships(in: self)
         case .diskRecovered(let bytes):
             freeBytes = bytes
             isDiskFull = false

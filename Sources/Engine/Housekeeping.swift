@@ -30,7 +30,7 @@ final class Housekeeping {
         engine.log.checkFreeSpace(&engine.effects.disk)
         for group in engine.groups.all { engine.continueReplacement(of: group) }
         engine.watchClientReach()
-        if engine.isDiskFull || engine.clientReach.isUnreached { handOverAll(in: engine) }
+        if engine.isDiskFull || engine.clientReach.isUnreached { transferAllLeaderships(in: engine) }
         engine.repairHoles()
         engine.askForStates()
         engine.watchDisputes()
@@ -51,7 +51,7 @@ final class Housekeeping {
 
     /// Hands every group that this node leads to a replica that is up to date and may lead. If there is no such
     /// replica, this node continues to lead.
-    func handOverAll(in engine: Engine) {
+    func transferAllLeaderships(in engine: Engine) {
         // Clients certainly reach a node that keeps sending them here.
         func rank(_ follower: FollowerStatus) -> (Int, LogIndex) {
             (engine.peer(follower.replica.node)?.notice?.redirected.isEmpty == false ? 1 : 0, follower.match)
