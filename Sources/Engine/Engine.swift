@@ -46,7 +46,7 @@ public final class Engine {
 
     // The log.
     var log: NodeLog
-    var logEvents = HandOver<LogEvent>()
+    var logEvents = DoubleBuffer<LogEvent>()
     var logReads: [UInt64: LogRead] = [:]
     /// The end of the log, and since when it has not moved. Tells `closeIdleLog` that the log is idle.
     var logEnd = (place: LogSequence.zero, since: MonotonicTime(0))
@@ -63,10 +63,10 @@ public final class Engine {
     /// Position of the group with which `checkpointLaggards` continues.
     var nextLaggard = 0
     /// Effects that the last called Raft replica has returned.
-    var raftEffects = HandOver<RaftEffect>()
+    var raftEffects = DoubleBuffer<RaftEffect>()
     var persists = PendingPersists()
     /// Credit messages to shards that this node leads itself. They are delivered at the end of the turn.
-    var loopback = HandOver<CreditMessage>()
+    var loopback = DoubleBuffer<CreditMessage>()
     /// How long each entry of this node took from closing to applying, since the last `takeCommitTimes`.
     var commitTimes: [MonotonicTime.Span] = []
     /// How long shards stood still before this node led them (`failoverTime`), since the last `takeFailoverTimes`.

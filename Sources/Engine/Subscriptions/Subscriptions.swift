@@ -25,7 +25,7 @@ final class Subscriptions {
 
     private(set) var audiences: Audiences
     /// The live feeds that have lines for the next frame.
-    private var changed = HandOver<Feed>()
+    private var changed = DoubleBuffer<Feed>()
     /// The next frames with new payments leave no earlier.
     private var nextSendAt = MonotonicTime(0)
     /// Every feed, and when it says how far this node has looked. Ended feeds leave when it is their turn.

@@ -1,6 +1,6 @@
 /// A list that can receive new elements while its previous elements are being handled. Two arrays take turns, so their
 /// memory is used again.
-struct HandOver<Element> {
+struct DoubleBuffer<Element> {
     var waiting: [Element] = []
     private var spare: [Element] = []
 
