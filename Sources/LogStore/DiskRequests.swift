@@ -42,7 +42,7 @@ struct DiskRequests {
     var isBackgroundIdle: Bool { backgroundCount == 0 }
 
     /// Gives the operations to the caller at the end of a public method. Usually `ops` is empty, and nothing is copied.
-    mutating func handOver(to ops: inout [DiskOperation]) {
+    mutating func drain(to ops: inout [DiskOperation]) {
         if ops.isEmpty { return swap(&ops, &operations) }
         ops += operations
         operations.removeAll(keepingCapacity: true)

@@ -38,7 +38,7 @@ extension NodeLog {
         shard: ShardID, index: LogIndex, term: Term, membership: Membership, content: CheckpointContent,
         standsAlone: Bool = false, ops: inout [DiskOperation]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.write(
             index: index, term: term, membership: membership, content: content, standsAlone: standsAlone, &disk)
     }
@@ -46,14 +46,14 @@ extension NodeLog {
     /// Reads the newest checkpoint whose whole chain can be read. Ends with the event `.checkpointLoaded`. Before that,
     /// an event `.checkpointDamaged` comes for each file that cannot be read.
     public mutating func loadCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.read(isOutline: false, &disk, &events)
     }
 
     /// Finds the newest checkpoint whose chain has undamaged headers. Keeps the files of this chain until
     /// `closeCheckpoint`. Ends with the event `.checkpointOpened`.
     public mutating func openCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.read(isOutline: true, &disk, &events)
     }
 
@@ -62,13 +62,13 @@ extension NodeLog {
     public mutating func readCheckpoint(
         _ section: CheckpointSection, offset: UInt64, count: Int, token: UInt64, ops: inout [DiskOperation]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         logs[slot(section.shard)].checkpoints.readPiece(section, offset: offset, count: count, token: token, &disk)
     }
 
     /// Releases the shard's open checkpoint, so its files may be removed.
     public mutating func closeCheckpoint(shard: ShardID, ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.close(&disk)
     }
 
@@ -76,7 +76,7 @@ extension NodeLog {
     public mutating func distrustCheckpoint(
         _ section: CheckpointSection, ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         logs[slot(section.shard)].checkpoints.distrust(section.index, &disk, &events)
     }
 }
@@ -95,7 +95,7 @@ extension NodeLog {
     public mutating func beginSnapshot(
         shard: ShardID, index: LogIndex, sectionBytes: [UInt64], ops: inout [DiskOperation]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         precondition(snapshot == nil, "two snapshots at a time")
         snapshot = IncomingSnapshot(shard: shard, index: index, sectionBytes: sectionBytes, &disk)
     }
@@ -103,7 +103,7 @@ extension NodeLog {
     /// Writes the next bytes, one section after the other. Ends with the event `.snapshotWritten` or `.snapshotFailed`.
     /// - Precondition: the sections have room for these bytes.
     public mutating func appendSnapshot(_ bytes: UnsafeRawBufferPointer, ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         precondition(snapshot != nil, "a piece of no snapshot")
         snapshot?.append(bytes, &disk)
     }
@@ -112,7 +112,7 @@ extension NodeLog {
     /// `.checkpointDurable` or `.checkpointFailed`.
     /// - Precondition: as for `writeCheckpoint`.
     public mutating func finishSnapshot(term: Term, membership: Membership, ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         guard let snapshot, snapshot.isWhole else { preconditionFailure("the end of no snapshot, or of a part") }
         self.snapshot = nil
         logs[slot(snapshot.shard)].checkpoints.complete(snapshot, term: term, membership: membership, &disk)
@@ -120,7 +120,7 @@ extension NodeLog {
 
     /// Gives up the unfinished snapshot, and removes its file.
     public mutating func dropSnapshot(ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         snapshot?.drop(&disk)
         snapshot = nil
     }

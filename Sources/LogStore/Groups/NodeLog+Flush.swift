@@ -8,7 +8,7 @@ extension NodeLog {
     /// Call this at the end of every turn of the event loop. Then all records of the turn share one sync. Records that
     /// had to wait for the disk share this sync too.
     public mutating func flush(_ ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         flush()
     }
 
@@ -30,7 +30,7 @@ extension NodeLog {
     /// Writes a closing mark if everything is durable and the last batch is not a closing mark. Because of the mark, a
     /// later start can tell damage in the last batch from an interrupted write.
     public mutating func closeIdle(_ ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         guard isRunning, staged.isEmpty, batches.isEmpty, roll == .none, active.opening == 0,
             !batches.isLastClosing, active.fits(bytes: Layout.alignment, records: 0)
         else { return }

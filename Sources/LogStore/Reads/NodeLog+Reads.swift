@@ -19,7 +19,7 @@ extension NodeLog {
         shard: ShardID, from: LogIndex, maxBytes: Int, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         start(ReadRequest(shard: shard, content: .entries(from: from, maxBytes: maxBytes), token: token), &events)
     }
 
@@ -29,7 +29,7 @@ extension NodeLog {
         shard: ShardID, from: Ordinal, maxBytes: Int, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         start(ReadRequest(shard: shard, content: .past(from, maxBytes: maxBytes), token: token), &events)
     }
 
@@ -45,7 +45,7 @@ extension NodeLog {
         shard: ShardID, ordinals: ArraySlice<Ordinal>, verify: Bool = false, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         start(ReadRequest(shard: shard, content: .records(ordinals, verify: verify), token: token), &events)
     }
 

@@ -28,7 +28,7 @@ extension NodeLog {
 
     /// Starts recovery, which ends with the event `.recovered` or `.recoveryFailed`.
     public mutating func recover(_ ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         guard case .closed = phase else { preconditionFailure("recovered twice") }
         phase = .reading(Recovery(owner: owner, shards: shards, slots: slots, segments: segments, &disk))
     }

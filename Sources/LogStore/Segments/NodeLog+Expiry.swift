@@ -25,7 +25,7 @@ extension NodeLog {
     public mutating func expire(
         retained: [(shard: ShardID, from: LogIndex)], ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         guard isRunning, expiry == nil, roll == .none, active.opening == 0 else { return }
         var keep = shards.map { _ in LogIndex.zero }
         for (shard, from) in retained { keep[slot(shard)] = from }

@@ -78,7 +78,7 @@ extension NodeLog {
     /// Asks for the free space. The answer is the event `.freeSpace`. The log asks by itself at the start and while it
     /// writes. Call this about once a second, to notice also without writes when a full disk has space again.
     public mutating func checkFreeSpace(_ ops: inout [DiskOperation]) {
-        defer { disk.handOver(to: &ops) }
+        defer { disk.drain(to: &ops) }
         if !hasFailed { space.ask(&disk) }
     }
 
