@@ -32,7 +32,7 @@ final class Housekeeping {
         engine.watchClientReach()
         if engine.isDiskFull || engine.clientReach.isUnreached { transferAllLeaderships(in: engine) }
         engine.repairHoles()
-        engine.askForStates()
+        engine.requestStates()
         engine.watchDisputes()
         engine.originals.watch(in: engine)
         engine.snapshotSender.watch(in: engine)

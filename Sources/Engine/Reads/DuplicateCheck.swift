@@ -16,7 +16,7 @@ import Wire
 final class DuplicateCheck {
     private static let timeout = MonotonicTime.Span.seconds(1)
     /// A peer is asked for at most this many records at a time. So its reply does not hold up other messages.
-    private static let askedRecords = 512
+    private static let recordsPerRequest = 512
 
     /// Reads the next originals of a comparison, as many as are in the same entry.
     private struct Read {
@@ -116,7 +116,7 @@ final class DuplicateCheck {
     /// Asks another replica for records that could not be read. If no replica has them, the whole request is refused,
     /// because without the original there is no exact answer.
     private func unreadable(_ read: Read, _ why: String, in engine: Engine) {
-        if askPeer(for: read, in: engine) { return }
+        if requestFromPeer(for: read, in: engine) { return }
         let check = read.check
         let ordinal = check.ordinals.first.map { "\($0)" } ?? ""
         engine.emit(.originalUnreadable, of: check.shard.shard, ["ordinal": ordinal, "what": why])
@@ -140,7 +140,7 @@ final class DuplicateCheck {
     // MARK: Asking peers
 
     /// Asks the next replica of the group for records. Returns `false` if no replica is left.
-    private func askPeer(for read: Read, in engine: Engine) -> Bool {
+    private func requestFromPeer(for read: Read, in engine: Engine) -> Bool {
         var read = read
         let group = read.check.shard.group
         var left = read.peers ?? group.memberNodes
@@ -153,7 +153,7 @@ final class DuplicateCheck {
             engine.sendFrame(.recordRequest, to: node) {
                 $0.id(group.shard)
                 $0.u64(token)
-                for ordinal in read.check.ordinals.prefix(Self.askedRecords) { $0.id(ordinal) }
+                for ordinal in read.check.ordinals.prefix(Self.recordsPerRequest) { $0.id(ordinal) }
             }
             return true
         }

@@ -68,9 +68,9 @@ final class Queries {
     }
 
     /// Subscribes again when this replica has applied everything that is committed now.
-    func confirm(_ wish: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
+    func confirm(_ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
         let request = PendingRequest(reply: reply, count: 1, bytes: 0)
-        read(request, shard: wish.shard, connection, in: engine) { .cursor(wish) }
+        read(request, shard: subscription.shard, connection, in: engine) { .cursor(subscription) }
     }
 
     /// Accepts a read. The read counts towards its connection's limits until it is answered, because each id of a query
@@ -122,10 +122,10 @@ final class Queries {
         case .position(let participant):
             end(read.request, in: engine)
             engine.send(shard.ledger.position(of: participant), to: read.request.reply)
-        case .cursor(let wish):
+        case .cursor(let subscription):
             end(read.request, in: engine)
             guard let connection = engine.connections[read.request.reply.connection] else { return }
-            engine.subscriptions.subscribe(wish, read.request.reply, connection, in: engine, isConfirmed: true)
+            engine.subscriptions.subscribe(subscription, read.request.reply, connection, in: engine, isConfirmed: true)
         }
     }
 

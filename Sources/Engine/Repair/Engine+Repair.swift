@@ -37,7 +37,7 @@ extension Engine {
     }
 
     /// For each shard with a hole, asks a random peer for the entries of the first hole. Called once a second. If the
-    /// peer has the entries, the next parts follow without a pause (see `askForMore`).
+    /// peer has the entries, the next parts follow without a pause (see `requestMore`).
     func repairHoles() {
         for group in groups.all {
             guard let hole = log.holes(of: group.shard).first else { continue }
@@ -122,7 +122,7 @@ extension Engine {
             if reply.entries.isEmpty, !isSame { notRepaired(group, from: reply.from, by: node) }
             // The reply contains only the entry before the hole. The reply may have been full, or the peer may only
             // know the term of this entry.
-            if let front, isConfirmed(front.index, group) { askForMore(group, after: front.index, of: node) }
+            if let front, isConfirmed(front.index, group) { requestMore(group, after: front.index, of: node) }
             return backfill.receive(reply, from: node, in: self)
         }
         guard isConfirmed(first.previous, group) else { return }
@@ -132,13 +132,13 @@ extension Engine {
         log.appendRepair(wanted, shard: reply.shard)
         if let last = wanted.last {
             group.confirmed = (last.index, last.term)
-            askForMore(group, after: last.index, of: node)
+            requestMore(group, after: last.index, of: node)
         }
     }
 
     /// Asks the same peer for the next missing entries at once. If the disk is too slow, or the peer has no more
     /// entries, `repairHoles` continues later.
-    private func askForMore(_ group: Group, after last: LogIndex, of node: NodeID) {
+    private func requestMore(_ group: Group, after last: LogIndex, of node: NodeID) {
         guard unsyncedBytes < Limits.maximumUnsyncedBytes / 2,
             let hole = log.holes(of: group.shard).first(where: { $0.through > last })
         else { return }

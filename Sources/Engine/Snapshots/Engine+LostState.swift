@@ -13,13 +13,13 @@ import LogStore
 extension Engine {
     /// Asks the leaders for the states that replicas on this node have lost. Repeated every second until the states
     /// arrive.
-    func askForStates() {
-        for group in groups.all where group.lacksState { askForState(group) }
+    func requestStates() {
+        for group in groups.all where group.lacksState { requestState(group) }
     }
 
     /// The state must include the log's start and all holes. Inside a hole the terms are guesses, so the log could not
     /// continue there.
-    private func askForState(_ group: Group) {
+    private func requestState(_ group: Group) {
         guard snapshotReceiver.isIdle, let leader = group.raft.leader, leader.node != me.node else { return }
         let start = group.raft.firstIndex.previous
         let reaching = max(start, log.holes(of: group.shard).last?.through ?? start)
@@ -40,7 +40,7 @@ extension Engine {
         else { return }
         if hole.through <= group.applied { return isNowhere(hole, group, node) ? pass(hole, group) : () }
         guard node == group.raft.leader?.node, holeInFront(of: group) != nil else { return }
-        askForState(group)
+        requestState(group)
     }
 
     /// Whether every connected peer has answered that it does not have the entries of this hole.

@@ -46,28 +46,28 @@ final class Subscriptions {
 
     /// - Parameter isConfirmed: whether a majority has just confirmed this leader, because the cursor is ahead of it.
     func subscribe(
-        _ wish: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine, isConfirmed: Bool = false
+        _ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine, isConfirmed: Bool = false
     ) {
         func refuse(_ code: RefusalCode, _ message: String = "") {
-            engine.refuse(reply, shard: wish.shard, code, message: message)
+            engine.refuse(reply, shard: subscription.shard, code, message: message)
         }
-        guard wish.cluster == engine.configuration.topology.cluster else {
-            return refuse(.wrongCluster, "the cursor is of cluster \(wish.cluster)")
+        guard subscription.cluster == engine.configuration.topology.cluster else {
+            return refuse(.wrongCluster, "the cursor is of cluster \(subscription.cluster)")
         }
-        guard engine.groups.isClearing(wish.shard) else { return refuse(.wrongShard) }
-        guard let members = connection.authority.listeners(for: wish.participant) else {
+        guard engine.groups.isClearing(subscription.shard) else { return refuse(.wrongShard) }
+        guard let members = connection.authority.listeners(for: subscription.participant) else {
             return refuse(
-                .unauthorised, "\(connection.authority.summary) may not hear of participant \(wish.participant)")
+                .unauthorised, "\(connection.authority.summary) may not hear of participant \(subscription.participant)")
         }
         guard engine.phase == .running else { return refuse(.shuttingDown) }
-        guard let shard = engine.groups[wish.shard]?.clearing, isInSync(shard, in: engine) else {
-            return refuse(.unavailable, "this node cannot tell of shard \(wish.shard) now: ask another replica")
+        guard let shard = engine.groups[subscription.shard]?.clearing, isInSync(shard, in: engine) else {
+            return refuse(.unavailable, "this node cannot tell of shard \(subscription.shard) now: ask another replica")
         }
         let end = shard.ledger.nextOrdinal
-        if wish.next > end, wish.next != Subscribe.now {
+        if subscription.next > end, subscription.next != Subscribe.now {
             // Another replica may have applied more. Only the leader knows the end for certain.
-            guard isConfirmed else { return engine.queries.confirm(wish, reply, connection, in: engine) }
-            return refuse(.cursorAhead, "the next payment of shard \(wish.shard) is \(end), not \(wish.next)")
+            guard isConfirmed else { return engine.queries.confirm(subscription, reply, connection, in: engine) }
+            return refuse(.cursorAhead, "the next payment of shard \(subscription.shard) is \(end), not \(subscription.next)")
         }
         let account = connection.account
         guard connection.feeds.count < Limits.connectionSubscriptions,
@@ -79,7 +79,7 @@ final class Subscriptions {
                 "a connection may have \(Limits.connectionSubscriptions) subscriptions, and a participant or "
                     + "certificate \(Limits.listenerSubscriptions) to a shard on one node")
         }
-        let feed = Feed(reply, shard, account, audience: audience, filter: wish.filter, next: min(wish.next, end))
+        let feed = Feed(reply, shard, account, audience: audience, filter: subscription.filter, next: min(subscription.next, end))
         connection.feeds.append(feed)
         shard.feeds.add(feed)
         if feed.next == end { feed.state = .live } else { fallBehind(feed, in: engine) }
