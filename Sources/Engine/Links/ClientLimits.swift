@@ -35,12 +35,12 @@ extension Engine {
     ///   account that holds more.
     public func admit(_ id: ConnectionID, places: Int) -> ConnectionID? {
         guard let new = connections[id] else { return nil }
-        new.hasPlace = true
+        new.hasSlot = true
         clientLimits.add(1, to: new.account)
         guard clientLimits.used > places else { return nil }
         let largest = clientLimits.largest(or: new.account)
         let loser = largest == new.account ? new : idlestConnection(of: largest) ?? new
-        vacatePlace(of: loser)
+        releaseSlot(of: loser)
         refuseAndClose(
             loser, .tooManyConnections,
             "\(places) clients are connected, as many as this node may have, and nobody has more connections than "
@@ -49,9 +49,9 @@ extension Engine {
         return loser.id
     }
 
-    func vacatePlace(of connection: Connection) {
-        guard connection.hasPlace else { return }
-        connection.hasPlace = false
+    func releaseSlot(of connection: Connection) {
+        guard connection.hasSlot else { return }
+        connection.hasSlot = false
         clientLimits.add(-1, to: connection.account)
     }
 
@@ -60,6 +60,6 @@ extension Engine {
         func rank(_ connection: Connection) -> (Int, MonotonicTime) {
             (connection.pendingRequests == 0 && connection.feeds.isEmpty ? 0 : 1, connection.heardAt)
         }
-        return connections.all.lazy.filter { $0.hasPlace && $0.account == account }.min { rank($0) < rank($1) }
+        return connections.all.lazy.filter { $0.hasSlot && $0.account == account }.min { rank($0) < rank($1) }
     }
 }

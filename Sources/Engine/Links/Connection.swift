@@ -13,7 +13,7 @@ final class Connection {
     let authority: Authority
     let account: Account
     /// Whether it counts in `ClientLimits`.
-    var hasPlace = false
+    var hasSlot = false
     /// The peer to which this node opened the connection; `nil` if the other side opened it.
     let dialled: NodeID?
     var kind = Kind.greeting

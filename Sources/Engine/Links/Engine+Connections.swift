@@ -44,7 +44,7 @@ extension Engine {
         advance(to: now)
         guard phase != .failed, let connection = connections[id] else { return }
         connections.remove(connection)
-        vacatePlace(of: connection)
+        releaseSlot(of: connection)
         metrics.connectionsClosed += 1
         if connection.decoder.pendingBytes > 0 { metrics.truncatedFrames += 1 }
         subscriptions.ended(connection)
