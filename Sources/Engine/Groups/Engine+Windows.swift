@@ -76,7 +76,7 @@ extension ClearingShard {
             return page
         }
         // The work is as large as the report, also for a participant that gets only one row.
-        connection.largeAnswers.bytes += report.rows.count * MemoryLayout<SettlementRow>.size
+        connection.largeReplies.bytes += report.rows.count * MemoryLayout<SettlementRow>.size
         let authority = connection.authority
         let seesAll =
             authority.operatorName != nil || authority.regulatorName != nil

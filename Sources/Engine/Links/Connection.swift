@@ -22,7 +22,7 @@ final class Connection {
     var frameBegan: MonotonicTime?
     var output = OutputQueue()
     /// Bytes of large answers in the turn with this number.
-    var largeAnswers = (iteration: UInt64(0), bytes: 0)
+    var largeReplies = (iteration: UInt64(0), bytes: 0)
     /// Whether the connection is already in `EngineEffects.dirty`.
     var isDirty = false
     var isClosing = false

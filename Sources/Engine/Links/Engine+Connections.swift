@@ -173,15 +173,15 @@ extension Engine {
         _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection
     ) throws(WireError) {
         let reply = ReplyAddress(connection: connection.id, request: header.request)
-        let isLargeAnswer = header.type == .cluster || header.type == .directoryList || header.type == .report
-        if isLargeAnswer {
-            if connection.largeAnswers.iteration != iteration { connection.largeAnswers = (iteration, 0) }
-            guard connection.largeAnswers.bytes < Limits.largeReplyBytes else {
+        let isLargeReply = header.type == .cluster || header.type == .directoryList || header.type == .report
+        if isLargeReply {
+            if connection.largeReplies.iteration != iteration { connection.largeReplies = (iteration, 0) }
+            guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
                 return refuse(reply, shard: .directory, .overloaded)
             }
         }
         let outputBefore = connection.output.byteCount
-        defer { if isLargeAnswer { connection.largeAnswers.bytes += connection.output.byteCount - outputBefore } }
+        defer { if isLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore } }
         switch header.type {
         case .submit: submit(try Submit.decode(body), bytes: header.length, reply, connection)
         case .query: queries.query(try Query.decode(body), bytes: header.length, reply, connection, in: self)

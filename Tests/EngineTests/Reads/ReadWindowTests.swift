@@ -92,7 +92,7 @@ struct ReadWindowTests {
     }
 
     @Test("and questions with large answers: no more of them than the connection takes off")
-    func largeAnswers() throws {
+    func largeReplies() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         let client = TestClient([.participant(scenario.participants[0])])
