@@ -34,12 +34,12 @@ public struct Agreement: Hashable, Sendable {
     ///
     /// Its number is the place of the question in the log. So if two programs answer for the same bank, they give the
     /// same number. If another agreement has this number, `AgreementBook.add` chooses the next free one.
-    public init(signing question: Instruction, at place: Decision) {
+    public init(signing request: Instruction, at place: Decision) {
         number = (place.index << 13 | UInt64(place.slot)) << 9 | UInt64(place.shard.rawValue)
-        signing = question.id
-        account = question.debtorAccount
-        maximumAmount = question.maximumAmount
-        validUntil = question.validUntil
+        signing = request.id
+        account = request.debtorAccount
+        maximumAmount = request.maximumAmount
+        validUntil = request.validUntil
     }
 
     /// Why the bank refuses a debit by this agreement; `nil` = the agreement allows it.

@@ -52,16 +52,16 @@ public struct BankBehaviour: Hashable, Sendable {
     }
 
     /// - Parameter seconds: when the question came, in seconds from the start of the banks.
-    public func answers(to question: Instruction, at seconds: Double) -> BankResponses {
+    public func responses(to request: Instruction, at seconds: Double) -> BankResponses {
         if let silence, silence.contains(seconds) { return BankResponses() }
         if isPlain { return BankResponses(first: BankResponse()) }
-        let id = question.id
+        let id = request.id
         let parties = UInt64(id.debtor.rawValue) << 32 | UInt64(id.instructing.rawValue)
         var random = SeededRandom(seed: seed ^ parties ^ id.dayAndSequence)
         let drawn = reason(random.fraction())
         var first = BankResponse(
-            reason: drawn.flatMap { $0.canRefuse(question) ? $0 : nil }, delayMilliseconds: delay(&random))
-        if random.fraction() < late { first.delayMilliseconds = Self.tooLate(question) }
+            reason: drawn.flatMap { $0.canRefuse(request) ? $0 : nil }, delayMilliseconds: delay(&random))
+        if random.fraction() < late { first.delayMilliseconds = Self.tooLate(request) }
         let dice = random.fraction()
         guard dice < contradicting + repeated else { return BankResponses(first: first) }
         var second = first
@@ -92,18 +92,18 @@ public struct BankBehaviour: Hashable, Sendable {
     }
 
     /// Half a second after the time of the payment. A bank always has its own answer time, which is usually one second.
-    private static func tooLate(_ question: Instruction) -> UInt64 {
-        UInt64(max(question.timeoutOrReason, Participant.defaultResponseTimeout)) * 100 + 500
+    private static func tooLate(_ request: Instruction) -> UInt64 {
+        UInt64(max(request.timeoutOrReason, Participant.defaultResponseTimeout)) * 100 + 500
     }
 }
 
 extension Outcome {
     /// Whether a bank may refuse a payment for this reason. Only a debit by agreement needs an agreement, and the bank
     /// looks up those that it keeps. Whoever signs an agreement needs no money if nothing is paid.
-    fileprivate func canRefuse(_ question: Instruction) -> Bool {
+    fileprivate func canRefuse(_ request: Instruction) -> Bool {
         switch self {
-        case .agreementMissing, .agreementExpired: question.kind == .agreementDebit && !question.needsAgreement
-        case .accountInsufficientFunds, .accountLimitExceeded: question.kind != .sign || question.amount > 0
+        case .agreementMissing, .agreementExpired: request.kind == .agreementDebit && !request.needsAgreement
+        case .accountInsufficientFunds, .accountLimitExceeded: request.kind != .sign || request.amount > 0
         default: true
         }
     }

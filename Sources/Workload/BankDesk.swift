@@ -31,12 +31,12 @@ struct BankDesk {
     // MARK: - Questions
 
     /// - Parameter milliseconds: the time from the start of the banks.
-    mutating func hear(_ lines: [FeedLine], identity: Int, at milliseconds: UInt64) throws(LoadError) {
+    mutating func receive(_ lines: [FeedLine], identity: Int, at milliseconds: UInt64) throws(LoadError) {
         let seconds = Double(milliseconds) / 1_000
         for place in lines.indices {
             switch lines[place].decision.outcomeCode {
-            case Outcome.reserved.rawValue: try answer(lines[place], lane: identity * 2, at: milliseconds, seconds)
-            case Outcome.accepted.rawValue: result.told += 1
+            case Outcome.reserved.rawValue: try response(lines[place], lane: identity * 2, at: milliseconds, seconds)
+            case Outcome.accepted.rawValue: result.notified += 1
             // How a question has ended. The result of the answer says that too.
             default: break
             }
@@ -44,26 +44,26 @@ struct BankDesk {
     }
 
     @inline(__always)
-    private mutating func answer(
+    private mutating func response(
         _ line: FeedLine, lane: Int, at milliseconds: UInt64, _ seconds: Double
     ) throws(LoadError) {
-        let question = line.payment
-        var answers = behaviour.answers(to: question, at: seconds)
-        var yes = question.accepting
-        if question.kind == .sign {
-            yes = try sign(line, answers)
-        } else if question.needsAgreement, let refusal = try refusal(of: question) {
-            answers.refuse(refusal)
+        let request = line.payment
+        var responses = behaviour.responses(to: request, at: seconds)
+        var approved = request.accepting
+        if request.kind == .sign {
+            approved = try sign(line, responses)
+        } else if request.needsAgreement, let refusal = try refusal(of: request) {
+            responses.refuse(refusal)
         }
-        result.asked(answers.first)
-        if let first = answers.first { give(first, yes, to: question, lane: lane, at: milliseconds) }
-        if let second = answers.second { give(second, yes, to: question, lane: lane + 1, at: milliseconds) }
+        result.requested(responses.first)
+        if let first = responses.first { give(first, approved, to: request, lane: lane, at: milliseconds) }
+        if let second = responses.second { give(second, approved, to: request, lane: lane + 1, at: milliseconds) }
     }
 
     /// The yes to a signing. The bank stores the agreement before it says yes.
-    private func sign(_ line: FeedLine, _ answers: BankResponses) throws(LoadError) -> Instruction {
+    private func sign(_ line: FeedLine, _ responses: BankResponses) throws(LoadError) -> Instruction {
         var agreement = Agreement(signing: line.payment, at: line.decision)
-        if let first = answers.first, first.reason == nil { agreement = try agreements.add(agreement) }
+        if let first = responses.first, first.reason == nil { agreement = try agreements.add(agreement) }
         return line.payment.accepting(agreement: agreement.number)
     }
 
@@ -73,16 +73,16 @@ struct BankDesk {
         return agreement.refusal(of: debit)
     }
 
-    /// - Parameter yes: the record with which the bank says yes.
+    /// - Parameter approved: the record with which the bank says yes.
     @inline(__always)
     private mutating func give(
-        _ answer: BankResponse, _ yes: Instruction, to question: Instruction, lane: Int, at milliseconds: UInt64
+        _ response: BankResponse, _ approved: Instruction, to request: Instruction, lane: Int, at milliseconds: UInt64
     ) {
-        let record = if let reason = answer.reason { question.rejecting(reason) } else { yes }
-        if answer.delayMilliseconds == 0 {
+        let record = if let reason = response.reason { request.rejecting(reason) } else { approved }
+        if response.delayMilliseconds == 0 {
             outbox.add(record, lane: lane)
         } else {
-            queue.add(record, lane: lane, due: milliseconds + answer.delayMilliseconds)
+            queue.add(record, lane: lane, due: milliseconds + response.delayMilliseconds)
         }
     }
 
@@ -94,12 +94,12 @@ struct BankDesk {
 
     /// The next batch of answers that has to leave now.
     mutating func nextBatch() -> Int? { outbox.next() }
-    func answers(of batch: Int) -> [Instruction] { outbox.answers(of: batch) }
+    func responses(of batch: Int) -> [Instruction] { outbox.responses(of: batch) }
     func identity(of batch: Int) -> Int { outbox.lane(of: batch) / 2 }
 
     /// The client has taken the first `taken` answers of a batch. It leaves answers out only if the cluster has been
     /// silent for a long time. Their payments end with a time-out.
-    mutating func sent(_ batch: Int, taken: Int) { outbox.end(outbox.answers(of: batch).count - taken, of: batch) }
+    mutating func sent(_ batch: Int, taken: Int) { outbox.end(outbox.responses(of: batch).count - taken, of: batch) }
 
     /// - Parameter mayRepeat: whether an answer without a result is sent again.
     mutating func ended(_ completions: [Completion], mayRepeat: Bool) throws(LoadError) {
@@ -109,14 +109,14 @@ struct BankDesk {
             if lane % 2 == 0 {
                 switch completion.result {
                 case .decided(let decision):
-                    let isYes = outbox.isYes(batch, position)
-                    result.ended(decision.outcomeCode, isYes: isYes)
-                    if isYes, outbox.answers(of: batch)[position].kind == .sign {
-                        let number = outbox.answers(of: batch)[position].agreement
+                    let isApproval = outbox.isApproval(batch, position)
+                    result.ended(decision.outcomeCode, isApproval: isApproval)
+                    if isApproval, outbox.responses(of: batch)[position].kind == .sign {
+                        let number = outbox.responses(of: batch)[position].agreement
                         try agreements.end(number, isSigned: decision.outcome == .accepted)
                     }
                 case let open where open.isOpen:
-                    if mayRepeat { outbox.add(outbox.answers(of: batch)[position], lane: lane) }
+                    if mayRepeat { outbox.add(outbox.responses(of: batch)[position], lane: lane) }
                 default: result.refused += 1
                 }
             }

@@ -4,7 +4,7 @@ import ClearingModel
 /// here until all its answers have results.
 struct BankOutbox {
     private struct Batch {
-        var answers: [Instruction] = []
+        var responses: [Instruction] = []
         var lane = 0
         /// The number of answers without a result.
         var left = 0
@@ -22,10 +22,10 @@ struct BankOutbox {
     init(lanes: Int) { open = [Int](repeating: -1, count: lanes) }
 
     @inline(__always)
-    mutating func add(_ answer: Instruction, lane: Int) {
+    mutating func add(_ response: Instruction, lane: Int) {
         if open[lane] < 0 { begin(lane) }
         let batch = open[lane]
-        batches[batch].answers.append(answer)
+        batches[batch].responses.append(response)
         batches[batch].left += 1
         count += 1
     }
@@ -48,9 +48,9 @@ struct BankOutbox {
         return open[lane]
     }
 
-    func answers(of batch: Int) -> [Instruction] { batches[batch].answers }
+    func responses(of batch: Int) -> [Instruction] { batches[batch].responses }
     func lane(of batch: Int) -> Int { batches[batch].lane }
-    func isYes(_ batch: Int, _ position: Int) -> Bool { batches[batch].answers[position].act == .accept }
+    func isApproval(_ batch: Int, _ position: Int) -> Bool { batches[batch].responses[position].act == .accept }
 
     /// So many answers of a batch have results, or will have none.
     @inline(__always)
@@ -58,7 +58,7 @@ struct BankOutbox {
         batches[batch].left -= number
         count -= number
         guard batches[batch].left == 0 else { return }
-        batches[batch].answers.removeAll(keepingCapacity: true)
+        batches[batch].responses.removeAll(keepingCapacity: true)
         free.append(batch)
     }
 }

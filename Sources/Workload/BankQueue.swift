@@ -3,7 +3,7 @@ import ClearingModel
 /// Answers that leave later, in a ring of buckets. A bucket stands for 5 ms, so that many answers share a request.
 struct BankQueue {
     private struct Entry {
-        var answer: Instruction
+        var response: Instruction
         var lane: Int32
         /// The next entry in the same place of the ring, or the next free entry; −1 = there is none.
         var next: Int32
@@ -21,10 +21,10 @@ struct BankQueue {
     private(set) var count = 0
 
     /// - Parameter milliseconds: when the answer is due, from the start.
-    mutating func add(_ answer: Instruction, lane: Int, due milliseconds: UInt64) {
+    mutating func add(_ response: Instruction, lane: Int, due milliseconds: UInt64) {
         let bucket = max(milliseconds / Self.bucketMilliseconds, reached) + 1
         let place = Int(bucket % UInt64(ring.count))
-        let entry = Entry(answer: answer, lane: Int32(lane), next: ring[place], bucket: bucket)
+        let entry = Entry(response: response, lane: Int32(lane), next: ring[place], bucket: bucket)
         if free < 0 {
             ring[place] = Int32(entries.count)
             entries.append(entry)
@@ -54,7 +54,7 @@ struct BankQueue {
             let index = Int(at)
             let next = entries[index].next
             if entries[index].bucket <= last {
-                outbox.add(entries[index].answer, lane: Int(entries[index].lane))
+                outbox.add(entries[index].response, lane: Int(entries[index].lane))
                 entries[index].next = free
                 free = at
                 count -= 1

@@ -3,11 +3,11 @@ import Text
 
 /// What simulated banks have heard and said, and what became of the payments.
 public struct BankResult: Hashable, Sendable {
-    public var questions: UInt64 = 0
+    public var requests: UInt64 = 0
     /// Questions that the banks have left without an answer, because they were silent.
     public var ignored: UInt64 = 0
-    public var yes: UInt64 = 0
-    public var no: UInt64 = 0
+    public var approved: UInt64 = 0
+    public var declined: UInt64 = 0
     /// Payments that were accepted.
     public var booked: UInt64 = 0
     /// Payments that were not accepted although the bank had said yes.
@@ -15,7 +15,7 @@ public struct BankResult: Hashable, Sendable {
     /// Answers that the cluster has refused for good. Nobody knows how their payments have ended.
     public var refused: UInt64 = 0
     /// Accepted payments of which the subscriptions have told.
-    public var told: UInt64 = 0
+    public var notified: UInt64 = 0
     /// Whether somebody has stopped the banks.
     public var interrupted = false
     /// Problems with connections, as text.
@@ -26,35 +26,35 @@ public struct BankResult: Hashable, Sendable {
 
     public init() {}
 
-    /// Counts a question. `answer` is the first answer to it.
+    /// Counts a question. `response` is the first answer to it.
     @inline(__always)
-    mutating func asked(_ answer: BankResponse?) {
-        questions += 1
-        guard let answer else {
+    mutating func requested(_ response: BankResponse?) {
+        requests += 1
+        guard let response else {
             ignored += 1
             return
         }
-        if let reason = answer.reason {
-            no += 1
+        if let reason = response.reason {
+            declined += 1
             reasons[Int(reason.rawValue)] += 1
         } else {
-            yes += 1
+            approved += 1
         }
     }
 
     /// Counts the outcome of a payment.
     @inline(__always)
-    mutating func ended(_ outcome: UInt8, isYes: Bool) {
+    mutating func ended(_ outcome: UInt8, isApproval: Bool) {
         outcomes[Int(outcome)] += 1
         if outcome == Outcome.accepted.rawValue {
             booked += 1
-        } else if isYes {
+        } else if isApproval {
             reversed += 1
         }
     }
 
     /// Payments whose outcome the banks do not know, or not yet.
-    public var open: UInt64 { questions - ignored - outcomes.reduce(0, +) }
+    public var open: UInt64 { requests - ignored - outcomes.reduce(0, +) }
     /// Payments whose time was over before the answer.
     public var late: UInt64 {
         outcomes[Int(Outcome.debtorTimeout.rawValue)] + outcomes[Int(Outcome.creditorTimeout.rawValue)]
@@ -70,26 +70,26 @@ public struct BankResult: Hashable, Sendable {
 
     /// What has happened since `earlier`, for people, below `heading`. Only `open` counts from the start.
     public func text(second: Int, since earlier: BankResult) -> String {
-        let figures = { (one: BankResult) in [one.questions, one.yes + one.no, one.yes, one.no, one.late] }
+        let figures = { (one: BankResult) in [one.requests, one.approved + one.declined, one.approved, one.declined, one.late] }
         let cells = zip(figures(self), figures(earlier)).map { "\($0 - $1)" }
         return Table.row(Self.columns, ["\(second) s:"] + cells + ["\(open)"])
     }
 
     public var json: String {
         let fields: JSONObject = [
-            "questions": questions, "ignored": ignored, "yes": yes, "no": Self.object(reasons), "booked": booked,
-            "reversed": reversed, "refused": refused, "open": open, "told": told, "outcomes": Self.object(outcomes),
+            "questions": requests, "ignored": ignored, "yes": approved, "no": Self.object(reasons), "booked": booked,
+            "reversed": reversed, "refused": refused, "open": open, "told": notified, "outcomes": Self.object(outcomes),
         ]
         return fields.json
     }
 
     public var table: String {
-        var rows = [["questions", "\(questions)"], ["not answered", "\(ignored)"], ["yes", "\(yes)"]]
+        var rows = [["questions", "\(requests)"], ["not answered", "\(ignored)"], ["yes", "\(approved)"]]
         rows += Self.counts(reasons).map { ["no: \($0.name)", "\($0.count)"] }
         rows += [["booked", "\(booked)"], ["reversed", "\(reversed)"]]
         rows += Self.counts(outcomes).map { ["outcome: \($0.name)", "\($0.count)"] }
         rows += [["answers refused", "\(refused)"], ["outcome not known", "\(open)"]]
-        if told > 0 { rows.append(["paid or received", "\(told)"]) }
+        if notified > 0 { rows.append(["paid or received", "\(notified)"]) }
         return Table(["banks", ""], rows: rows).text
     }
 

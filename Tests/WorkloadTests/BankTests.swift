@@ -5,17 +5,17 @@ import Workload
 
 @Suite("Simulated banks")
 struct BankTests {
-    private func question(_ sequence: UInt64, time: UInt16 = 30) -> Instruction {
-        var question = payment(17, 2, 5_200, sequence: sequence, instructing: 1)
-        question.flags = Instruction.debtorAuthorises
-        question.timeoutOrReason = time
-        (question.debtorAccount, question.agreement) = (9, Agreement.earlierNumber(account: 9))
-        return question
+    private func request(_ sequence: UInt64, time: UInt16 = 30) -> Instruction {
+        var request = payment(17, 2, 5_200, sequence: sequence, instructing: 1)
+        request.flags = Instruction.debtorAuthorises
+        request.timeoutOrReason = time
+        (request.debtorAccount, request.agreement) = (9, Agreement.earlierNumber(account: 9))
+        return request
     }
 
     @Test("without settings, a bank says yes at once")
     func plain() {
-        #expect(BankBehaviour().answers(to: question(1), at: 0) == BankResponses(first: BankResponse()))
+        #expect(BankBehaviour().responses(to: request(1), at: 0) == BankResponses(first: BankResponse()))
     }
 
     @Test("answers have the shares and delays of the settings, and the same question gets the same answers")
@@ -25,8 +25,8 @@ struct BankTests {
         behaviour.rejections = [.init(.accountInsufficientFunds, share: 0.03), .init(.accountBlocked, share: 0.01)]
         (behaviour.contradicting, behaviour.repeated) = (0.02, 0.05)
         let count = 100_000
-        let all = (0..<count).map { behaviour.answers(to: question(UInt64($0)), at: 1) }
-        #expect(all[7] == behaviour.answers(to: question(7), at: 9))
+        let all = (0..<count).map { behaviour.responses(to: request(UInt64($0)), at: 1) }
+        #expect(all[7] == behaviour.responses(to: request(7), at: 9))
 
         func expect(_ share: Double, _ matches: (BankResponses) -> Bool) {
             let found = Double(all.filter(matches).count) / Double(count)
@@ -45,7 +45,7 @@ struct BankTests {
 
     @Test("usual banks answer within 20 to 200 ms, and reject 4%")
     func usual() {
-        let all = (0..<50_000).compactMap { BankBehaviour.usual.answers(to: question($0), at: 1).first }
+        let all = (0..<50_000).compactMap { BankBehaviour.usual.responses(to: request($0), at: 1).first }
         let rejected = Double(all.count { $0.reason != nil }) / 50_000
         let inTime = Double(all.count { (20...200).contains($0.delayMilliseconds) }) / 50_000
         #expect(abs(rejected - 0.04) < 0.004 && inTime > 0.96, "\(rejected) \(inTime)")
@@ -55,23 +55,23 @@ struct BankTests {
     func late() {
         var behaviour = BankBehaviour()
         behaviour.late = 1
-        #expect(behaviour.answers(to: question(1), at: 0).first?.delayMilliseconds == 3_500)
-        #expect(behaviour.answers(to: question(1, time: 2), at: 0).first?.delayMilliseconds == 1_500)
+        #expect(behaviour.responses(to: request(1), at: 0).first?.delayMilliseconds == 3_500)
+        #expect(behaviour.responses(to: request(1, time: 2), at: 0).first?.delayMilliseconds == 1_500)
     }
 
     @Test("a silent bank answers nothing")
     func silence() {
         var behaviour = BankBehaviour()
         behaviour.silence = 10..<20
-        let isSilent = [9.9, 10, 19.9, 20].map { behaviour.answers(to: question(1), at: $0) == BankResponses() }
+        let isSilent = [9.9, 10, 19.9, 20].map { behaviour.responses(to: request(1), at: $0) == BankResponses() }
         #expect(isSilent == [false, true, true, false])
     }
 
     @Test("a line for every second fits the screen")
     func text() {
         var (earlier, now) = (BankResult(), BankResult())
-        (earlier.questions, earlier.yes, earlier.no) = (100, 90, 10)
-        (now.questions, now.yes, now.no) = (80_100, 79_090, 1_010)
+        (earlier.requests, earlier.approved, earlier.declined) = (100, 90, 10)
+        (now.requests, now.approved, now.declined) = (80_100, 79_090, 1_010)
         let shown = BankResult.heading + "\n" + now.text(second: 12, since: earlier)
         let expected = """
             time     questions  answered      yes       no     late     open
@@ -84,7 +84,7 @@ struct BankTests {
     func bookings() {
         var result = BankResult()
         #expect(!result.table.contains("paid or received"))
-        result.told = 7
+        result.notified = 7
         #expect(result.table.hasSuffix("\npaid or received   7\n"))
     }
 }
