@@ -27,9 +27,9 @@ public struct BenchCase: Hashable, Sendable {
     /// Who answers questions about the payments.
     public enum Banks: Hashable, Sendable {
         /// The payments ask nobody.
-        case notAsked
+        case absent
         /// Each payment asks the debtor's bank, and all banks answer at once.
-        case answering
+        case responding
         /// The same, until the largest bank dies in the middle of the measurement.
         case dying
     }
@@ -47,7 +47,7 @@ public struct BenchCase: Hashable, Sendable {
     public var requestsPerShard: Int?
     public var credits = LoadCredits.mixed
     public var subscribers = Subscribers.nobody
-    public var banks = Banks.notAsked
+    public var banks = Banks.absent
     /// Whether a window is cut off every second, and settled.
     public var settles = false
     /// Whether the case runs if the user does not choose any cases.
@@ -69,7 +69,7 @@ public struct BenchCase: Hashable, Sendable {
             offer: .rate(80_000), subscribers: .unread(10), isStandard: false),
         BenchCase(
             name: "authorised-80k", summary: "as single-80k, and the debtor's bank is asked for each payment",
-            offer: .rate(80_000), banks: .answering),
+            offer: .rate(80_000), banks: .responding),
         BenchCase(
             name: "windows-1s", summary: "as single-80k, and every second a settlement window closes and is settled",
             offer: .rate(80_000), settles: true),
@@ -78,7 +78,7 @@ public struct BenchCase: Hashable, Sendable {
             batch: 8_000, requestsPerShard: 4),
         BenchCase(
             name: "authorised-max", summary: "as batch-max, and the debtor's bank is asked for each payment",
-            offer: .maximum, batch: 8_000, requestsPerShard: 4, banks: .answering),
+            offer: .maximum, batch: 8_000, requestsPerShard: 4, banks: .responding),
         BenchCase(
             name: "batch-64", summary: "64 payments a request, 32 connections, one request in flight on each",
             offer: .maximum, batch: 64, connections: 32, window: 32 * 64, requestsPerConnection: 1),
@@ -146,7 +146,7 @@ public struct BenchCase: Hashable, Sendable {
         load.requestsPerShard = requestsPerShard
         load.window = window
         load.credits = credits
-        if banks != .notAsked { load.questions = .always }
+        if banks != .absent { load.authorisations = .always }
         if banks == .dying { load.apart = load.population.banks.first?.participant }
         load.journalKept = Int(expectedPayments(seconds: warmUp + seconds))
     }

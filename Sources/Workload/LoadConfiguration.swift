@@ -10,13 +10,13 @@ public struct LoadConfiguration: Sendable {
     public var plan: LoadPlan
     public var mix = LoadMix.transfers
     public var credits = LoadCredits.mixed
-    public var questions = LoadAuthorisations.mixed
+    public var authorisations = LoadAuthorisations.mixed
     /// How long a bank may take to answer, in units of 100 ms.
-    public var questionTimeout = LoadAuthorisations.usualTimeout
+    public var responseTimeout = LoadAuthorisations.usualTimeout
     /// What payers do after a failure, if the load asks banks. Their next payments are a part of the plan's rate. With
     /// `nil`, all payers give up.
     public var payers: PayerBehaviour?
-    /// If set, all payers are new: they sign an agreement, and pay for the first time. `mix` and `questions` do not
+    /// If set, all payers are new: they sign an agreement, and pay for the first time. `mix` and `authorisations` do not
     /// count then.
     public var signing: LoadSigning?
     public var seed: UInt64 = 1

@@ -31,7 +31,7 @@ extension LoadEngine {
     /// Notes a payment that was sent, because its outcome may come by subscription.
     @inline(__always)
     func awaitOutcome(of payment: Instruction, intended: UInt64, sent: UInt64) {
-        if payment.flags != 0 { statistics.counts.asked += 1 }
+        if payment.flags != 0 { statistics.counts.withAuthorisation += 1 }
         openPayments.add(payment.id, intended: intended, sent: sent)
     }
 
@@ -73,7 +73,7 @@ extension LoadEngine {
             if !silentFeeds.isEmpty { silentFeeds.remove(feed(of: identity, part.shard)) }
             // A line with the act `payment` tells the same as the reply: nobody was asked, or the payment was rejected.
             for line in part.lines where line.payment.act != .payment {
-                if line.payment.act == .accept || line.payment.act == .reject { bankAnswers += 1 }
+                if line.payment.act == .accept || line.payment.act == .reject { bankResponses += 1 }
                 if configuration.signing != nil { generator.newPayers?.heard(line, &statistics.counts.signing) }
                 var isOwn = false
                 while let intended = openPayments.end(line.payment.id) {

@@ -7,8 +7,8 @@ import NIOCore
 extension LoadEngine {
     /// Tells once why the load waits, if it has waited for half a second.
     func tell(_ reason: @autoclosure () -> String, ifLonger since: MonotonicTime, _ now: MonotonicTime) {
-        guard !isWaitTold, now - since > .milliseconds(500) else { return }
-        isWaitTold = true
+        guard !isWaitReported, now - since > .milliseconds(500) else { return }
+        isWaitReported = true
         configuration.live(reason())
     }
 
@@ -24,7 +24,7 @@ extension LoadEngine {
         if reasons.isEmpty, areBanksSilent(now) {
             reasons = [driver.refusal == nil ? "no bank answers" : "connections are refused"]
         }
-        bankAnswers = 0
+        bankResponses = 0
         interval.reason = reasons.joined(separator: ", ")
         configuration.interval(interval)
         if let series {
@@ -33,13 +33,13 @@ extension LoadEngine {
         }
         // After a wait, the last interval has the answers that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.
-        if isWaitTold { interval.seconds = max(interval.seconds, configuration.intervalSeconds) }
+        if isWaitReported { interval.seconds = max(interval.seconds, configuration.intervalSeconds) }
         if interval.isLong(for: configuration.intervalSeconds) { configuration.live(interval.text) }
     }
 
     /// Whether no bank has answered since the last report, although a payment waits longer than a bank usually takes.
     private func areBanksSilent(_ now: MonotonicTime) -> Bool {
-        guard bankAnswers == 0, let sent = openPayments.oldestSent else { return false }
+        guard bankResponses == 0, let sent = openPayments.oldestSent else { return false }
         return (now - start).nanoseconds > sent + UInt64(Participant.defaultResponseTimeout) * 100_000_000
     }
 

@@ -35,7 +35,7 @@ final class LoadEngine: ClientDriverOwner {
     /// `nil` = nobody goes on after a failed payment.
     var payers: Payers?
     /// How many answers of banks the load has heard of since the last report.
-    var bankAnswers = 0
+    var bankResponses = 0
     /// The subscriptions that have told nothing yet.
     var silentFeeds: Set<Int> = []
     /// The intended time of the first payment.
@@ -51,7 +51,7 @@ final class LoadEngine: ClientDriverOwner {
     /// How often the load has stopped something, see `LoadConfiguration.stops`.
     private var stops = 0
     /// Whether `live` knows that the load waits, and why.
-    var isWaitTold = false
+    var isWaitReported = false
     let finished: EventLoopPromise<LoadResult>
     let timeout: MonotonicTime.Span
     let intervalSpan: MonotonicTime.Span
@@ -60,7 +60,7 @@ final class LoadEngine: ClientDriverOwner {
     private(set) var isWarm = false
     private let paymentsInFlight: Int
     /// The most payments that one turn makes. After that the load reads replies first.
-    private static let turnPayments = 4_096
+    private static let paymentsPerIteration = 4_096
 
     init(
         configuration: LoadConfiguration, loop: any EventLoop, journal: LineFile?, series: LineFile?,
@@ -77,7 +77,7 @@ final class LoadEngine: ClientDriverOwner {
             let generator = PaymentGenerator(
                 population: configuration.population, identities: configuration.identities.map(\.participants),
                 mix: configuration.mix, credits: configuration.credits, slots: configuration.topology.slots,
-                questions: configuration.questions, questionTimeout: configuration.questionTimeout,
+                authorisations: configuration.authorisations, responseTimeout: configuration.responseTimeout,
                 signing: configuration.signing, seed: configuration.seed, day: configuration.day(at: wall),
                 sequence: first)
         else { throw LoadError.noIdentity }
@@ -127,8 +127,8 @@ final class LoadEngine: ClientDriverOwner {
             let ready = driver.core.readyConnections
             let isComplete = ready == driver.core.connectionCount && silentFeeds.isEmpty
             let isReady = isComplete || (ready > 0 && now - since > .seconds(3))
-            if stopIfTold(now) || isReady {
-                isWaitTold = false
+            if stopIfRequested(now) || isReady {
+                isWaitReported = false
                 run(from: now)
             } else if now - since > Self.maximumWait {
                 end(.failure(LoadError.notConnected(driver.errors)))
@@ -136,7 +136,7 @@ final class LoadEngine: ClientDriverOwner {
                 tell("connecting: after 3 s, the load begins without nodes that do not answer", ifLonger: since, now)
             }
         case .running:
-            stopIfTold(now)
+            stopIfRequested(now)
             if !isWarm, (now - start).nanoseconds >= warmUp || configuration.endsWarmUp() { measure(now) }
             if now >= nextReport { report(now) }
             // With a rate, payments leave once a millisecond, so that many of them share one write. Without a rate, new
@@ -148,14 +148,14 @@ final class LoadEngine: ClientDriverOwner {
             let open = outstanding + queriesInFlight
             tell("waiting up to \(seconds) s for \(open) more answers; Ctrl-C ends the wait", ifLonger: since, now)
             if now >= nextReport { report(now) }
-            if open == 0 || stopIfTold(now) { finish(now) }
+            if open == 0 || stopIfRequested(now) { finish(now) }
         case .ended: break
         }
     }
 
     /// Ends the plan if somebody has asked for it. Returns whether that is so.
     @discardableResult
-    private func stopIfTold(_ now: MonotonicTime) -> Bool {
+    private func stopIfRequested(_ now: MonotonicTime) -> Bool {
         guard now >= nextStopCheck else { return false }
         nextStopCheck = now + .milliseconds(100)
         guard configuration.stops() > stops else { return false }
@@ -187,12 +187,12 @@ final class LoadEngine: ClientDriverOwner {
         configuration.phase(.measuring)
     }
 
-    /// Makes the payments that are due, but at most `turnPayments`.
+    /// Makes the payments that are due, but at most `paymentsPerIteration`.
     private func produce(_ now: MonotonicTime) {
         isBehind = false
         let elapsed = (now - start).nanoseconds
         var made = 0
-        while made < Self.turnPayments {
+        while made < Self.paymentsPerIteration {
             let intended: UInt64
             switch schedule.due(at: elapsed) {
             case .at(let time): intended = time

@@ -9,7 +9,7 @@ public struct LoadResult: Hashable, Sendable {
     public var offeredRate = 0.0
     public var sent: UInt64 = 0
     /// Those of them that ask a bank.
-    public var asked: UInt64 = 0
+    public var withAuthorisation: UInt64 = 0
     public var notSent: UInt64 = 0
     public var late: UInt64 = 0
     public var accepted: UInt64 = 0
@@ -74,7 +74,7 @@ public struct LoadResult: Hashable, Sendable {
     /// The fields that `load --json` prints. `bench` adds its own fields.
     public var fields: JSONObject {
         [
-            "offeredRate": Fixed(offeredRate), "sent": sent, "asked": asked, "notSent": notSent, "late": late,
+            "offeredRate": Fixed(offeredRate), "sent": sent, "asked": withAuthorisation, "notSent": notSent, "late": late,
             "accepted": accepted, "acceptedPerSecond": Fixed(acceptedPerSecond),
             "rejected": JSONObject(rejected.map { ($0.reason, $0.count) }),
             "refused": JSONObject(refused.map { ($0.reason, $0.count) }), "unknown": unknown,
@@ -94,7 +94,7 @@ public struct LoadResult: Hashable, Sendable {
             ["accepted a second", "\(UInt64(acceptedPerSecond.rounded()))"],
             ["sent", "\(sent)"],
         ]
-        if asked > 0 { rows.append(["asked a bank", "\(asked)"]) }
+        if withAuthorisation > 0 { rows.append(["asked a bank", "\(withAuthorisation)"]) }
         rows += [
             ["not sent", "\(notSent)"], ["late", "\(late)"], ["accepted", "\(accepted)"], ["unknown", "\(unknown)"],
         ]

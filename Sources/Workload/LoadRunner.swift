@@ -61,7 +61,7 @@ public enum LoadRunner {
         guard configuration.paymentsInFlight >= 1, configuration.maximumPending >= 1, configuration.timeoutSeconds > 0,
             configuration.requestsPerConnection ?? 1 >= 1, configuration.requestsPerShard ?? 1 >= 1
         else { throw .invalid("window, pending, requests in flight and timeout must be positive") }
-        guard (1...Limits.longestTimeout).contains(configuration.questionTimeout) else {
+        guard (1...Limits.longestTimeout).contains(configuration.responseTimeout) else {
             throw .invalid("a bank gets 1 to \(Limits.longestTimeout) tenths of a second to answer")
         }
         guard configuration.warmUpSeconds >= 0, configuration.warmUpSeconds < configuration.plan.totalSeconds,

@@ -9,7 +9,7 @@ struct LoadStatistics {
         var offered: UInt64 = 0
         var sent: UInt64 = 0
         /// Those of them that ask a bank.
-        var asked: UInt64 = 0
+        var withAuthorisation: UInt64 = 0
         var notSent: UInt64 = 0
         var late: UInt64 = 0
         /// The new payers who were done since the measurement began.
@@ -205,7 +205,7 @@ struct LoadStatistics {
         var result = LoadResult()
         result.seconds = max(Double(to - min(from, to)) / 1e9, 1e-3)
         result.offeredRate = Double(counts.offered) / result.seconds
-        (result.sent, result.asked) = (counts.sent, counts.asked)
+        (result.sent, result.withAuthorisation) = (counts.sent, counts.withAuthorisation)
         (result.notSent, result.late) = (counts.notSent, counts.late)
         (result.accepted, result.unknown) = (counts.accepted, counts.unknown + UInt64(open))
         (result.decidedInTime, result.acceptedInTime) = (inTime.allDecided, inTime.allAccepted)

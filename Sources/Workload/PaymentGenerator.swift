@@ -45,9 +45,9 @@ public struct PaymentGenerator {
 
     private let mix: LoadMix
     /// Whether institutions ask themselves about their payouts and refunds.
-    private let asksForPayouts: Bool
-    private let asksForOthers: Bool
-    private let questionTimeout: UInt16
+    private let authorisesPayouts: Bool
+    private let authorisesOthers: Bool
+    private let responseTimeout: UInt16
     private var random: SeededRandom
     private var normal = NormalSource()
     private var sequence: UInt64
@@ -82,14 +82,14 @@ public struct PaymentGenerator {
     /// - Parameters:
     ///   - identities: for each certificate, the participants that it names. Only these participants send payments.
     ///   - slots: the shard of each participant. `LoadCredits.mixed` does not need it.
-    ///   - questionTimeout: how long a bank may take to answer, in units of 100 ms.
-    ///   - signing: all payers are new, and sign an agreement in this way. `mix` and `questions` do not count then.
+    ///   - responseTimeout: how long a bank may take to answer, in units of 100 ms.
+    ///   - signing: all payers are new, and sign an agreement in this way. `mix` and `authorisations` do not count then.
     ///   - sequence: the first sequence number. Two loads must not use the same ids.
     /// - Returns: `nil` if no certificate names an institution of the population.
     public init?(
         population: Population, identities: [[ParticipantID]], mix: LoadMix, credits: LoadCredits = .mixed,
-        slots: SlotMap = SlotMap(shardCount: 1), questions: LoadAuthorisations = .mixed,
-        questionTimeout: UInt16 = LoadAuthorisations.usualTimeout, signing: LoadSigning? = nil, seed: UInt64,
+        slots: SlotMap = SlotMap(shardCount: 1), authorisations: LoadAuthorisations = .mixed,
+        responseTimeout: UInt16 = LoadAuthorisations.usualTimeout, signing: LoadSigning? = nil, seed: UInt64,
         day: BusinessDay, sequence: UInt64
     ) {
         let played = population.instructing.compactMap { one in
@@ -97,9 +97,9 @@ public struct PaymentGenerator {
         }
         guard !played.isEmpty else { return nil }
         self.mix = mix
-        asksForPayouts = questions == .always
-        asksForOthers = signing != nil || questions == .always || (questions == .mixed && mix == .clearing)
-        self.questionTimeout = questionTimeout
+        authorisesPayouts = authorisations == .always
+        authorisesOthers = signing != nil || authorisations == .always || (authorisations == .mixed && mix == .clearing)
+        self.responseTimeout = responseTimeout
         self.day = day
         self.sequence = sequence
         random = SeededRandom(seed: seed)
@@ -129,7 +129,7 @@ public struct PaymentGenerator {
     public var canCredit: Bool { choice?.isPossible ?? true }
 
     /// Whether some of the payments ask a bank.
-    public var banksAuthorise: Bool { asksForPayouts || asksForOthers }
+    public var banksAuthorise: Bool { authorisesPayouts || authorisesOthers }
 
     /// Draws the next step. A new payment is in `instruction`.
     @inline(__always)
@@ -178,9 +178,9 @@ public struct PaymentGenerator {
         instruction.amount = kind == .payout ? payoutAmount.amount(normal: gauss) : merchantAmount.amount(normal: gauss)
         instruction.currency = kind == .payout ? institutionCurrencies[position] : bankCurrencies[bankPosition]
         instruction.kindCode = kind.rawValue
-        let isAsking = kind == .payout ? asksForPayouts : asksForOthers
-        instruction.flags = isAsking ? Instruction.debtorAuthorises : 0
-        instruction.timeoutOrReason = isAsking ? questionTimeout : 0
+        let needsAuthorisation = kind == .payout ? authorisesPayouts : authorisesOthers
+        instruction.flags = needsAuthorisation ? Instruction.debtorAuthorises : 0
+        instruction.timeoutOrReason = needsAuthorisation ? responseTimeout : 0
         instruction.purpose = UInt16(truncatingIfNeeded: 5_000 + bits % 1_000)
         instruction.debtorAccount = bits | 1
         instruction.creditorAccount = bits &* 0x9E37_79B9_7F4A_7C15 | 1
@@ -216,7 +216,7 @@ public struct PaymentGenerator {
         if payment.kind == .agreementDebit, payment.agreement == 0 {
             payment.agreement = Agreement.earlierNumber(account: payment.debtorAccount)
         }
-        if payment.flags != 0 { payment.timeoutOrReason = questionTimeout }
+        if payment.flags != 0 { payment.timeoutOrReason = responseTimeout }
         return payment
     }
 
@@ -239,8 +239,8 @@ public struct PaymentGenerator {
             identity = draw()
         }
         // 5% of the payments are rejected, as in a real network. If the banks are asked, they reject most of them.
-        let invalid: UInt64 = asksForOthers ? 15 : 45
-        if dice == 83, asksForOthers, instruction.kind != .payout {
+        let invalid: UInt64 = authorisesOthers ? 15 : 45
+        if dice == 83, authorisesOthers, instruction.kind != .payout {
             instruction = instruction.signing(paying: instruction.amount)
         } else if dice > 83, dice <= 83 + invalid {
             switch (dice - 84) * 9 / invalid {
@@ -279,9 +279,9 @@ public struct PaymentGenerator {
         let (original, identity) = refundable.removeLast()
         let id = newID(debtor: original.creditor, instructing: original.creditor)
         instruction = .refund(original.amount, of: original, id: id)
-        if asksForPayouts {
+        if authorisesPayouts {
             instruction.flags = Instruction.debtorAuthorises
-            instruction.timeoutOrReason = questionTimeout
+            instruction.timeoutOrReason = responseTimeout
         }
         return identity
     }

@@ -67,7 +67,7 @@ struct LoadCommand: ParsableCommand {
         }
         let chosenMix = mix.flatMap { LoadMix(rawValue: $0) }
         if let mix, chosenMix == nil { throw FlagError("--mix '\(mix)': give transfers or clearing") }
-        guard let questions = LoadAuthorisations(rawValue: ask) else {
+        guard let authorisations = LoadAuthorisations(rawValue: ask) else {
             throw FlagError("--ask '\(ask)': give mix, always or never")
         }
         guard let credits = LoadCredits(rawValue: credits) else {
@@ -90,7 +90,7 @@ struct LoadCommand: ParsableCommand {
         configuration.signing = signing
         if signing == nil { configuration.mix = try chosenMix ?? LoadSetup.usualMix(directory) }
         configuration.credits = credits
-        configuration.questions = questions
+        configuration.authorisations = authorisations
         // New payers who went on after a failure would hide how many succeed at once.
         configuration.payers = signing == nil ? payers : nil
         configuration.seed = seed

@@ -67,10 +67,10 @@ struct CaseTests {
                 #expect(load.plan == alone.plan && load.connections == alone.connections)
                 #expect(one.subscribers != .nobody)
             case "windows-1s": #expect(load.plan == .rate(80_000, seconds: 25) && one.settles)
-            case "authorised-80k": #expect(load.plan == .rate(80_000, seconds: 25) && load.questions == .always)
-            case "authorised-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4 && load.questions == .always)
+            case "authorised-80k": #expect(load.plan == .rate(80_000, seconds: 25) && load.authorisations == .always)
+            case "authorised-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4 && load.authorisations == .always)
             case "authorised-dead-bank":
-                #expect(load.plan == .rate(40_000, seconds: 25) && load.questions == .always)
+                #expect(load.plan == .rate(40_000, seconds: 25) && load.authorisations == .always)
                 #expect(load.apart == load.population.banks[0].participant)
             case "batch-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4)
             case "batch-64": #expect(load.connections == 32 && load.requestsPerConnection == 1 && load.window == 2_048)

@@ -10,26 +10,26 @@ import Workload
 struct AuthorisationTests {
     @Test("the mix says who is asked, unless the load says always or never", arguments: LoadMix.allCases)
     func generated(mix: LoadMix) throws {
-        for questions in LoadAuthorisations.allCases {
+        for authorisations in LoadAuthorisations.allCases {
             var generator = try #require(
                 PaymentGenerator(
                     population: GeneratorTests.population, identities: GeneratorTests.everybody, mix: mix,
-                    questions: questions, questionTimeout: 7, seed: 1, day: BusinessDay(20_000), sequence: 5))
-            var asked = 0
+                    authorisations: authorisations, responseTimeout: 7, seed: 1, day: BusinessDay(20_000), sequence: 5))
+            var withAuthorisation = 0
             for _ in 0..<2_000 {
                 _ = generator.next()
                 let payment = generator.instruction
                 let isAsked =
-                    switch questions {
+                    switch authorisations {
                     case .mixed: mix == .clearing && payment.kind != .payout
                     case .always: true
                     case .none: false
                     }
                 #expect(payment.authoriser == (isAsked ? payment.id.debtor : nil))
                 #expect(payment.timeoutOrReason == (isAsked ? 7 : 0) && payment.error == nil)
-                if isAsked { asked += 1 }
+                if isAsked { withAuthorisation += 1 }
             }
-            #expect(generator.banksAuthorise == (asked > 0))
+            #expect(generator.banksAuthorise == (withAuthorisation > 0))
         }
     }
 
@@ -94,7 +94,7 @@ struct AuthorisationTests {
 
     private static func configuration(_ cluster: LoopbackCluster, _ plan: LoadPlan) throws -> LoadConfiguration {
         var configuration = try LoadRunnerTests.configuration(cluster, plan)
-        configuration.questions = .always
+        configuration.authorisations = .always
         return configuration
     }
 
@@ -107,7 +107,7 @@ struct AuthorisationTests {
         configuration.journalPath = "/tmp/suanpan-asked-\(getpid())-\(batch).journal"
         defer { unlink(configuration.journalPath!) }
         let result = try LoadRunner.run(configuration)
-        #expect(result.sent == 1_000 && result.asked == 1_000 && result.accepted == 1_000 && result.unknown == 0)
+        #expect(result.sent == 1_000 && result.withAuthorisation == 1_000 && result.accepted == 1_000 && result.unknown == 0)
         #expect(result.rejected.isEmpty && result.p50Ms >= 30)
         #expect(result.table.contains("asked a bank") && result.json.contains("\"asked\": 1000"))
         let journal = LoadRunnerTests.lines(configuration.journalPath!)

@@ -8,12 +8,12 @@ struct GeneratorTests {
     static var everybody: [[ParticipantID]] { population.instructing.map { [$0.participant] } }
 
     static func generator(
-        _ identities: [[ParticipantID]] = everybody, mix: LoadMix = .transfers, questions: LoadAuthorisations = .mixed,
+        _ identities: [[ParticipantID]] = everybody, mix: LoadMix = .transfers, authorisations: LoadAuthorisations = .mixed,
         seed: UInt64 = 1
     ) throws -> PaymentGenerator {
         try #require(
             PaymentGenerator(
-                population: population, identities: identities, mix: mix, questions: questions, seed: seed,
+                population: population, identities: identities, mix: mix, authorisations: authorisations, seed: seed,
                 day: BusinessDay(20_000), sequence: 5))
     }
 
@@ -168,8 +168,8 @@ struct GeneratorTests {
     @Test(
         "the clearing mix has queries, duplicates and invalid payments in proportion",
         arguments: [(LoadAuthorisations.mixed, 1_300...1_700), (LoadAuthorisations.none, 4_200...4_800)])
-    func clearing(questions: LoadAuthorisations, invalid: ClosedRange<Int>) throws {
-        var generator = try Self.generator(mix: .clearing, questions: questions)
+    func clearing(authorisations: LoadAuthorisations, invalid: ClosedRange<Int>) throws {
+        var generator = try Self.generator(mix: .clearing, authorisations: authorisations)
         var (queries, duplicates, declines) = (0, 0, 0)
         var seen: Set<TransactionID> = []
         for _ in 0..<100_000 {

@@ -145,7 +145,7 @@ struct LoadRunnerTests {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 0.5))
-        configuration.questions = .always
+        configuration.authorisations = .always
         configuration.timeoutSeconds = 2.2
         let stranger = try CertificateAuthority(name: "stranger", validity: LoopbackCluster.validity)
         let holder = CertificateHolder.participant(configuration.identities[0].participants[0])

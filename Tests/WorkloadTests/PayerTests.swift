@@ -98,7 +98,7 @@ struct PayerTests {
         let cluster = try LoopbackCluster(nodes: 1, behaviour: .init(firstAnswer: .accountBlocked))
         defer { try? cluster.stop() }
         var configuration = try LoadRunnerTests.configuration(cluster, .rate(1_000, seconds: 1))
-        configuration.questions = .always
+        configuration.authorisations = .always
         configuration.batch = batch
         let givenUp = try LoadRunner.run(configuration)
         #expect(givenUp.sent == 1_000 && givenUp.accepted == 0 && givenUp.payers == nil)
