@@ -91,7 +91,7 @@ public struct Acceptances: Sendable {
     }
 
     /// The median of the silences between the two moments, in milliseconds; 0 if there are none.
-    public func usualSilence(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double {
+    public func usualGap(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double {
         let range = milliseconds(begin)...max(milliseconds(begin), milliseconds(end))
         let moments = (rows[shard] ?? []).map(\.millisecond).filter { range.contains($0) }
         let silences = zip(moments, moments.dropFirst()).map { $1 - $0 }.filter { $0 > 0 }.sorted()

@@ -48,7 +48,7 @@ final class BankEngine: ClientDriverOwner {
 
     func begin() {
         driver.start()
-        let filter: FeedFilter = configuration.hearsBookings ? [.authorisations, .debits, .credits] : .authorisations
+        let filter: FeedFilter = configuration.subscribesToBookings ? [.authorisations, .debits, .credits] : .authorisations
         let cursor = FeedCursor(configuration.topology, from: configuration.isFromStart ? .zero : Subscribe.now)
         for identity in configuration.identities.indices {
             driver.subscribe(

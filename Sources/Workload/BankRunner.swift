@@ -11,7 +11,7 @@ public struct BankConfiguration: Sendable {
     public var agreementFile: String
     public var behaviour = BankBehaviour()
     /// Whether the banks also hear of every payment that they pay or receive, as real banks do to book it.
-    public var hearsBookings = false
+    public var subscribesToBookings = false
     /// Whether the banks also answer the questions that waited before they came. For that, the nodes look through all
     /// payments that they keep.
     public var isFromStart = false

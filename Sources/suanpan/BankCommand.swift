@@ -56,7 +56,7 @@ struct BankCommand: ParsableCommand {
             topology: try directory.topology(), identities: try Access.bureaus(for: banks, directory),
             agreementFile: directory.agreementFile)
         configuration.behaviour = behaviour
-        configuration.hearsBookings = bookings
+        configuration.subscribesToBookings = bookings
         configuration.isFromStart = fromStart
         configuration.seconds = seconds
         configuration.live = { Terminal.note($0) }

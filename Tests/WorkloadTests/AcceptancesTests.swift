@@ -49,8 +49,8 @@ struct AcceptancesTests {
         #expect(heard.silence(of: shard, from: moment(20), to: moment(120)) == 39)
         #expect(heard.silence(of: shard, from: moment(200), to: moment(300)) == 2)
         #expect(heard.silence(of: shard, from: moment(200), to: moment(500)) == nil)
-        #expect(heard.usualSilence(of: shard, from: moment(0), to: moment(90)) == 2)
-        #expect(heard.usualSilence(of: ShardID(3), from: moment(0), to: moment(90)) == 0)
+        #expect(heard.usualGap(of: shard, from: moment(0), to: moment(90)) == 2)
+        #expect(heard.usualGap(of: ShardID(3), from: moment(0), to: moment(90)) == 0)
     }
 
     @Test func counts() {

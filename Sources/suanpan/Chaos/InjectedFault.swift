@@ -53,7 +53,7 @@ struct InjectedFault {
             if record.kind.stopsLeaders {
                 silence = heard.silence(of: shard, from: begin, toDecisionAfter: decided)
             } else {
-                let usual = heard.usualSilence(of: shard, from: clock.start, to: baselineEnd)
+                let usual = heard.usualGap(of: shard, from: clock.start, to: baselineEnd)
                 let longest = heard.silence(of: shard, from: begin, to: end ?? Clocks.monotonic())
                 silence = longest.map { max(0, $0 - usual) }
             }
