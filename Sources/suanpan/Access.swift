@@ -105,7 +105,7 @@ enum Access {
         _ directory: Workspace, _ name: String, _ timeoutSeconds: Double
     ) throws -> SuanpanClient {
         guard timeoutSeconds > 0, timeoutSeconds <= 86_400 else {
-            throw FlagError("--timeout \(timeoutSeconds): give seconds, more than 0 and at most 86400")
+            throw FlagError("--timeout is out of range: give 1ms to 24h")
         }
         let topology = try directory.topology()
         try directory.requireRunning()

@@ -23,7 +23,7 @@ struct ClusterRecover: ParsableCommand {
     @Flag(help: "Restart credits between shards that have stopped, and nothing else.") var credits = false
     @Option(help: "On several machines: a node whose disk is gone. Each one that does not answer has to be named.")
     var lost: [UInt32] = []
-    @Option(help: "How long all of it may take, in seconds.") var timeout = 120
+    @Option(help: "How long the whole command may take.") var timeout = DurationOption(seconds: 120)
     @Flag(help: "Print the shards without a leader as JSON, or the credits that have stopped.") var json = false
 
     /// An election takes one or two seconds. A shard that has no leader for this long will not get one by itself.
@@ -46,7 +46,7 @@ struct ClusterRecover: ParsableCommand {
     }
 
     private func recover(_ launcher: Launcher) throws {
-        let deadline = Deadline(seconds: timeout)
+        let deadline = Deadline(seconds: timeout.wholeSeconds)
         let client = try Access.asOperator(location.directory, timeoutSeconds: 3)
         defer { client.close() }
         let restarts = CreditRestarts(client: client, directory: location.directory, deadline: deadline)

@@ -21,7 +21,7 @@ struct ClusterRejoin: ParsableCommand {
             "The node runs already, on a disk that was formatted as this incarnation: only have every shard take it in."
     )
     var incarnation: UInt32?
-    @Option(help: "How long all of it may take, in seconds.") var timeout = 120
+    @Option(help: "How long the whole command may take.") var timeout = DurationOption(seconds: 120)
     /// Set if a fault has ended that had emptied the disk. Then the command leaves the node alone if another one stops
     /// it.
     @Flag(help: .hidden) var asFault = false
@@ -40,7 +40,7 @@ struct ClusterRejoin: ParsableCommand {
     private func rejoin(_ launcher: Launcher) throws {
         let directory = launcher.directory
         let topology = try directory.topology()
-        let deadline = Deadline(seconds: timeout)
+        let deadline = Deadline(seconds: timeout.wholeSeconds)
         let shards = topology.placements.filter { $0.nodes.contains(NodeID(node)) }.map(\.shard)
         let replica =
             try incarnation.map { try named($0, in: topology) } ?? startAnew(launcher, shards: shards, deadline)

@@ -53,7 +53,7 @@ struct PayCommand: ParsableCommand {
     var responseTimeout: String?
     @Option(help: "If somebody is asked: how long to wait for the outcome, as in 5s (default: not at all).")
     var wait: String?
-    @Option(help: "Seconds to wait for the cluster's reply.") var timeout = 10.0
+    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     private static let kinds = InstructionKind.allCases.filter(\.isPlain).map { "\($0)" }
@@ -69,7 +69,7 @@ struct PayCommand: ParsableCommand {
             let instructing = given?.instructing ?? self.instructing.map({ ParticipantID($0) }),
             let creditor = self.creditor, let amount = self.amount
         else { throw FlagError("missing: \(missing.joined(separator: ", "))\n\(Self.example)\(directory.flag)") }
-        let client = try Access.asParticipant(instructing, directory, timeoutSeconds: timeout)
+        let client = try Access.asParticipant(instructing, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let id = try given ?? client.newID(debtor: debtor, instructing: instructing)
         var payment = Instruction(
@@ -266,7 +266,7 @@ struct PaymentShow: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var id: String
     @Flag(help: "If it has no final outcome yet, make it void: it can never be paid.") var void = false
-    @Option(help: "Seconds to wait for the answer.") var timeout = 10.0
+    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -274,8 +274,8 @@ struct PaymentShow: ParsableCommand {
         let directory = location.directory
         let client =
             try void
-            ? Access.asParticipant(id.instructing, directory, timeoutSeconds: timeout)
-            : Access.asRegulator(directory, timeoutSeconds: timeout)
+            ? Access.asParticipant(id.instructing, directory, timeoutSeconds: timeout.seconds)
+            : Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let result = try void ? client.submit([.queryOrVoid(id)])[0].result : client.result(of: id)
         // The outcome is known. So no error may hide it.

@@ -11,11 +11,11 @@ struct PositionCommand: ParsableCommand {
         commandName: "position", abstract: "Where one participant stands, in minor units.")
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant's number.") var participant: UInt32
-    @Option(help: "Seconds to wait for the answer.") var timeout = 10.0
+    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let client = try Access.asRegulator(location.directory, timeoutSeconds: timeout)
+        let client = try Access.asRegulator(location.directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let reply = try client.position(of: ParticipantID(participant))
         guard let status = reply.status else {

@@ -77,15 +77,15 @@ extension RealProcesses {
         }
         let log = cluster.log(of: victim)
         #expect(
-            log.contains("event=\"damaged records\" file=segment-0000000001.log") && log.contains("fenced"), "\(log)")
+            log.contains(/event=records_damaged .*file=segment-0000000001.log/) && log.contains("event=replica_fenced"), "\(log)")
         try awaitRepair(of: victim, in: cluster)
         #expect(try cluster.metrics(of: victim)["suanpan_repaired_entries_total"] ?? 0 > 0)
-        #expect(cluster.log(of: victim).contains("damage repaired"))
+        #expect(cluster.log(of: victim).contains("event=damage_repaired"))
         // What a peer gave stands in its own log: another start finds nothing that is missing, and no fence.
-        let fences = cluster.log(of: victim).components(separatedBy: "replica fenced").count
+        let fences = cluster.log(of: victim).components(separatedBy: "event=replica_fenced").count
         try cluster.restart(.node(victim))
         try cluster.awaitCaughtUp()
-        #expect(cluster.log(of: victim).components(separatedBy: "replica fenced").count == fences)
+        #expect(cluster.log(of: victim).components(separatedBy: "event=replica_fenced").count == fences)
         #expect(try cluster.metrics(of: victim)["suanpan_shard_damaged_entries{shard=\"\(shard)\"}"] == 0)
         // The cluster goes on and answers as before, also when the leader is gone.
         #expect(try cluster.submit(Payment(sequence: 2)).code == 0)
@@ -151,7 +151,7 @@ extension RealProcesses {
         try eventually("the damage in the metrics") {
             try cluster.metrics(of: victim)["suanpan_damaged_records_total"] ?? 0 > 0
         }
-        #expect(cluster.log(of: victim).contains("checkpoint damaged"))
+        #expect(cluster.log(of: victim).contains("event=checkpoint_damaged"))
         // Its log is whole from the beginning: the state comes from there.
         try cluster.awaitCaughtUp()
         try awaitRepair(of: victim, in: cluster)
@@ -203,9 +203,9 @@ extension RealProcesses {
         let pid = try cluster.node(1).pid
 
         try cluster.resizeDisk(megabytes: 1_000)
-        try eventually("the node to see that its disk is full") { cluster.log(of: 1).contains("disk full") }
+        try eventually("the node to see that its disk is full") { cluster.log(of: 1).contains("event=disk_full") }
         let degraded = """
-            degraded: node 1 does not count in the directory and shard 1
+            degraded: node 1 is not voting in the directory and shard 1
               its disk is full: free space on node 1
 
             """
@@ -213,7 +213,7 @@ extension RealProcesses {
         try cluster.expectOut(1, of: ["directory", "1"], why: "its disk is full")
         let load = try cluster.start("load", "--rate", "100", "--duration", "3s")
         try eventually("the load says why nothing is decided") { load.error.contains("disk full on node 1") }
-        let refused = try cluster.run(["pay", "--json", "--timeout", "2"] + Payment(sequence: 2).arguments)
+        let refused = try cluster.run(["pay", "--json", "--timeout", "2s"] + Payment(sequence: 2).arguments)
         #expect(refused.code != 0 && refused.out.contains("diskFull"), "\(refused)")
         #expect(try cluster.run("payment", "\(payment.id)").code == 0, "what is acknowledged is kept and read")
         #expect(try cluster.metrics(of: 1)["suanpan_refusals_total{reason=\"diskFull\"}"] ?? 0 > 0)

@@ -39,7 +39,7 @@ extension RealProcesses {
                 == true
         }
         try eventually("the others are connected to it") {
-            [1, 2].allSatisfy { cluster.log(of: $0).contains("event=\"peer connected\" peer=3.2") }
+            [1, 2].allSatisfy { cluster.log(of: $0).hasEvent("peer_connected", "peer=3.2") }
         }
         // A number that nobody has would cost every shard a replica.
         let mistyped = try cluster.run("cluster", "rejoin", "3", "--incarnation", "7")
@@ -68,11 +68,11 @@ extension RealProcesses {
         let id = "\(Payment(sequence: 7).id)"
         let payment = ["pay"] + Payment(sequence: 7).arguments
         for arguments in [["payment", id], ["payment", id, "--void"], payment] {
-            let outcome = try cluster.run(arguments + ["--timeout", "2"])
+            let outcome = try cluster.run(arguments + ["--timeout", "2s"])
             #expect(outcome.code == 2, "\(outcome)")
             #expect(outcome.out.contains("may have been accepted") && !outcome.out.contains("free"), "\(outcome)")
         }
-        let found = try cluster.run("payment", id, "--timeout", "2", "--json")
+        let found = try cluster.run("payment", id, "--timeout", "2s", "--json")
         #expect(found.code == 2 && found.json["outcome"] as? String == "unknown", "\(found)")
     }
 
@@ -90,7 +90,7 @@ extension RealProcesses {
             try RawSocket(connectingTo: entry.listener.address, port: entry.listener.port)
         }
         try withExtendedLifetime(flood) {
-            try eventually("some are refused") { node.error.contains("connection ended in its handshake") }
+            try eventually("some are refused") { node.error.contains("event=handshake_evicted") }
             #expect(try HTTP.get("/healthz", port: entry.adminPort).status == 200)
         }
         node.signal(SIGTERM)
@@ -112,7 +112,7 @@ extension RealProcesses {
             _ = try probe.isAnswered(hello)
             return probe
         }
-        let own = try cluster.run(["pay", "--json", "--timeout", "2"] + Payment(sequence: 1).arguments)
+        let own = try cluster.run(["pay", "--json", "--timeout", "2s"] + Payment(sequence: 1).arguments)
         #expect(own.code != 0 && own.out.contains("tooManyConnections"), "\(own)")
         #expect(try cluster.metrics(of: 1)["suanpan_limit_fill_ratio{limit=\"connections\"}"] == 1)
         try cluster.mustRun(["participants", "set", "3", "--limit", "5"])

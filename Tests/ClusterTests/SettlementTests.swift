@@ -87,7 +87,7 @@ extension RealProcesses {
         #expect(try cluster.mustRun(["window", "--json"]).json["settled"] as? Int == 0)
         // The central bank answers again and again, but each answer is lost.
         try cluster.mustRun(["simulate", "central-bank", "--delay", "0", "--lose-replies", "100"])
-        let unanswered = try cluster.run("settle", "--timeout", "3")
+        let unanswered = try cluster.run("settle", "--timeout", "3s")
         #expect(unanswered.code == 1, "\(unanswered)")
         #expect(unanswered.error.matches(of: /asking until it does/).count == 1, "\(unanswered)")
     }

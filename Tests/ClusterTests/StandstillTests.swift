@@ -21,7 +21,7 @@ extension RealProcesses {
             #expect(format.code == 0, "\(format)")
         }
         try cluster.restart(.all)
-        try eventually("node 3 tells what is wrong") { cluster.log(of: 3).contains("came back with an empty disk") }
+        try eventually("node 3 tells what is wrong") { cluster.log(of: 3).contains("event=replica_empty") }
         let refused = try cluster.run("cluster", "recover")
         #expect(refused.code == 1 && refused.error.contains("nothing was changed"), "\(refused)")
         #expect(refused.out.contains("node 3"), "\(refused)")
@@ -82,7 +82,7 @@ extension RealProcesses {
         // What is measured needs a cut after which TCP would wait for six seconds.
         let cutAt = Date()
         try eventually("the cut lasts", seconds: 8) { Date().timeIntervalSince(cutAt) > 6.5 }
-        #expect(cluster.log(of: 2).contains("link silent"), "\(cluster.log(of: 2))")
+        #expect(cluster.log(of: 2).contains("event=link_timeout"), "\(cluster.log(of: 2))")
         try cluster.cut(1, 2, false)
         let healed = Date()
         _ = try cluster.strike(3)
@@ -111,7 +111,7 @@ extension RealProcesses {
             FileManager.default.contents(atPath: "\(cluster.path)/node-\(node)/data/identity")
         }
         let before = identity(3)
-        let refused = try cluster.run("cluster", "rejoin", "3", "--wipe", "--timeout", "3")
+        let refused = try cluster.run("cluster", "rejoin", "3", "--wipe", "--timeout", "3s")
         #expect(refused.code == 1 && refused.error.contains("cannot decide without node 3"), "\(refused)")
         #expect(before != nil && identity(3) == before)
 

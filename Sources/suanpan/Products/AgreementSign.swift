@@ -36,7 +36,7 @@ struct AgreementSign: ParsableCommand {
     @Option(help: "The currency's ISO 4217 number.") var currency: UInt16 = 156
     @Option(help: "To try again: the id of the signing, as the first try has shown it.") var id: String?
     @Option(help: "How long to wait for the answer of the bank, as in 5s.") var wait = "10s"
-    @Option(help: "Seconds to wait for the cluster's reply.") var timeout = 10.0
+    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -51,7 +51,7 @@ struct AgreementSign: ParsableCommand {
             throw FlagError("--\(wrong.flag) 0: participants are numbered from 1")
         }
         let institution = ParticipantID(instructing)
-        let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout)
+        let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let id = try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution)
         guard validUntil == .none || validUntil >= id.day else {
@@ -62,7 +62,7 @@ struct AgreementSign: ParsableCommand {
             maximumAmount: maximum, validUntil: validUntil, timeout: LoadAuthorisations.usualTimeout)
         signing.debtorAccount = account
         let listener = SigningListener(id, client)
-        try listener.awaitBeginning(within: timeout)
+        try listener.awaitBeginning(within: timeout.seconds)
         let plan = "wants to sign an agreement" + (amount == 0 ? "" : ", and to pay \(amount)")
         var result = try payOnce(id, plan, in: directory) { try client.submit([signing])[0].result }
         var agreement: UInt64?

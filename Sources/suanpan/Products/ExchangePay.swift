@@ -33,7 +33,7 @@ struct ExchangePay: ParsableCommand {
     @Option(help: "To try again: the id of the price, as the first try has shown it.") var id: String?
     @Option(help: "How long the provider may take, as in 30s. Its own answer time counts if that is longer.")
     var responseTimeout = "10s"
-    @Option(help: "Seconds to wait for each reply of the cluster.") var timeout = 10.0
+    @Option(help: "How long to wait for each reply of the cluster.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
     func run() throws {
@@ -42,11 +42,11 @@ struct ExchangePay: ParsableCommand {
         try checkAmount(amount)
         let time = try parseResponseTimeout(responseTimeout)
         let directory = location.directory
-        let reader = try Access.asRegulator(directory, timeoutSeconds: timeout)
+        let reader = try Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
         defer { reader.close() }
         let (receiver, order) = try parties(DirectoryContents(reader))
         let institution = ParticipantID(instructing)
-        let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout)
+        let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let payment = Instruction.sourceLeg(
             try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: sourceLeg,

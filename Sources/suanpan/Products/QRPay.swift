@@ -32,7 +32,7 @@ struct QRPay: ParsableCommand {
     @Option(help: "To try again: the id of the payment, as the first try has shown it.") var id: String?
     @Flag(help: "Ask the payer's bank. The payment is accepted only if the bank says yes.") var ask = false
     @Option(help: "With --ask: how long to wait for the outcome, as in 5s.") var wait = "10s"
-    @Option(help: "Seconds to wait for the cluster's reply.") var timeout = 10.0
+    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -57,7 +57,7 @@ struct QRPay: ParsableCommand {
             throw FlagError("missing: --amount, because the code leaves it to the payer")
         }
         let institution = try WalletGroup(flag: wallet ?? 1).institution
-        let client = try Access.asParticipant(institution, location.directory, timeoutSeconds: timeout)
+        let client = try Access.asParticipant(institution, location.directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let shop = try payee(code.merchant, client)
         var id = try client.id(given: given, debtor: account.bank, instructing: institution)
@@ -75,7 +75,7 @@ struct QRPay: ParsableCommand {
         guard let merchant, let amount else {
             throw FlagError("missing: --merchant and --amount, because a payer's code does not say them")
         }
-        let reader = try Access.asRegulator(location.directory, timeoutSeconds: timeout)
+        let reader = try Access.asRegulator(location.directory, timeoutSeconds: timeout.seconds)
         defer { reader.close() }
         let shop = try payee(MerchantID(merchant), reader)
         let currency = try reader.currency(of: shop)
@@ -84,7 +84,7 @@ struct QRPay: ParsableCommand {
                 "the wallets of institution \(code.wallet.institution) have not issued this code: the payer's wallet "
                     + "must make a new one")
         }
-        let client = try Access.asParticipant(code.wallet.institution, location.directory, timeoutSeconds: timeout)
+        let client = try Access.asParticipant(code.wallet.institution, location.directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         var payment = shop.payment(
             issued.payment, kind: .qrConsumerPresented, amount: amount, currency: currency.number, from: issued.account)

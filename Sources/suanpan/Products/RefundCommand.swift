@@ -26,7 +26,7 @@ struct RefundCommand: ParsableCommand {
     @Option(help: "To try again: the id of the refund, as the first try has shown it.") var id: String?
     @Option(help: "Who was paid, if the cluster no longer keeps the payment.") var payee: UInt32?
     @Option(help: "How much was paid, if the cluster no longer keeps the payment.") var paid: UInt64?
-    @Option(help: "Seconds to wait for the cluster's reply.") var timeout = 10.0
+    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -48,7 +48,7 @@ struct RefundCommand: ParsableCommand {
     private func giveBack(_ payment: TransactionID, as given: TransactionID?, in directory: Workspace) throws {
         let original = try original(payment, in: directory)
         let payee = original.creditor
-        let client = try Access.asParticipant(payee, directory, timeoutSeconds: timeout)
+        let client = try Access.asParticipant(payee, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let refundID = try directory.ask { try client.id(given: given, debtor: payee, instructing: payee) }
         let refund = Instruction.refund(amount ?? original.amount, of: original, id: refundID)
@@ -86,7 +86,7 @@ struct RefundCommand: ParsableCommand {
 
     /// The payment, as the cluster says. If the cluster no longer keeps it, the user must know it.
     private func original(_ id: TransactionID, in directory: Workspace) throws -> Instruction {
-        let client = try Access.asRegulator(directory, timeoutSeconds: timeout)
+        let client = try Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let decision = try directory.ask { try client.query([id])[0] }
         if decision.status == .expired { return try forgotten(id, client, in: directory) }

@@ -24,7 +24,7 @@ struct ResumeCommand: ParsableCommand {
     @Option(help: "Pay from another account: BANK:ACCOUNT, as in 18:42.") var from: String?
     @Option(help: "The number of the agreement, if the payer has signed a new one.") var agreement: UInt64?
     @Option(help: "How long to wait for the answer of a bank, as in 5s.") var wait = "10s"
-    @Option(help: "Seconds to wait for the cluster's reply.") var timeout = 10.0
+    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -32,7 +32,7 @@ struct ResumeCommand: ParsableCommand {
         let first = try parseID(id)
         let account = try from.map { try CustomerAccount($0, flag: "from") }
         let maximumWait = try parseWait(wait)
-        let client = try Access.asParticipant(first.instructing, directory, timeoutSeconds: timeout)
+        let client = try Access.asParticipant(first.instructing, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let purchase = Purchase(first: first, client: client, directory: directory, maximumWait: maximumWait)
         if let result = try purchase.hope(for: first) { return try report(first, earlier: result) }

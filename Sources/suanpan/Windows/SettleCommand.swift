@@ -25,14 +25,14 @@ struct SettleCommand: ParsableCommand {
             """,
         completion: .file())
     var file: String?
-    @Option(help: "Seconds to wait until a window is closed, or until the central bank answers.") var timeout = 30
+    @Option(help: "How long to wait until a window is closed, or until the central bank responds.")
+    var timeout = DurationOption(seconds: 30)
     @Flag(help: "Print a line of JSON for each window.") var json = false
     /// The process number of the command that has started this one. They end together.
     @Option(help: .hidden) var parent: Int32?
 
     func run() throws {
         if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
-        guard (0...86_400).contains(timeout) else { throw FlagError("--timeout \(timeout): give 0 to 86400 seconds") }
         if let file, ![".csv", ".xml"].contains(file.suffix(4).lowercased()) {
             throw FlagError("--file \(file): the name must end in .csv or .xml")
         }
@@ -41,7 +41,7 @@ struct SettleCommand: ParsableCommand {
         defer { settler.close() }
         Interrupts.install()
         if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
-        var maximumWait = Deadline(seconds: timeout)
+        var maximumWait = Deadline(seconds: timeout.wholeSeconds)
         var hasSettled = false
         // The window for which the central bank has not answered, as last reported.
         var unanswered: WindowID?
@@ -55,13 +55,13 @@ struct SettleCommand: ParsableCommand {
                         }
                         return
                     }
-                    maximumWait = Deadline(seconds: timeout)
+                    maximumWait = Deadline(seconds: timeout.wholeSeconds)
                     Deadline.pause(milliseconds: 100)
                 case .waiting(let error):
                     if maximumWait.hasPassed {
                         guard follow else { throw error }
                         Terminal.note("\(error)")
-                        maximumWait = Deadline(seconds: max(timeout, 1))
+                        maximumWait = Deadline(seconds: max(timeout.wholeSeconds, 1))
                     }
                     Deadline.pause(milliseconds: 50)
                 // Ctrl-C has ended the wait for the answer. Now it ends the loop.
@@ -80,7 +80,7 @@ struct SettleCommand: ParsableCommand {
                 case .settled(let settlement, let booking):
                     report(settlement, booking)
                     hasSettled = true
-                    maximumWait = Deadline(seconds: timeout)
+                    maximumWait = Deadline(seconds: timeout.wholeSeconds)
                 }
             } catch let error where follow && Self.mayPass(error) {
                 Terminal.note("\(error); trying again")

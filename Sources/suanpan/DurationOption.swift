@@ -1,0 +1,24 @@
+import ArgumentParser
+import Workload
+
+/// A duration on the command line, as in `200ms`, `5s`, `2m` or `1h`.
+struct DurationOption: ExpressibleByArgument, CustomStringConvertible {
+    let seconds: Double
+    /// As the user has typed it.
+    let description: String
+
+    init(seconds: Int) {
+        self.seconds = Double(seconds)
+        description = "\(seconds)s"
+    }
+
+    init?(argument: String) {
+        guard let seconds = ["0", "0s"].contains(argument) ? 0 : LoadPlan.seconds(argument) else { return nil }
+        self.seconds = seconds
+        description = argument
+    }
+
+    /// Rounded up.
+    var wholeSeconds: Int { Int(seconds.rounded(.up)) }
+    var defaultValueDescription: String { description }
+}
