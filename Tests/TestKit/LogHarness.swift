@@ -113,11 +113,11 @@ public final class LogHarness {
     /// Writes a checkpoint. `term` is by default the one of the log's entry there.
     public func checkpoint(
         _ shard: ShardID, index: LogIndex, term: Term? = nil, _ content: CheckpointContent,
-        membership: Membership = LogHarness.membership, standsAlone: Bool = false
+        membership: Membership = LogHarness.membership, isFull: Bool = false
     ) {
         log.writeCheckpoint(
             shard: shard, index: index, term: term ?? log.term(of: shard, at: index)!, membership: membership,
-            content: content, standsAlone: standsAlone, ops: &ops)
+            content: content, isFull: isFull, ops: &ops)
         settle()
     }
 

@@ -16,11 +16,11 @@ extension Engine {
         guard !group.isCheckpointing, group.waitingCheckpoint == nil, group.applied > infos.first?.index ?? .zero,
             !group.lacksState
         else { return }
-        let standsAlone =
-            group.shard.isDirectory || group.nextStandsAlone || isChainSpent(infos, neededFrom: group.neededFrom)
-        let content = group.ledger.encodeCheckpoint(standsAlone: standsAlone)
-        group.waitingCheckpoint = (group.head, content, standsAlone)
-        group.nextStandsAlone = false
+        let isFull =
+            group.shard.isDirectory || group.nextIsFull || isChainSpent(infos, neededFrom: group.neededFrom)
+        let content = group.ledger.encodeCheckpoint(isFull: isFull)
+        group.waitingCheckpoint = (group.head, content, isFull)
+        group.nextIsFull = false
         group.checkpointSegment = log.lastAddress.segment
         let hash = group.ledger.hashKey.hash(content.state)
         let state = StateHash(shard: group.shard, index: group.applied, hash: hash)
@@ -29,7 +29,7 @@ extension Engine {
         compareStates(of: group.shard, at: group.applied)
         emit(
             .checkpoint, of: group.shard,
-            ["index": "\(group.applied)", "hash": String(state.hash, radix: 16), "standsAlone": "\(standsAlone)"])
+            ["index": "\(group.applied)", "hash": String(state.hash, radix: 16), "isFull": "\(isFull)"])
     }
 
     /// Whether the next checkpoint must contain the whole index, instead of continuing the newest checkpoint's chain.
@@ -50,14 +50,14 @@ extension Engine {
     /// Writes the waiting checkpoints to disk, as soon as their entries are durable in the own log.
     func writeCheckpoints() {
         for group in groups.all {
-            guard let (head, content, standsAlone) = group.waitingCheckpoint, !group.isCheckpointing,
+            guard let (head, content, isFull) = group.waitingCheckpoint, !group.isCheckpointing,
                 group.raft.durableIndex >= head.index
             else { continue }
             group.waitingCheckpoint = nil
             group.isCheckpointing = true
             log.writeCheckpoint(
                 shard: group.shard, index: head.index, term: head.term, membership: head.membership,
-                content: content, standsAlone: standsAlone, ops: &effects.disk)
+                content: content, isFull: isFull, ops: &effects.disk)
         }
     }
 
@@ -72,7 +72,7 @@ extension Engine {
         guard let group = groups[shard] else { return }
         group.isCheckpointing = false
         // The lost file contained the newest changes of the index. So the next checkpoint must contain the whole index.
-        group.nextStandsAlone = true
+        group.nextIsFull = true
         snapshotReceiver.checkpointFailed(group, index, in: self)
         emit(.checkpointNotWritten, of: shard, ["index": "\(index)", "error": "\(error)"])
     }
@@ -85,10 +85,10 @@ extension Engine {
     func checkpointDamaged(_ shard: ShardID, _ index: LogIndex) {
         emit(.checkpointDamaged, of: shard, ["index": "\(index)"])
         guard let group = groups[shard] else { return }
-        group.nextStandsAlone = true
+        group.nextIsFull = true
         // The waiting checkpoint contains only the index changes since the damaged one. It would now be written as the
         // continuation of an earlier checkpoint, and these changes do not fit there.
-        if group.waitingCheckpoint?.standsAlone == false { group.waitingCheckpoint = nil }
+        if group.waitingCheckpoint?.isFull == false { group.waitingCheckpoint = nil }
     }
 
     // MARK: Expiry

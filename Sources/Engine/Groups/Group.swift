@@ -55,12 +55,12 @@ final class Group {
     /// Two replicas have different states, and neither has the agreement of a majority yet.
     var dispute: (mine: StateHash, other: (node: NodeID, hash: UInt64), since: MonotonicTime)?
     /// A checkpoint that must not be written before the own log is durable up to its index.
-    var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent, standsAlone: Bool)?
+    var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent, isFull: Bool)?
     /// True while a checkpoint or an installed snapshot is being written.
     var isCheckpointing = false
     /// True if the next checkpoint must contain the whole index. This is necessary if the index part of an earlier
     /// checkpoint is lost.
-    var nextStandsAlone = false
+    var nextIsFull = false
     /// The log segment that was active when the newest checkpoint was taken.
     var checkpointSegment: UInt64 = 0
     /// The replica's fence as last written to the log.
@@ -197,7 +197,7 @@ protocol ReplicatedLedger {
     var hashKey: SipHash { get }
     var stateHash: UInt64 { get }
     var tableFills: [TableFill] { get }
-    func encodeCheckpoint(standsAlone: Bool) -> CheckpointContent
+    func encodeCheckpoint(isFull: Bool) -> CheckpointContent
 }
 
 extension ShardLedger: ReplicatedLedger {}
@@ -206,5 +206,5 @@ extension DirectoryLedger: ReplicatedLedger {
     var directoryVersion: DirectoryVersion { version }
     var windowState: WindowState { windows }
     /// Every checkpoint of the directory contains the whole state.
-    func encodeCheckpoint(standsAlone: Bool) -> CheckpointContent { encodeCheckpoint() }
+    func encodeCheckpoint(isFull: Bool) -> CheckpointContent { encodeCheckpoint() }
 }

@@ -71,7 +71,7 @@ final class SnapshotSender {
 
     /// No complete checkpoint is new enough. So the group takes a new checkpoint that contains the whole index.
     private func takeCheckpoint(of group: Group, in engine: Engine) {
-        group.nextStandsAlone = true
+        group.nextIsFull = true
         engine.takeCheckpoint(group)
     }
 

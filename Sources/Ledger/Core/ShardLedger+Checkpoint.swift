@@ -4,11 +4,11 @@ import Wire
 extension ShardLedger {
     /// Encodes the state after `appliedIndex`, and the index slots that were added since the last call. A restore needs
     /// the newest state, and the index parts of all checkpoints from `indexNeededFrom` on, oldest first.
-    /// - Parameter standsAlone: whether the parts contain the whole index. Then a restore needs no earlier checkpoint.
-    public func encodeCheckpoint(standsAlone: Bool = false) -> CheckpointContent {
+    /// - Parameter isFull: whether the parts contain the whole index. Then a restore needs no earlier checkpoint.
+    public func encodeCheckpoint(isFull: Bool = false) -> CheckpointContent {
         checkpointedBytes = appliedBytes
         let gained = (closedDays + days).flatMap { $0.delta.drain() }
-        return standsAlone ? encodeWhole() : CheckpointContent(state: encodeState(), index: gained)
+        return isFull ? encodeWhole() : CheckpointContent(state: encodeState(), index: gained)
     }
 
     /// Encodes the state and the whole index, for a snapshot. Does not change what the next checkpoint contains.

@@ -30,17 +30,17 @@ extension NodeLog {
     /// `.checkpointDurable` or `.checkpointFailed`.
     ///
     /// Section 0 is the whole state after the entry at `index`. Section 1 is what the index of payments gained since
-    /// the previous checkpoint. If `standsAlone` is true, section 1 is the whole index of payments, so the checkpoint
+    /// the previous checkpoint. If `isFull` is true, section 1 is the whole index of payments, so the checkpoint
     /// needs no earlier one. Afterwards the log removes the checkpoint files that no chain needs.
     /// - Precondition: no other checkpoint of this shard is being written. `index` is above the newest checkpoint, and
     ///   all entries up to `index` are committed.
     public mutating func writeCheckpoint(
         shard: ShardID, index: LogIndex, term: Term, membership: Membership, content: CheckpointContent,
-        standsAlone: Bool = false, ops: inout [DiskOperation]
+        isFull: Bool = false, ops: inout [DiskOperation]
     ) {
         defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.write(
-            index: index, term: term, membership: membership, content: content, standsAlone: standsAlone, &disk)
+            index: index, term: term, membership: membership, content: content, isFull: isFull, &disk)
     }
 
     /// Reads the newest checkpoint whose whole chain can be read. Ends with the event `.checkpointLoaded`. Before that,

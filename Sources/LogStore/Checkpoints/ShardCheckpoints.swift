@@ -77,12 +77,12 @@ struct ShardCheckpoints {
     }
 
     mutating func write(
-        index: LogIndex, term: Term, membership: Membership, content: CheckpointContent, standsAlone: Bool,
+        index: LogIndex, term: Term, membership: Membership, content: CheckpointContent, isFull: Bool,
         _ disk: inout DiskRequests
     ) {
         let info = CheckpointInfo(
             shard: shard, index: index, term: term, membership: membership,
-            previous: standsAlone ? nil : infos.first?.index)
+            previous: isFull ? nil : infos.first?.index)
         let file = FileName.checkpointTemporary(shard)
         let header = CheckpointHeader(info: info, content: content.sections)
         disk.emit(.open(file, create: true), .background, .checkpointStep(shard))

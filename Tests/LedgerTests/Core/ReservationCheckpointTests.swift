@@ -61,7 +61,7 @@ struct ReservationCheckpointTests {
         parts += content.index
         try #require(parts.count == 3)
 
-        let whole = driver.ledger.encodeCheckpoint(standsAlone: true)
+        let whole = driver.ledger.encodeCheckpoint(isFull: true)
         #expect(whole.state == content.state)
         for some in [parts, parts + parts, whole.index] {
             let replica = try restored(content.state, some)

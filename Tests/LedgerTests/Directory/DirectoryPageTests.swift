@@ -30,7 +30,7 @@ struct DirectoryPageTests {
             changed.netDebitCap += random.below(1_000)
             driver.load([changed])
 
-            let content = driver.ledger.encodeCheckpoint(standsAlone: true)
+            let content = driver.ledger.encodeCheckpoint(isFull: true)
             let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
             let known = people[..<(start + 8)].map(\.id)
             driver.entry(flush: true) { builder in

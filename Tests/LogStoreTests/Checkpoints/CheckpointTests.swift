@@ -24,7 +24,7 @@ import Wire
             one, index: LogIndex(index), term: Term(term),
             CheckpointContent(
                 state: slab("state \(index) ", repeated: 900), index: [slab("del"), slab("ta \(index)")]),
-            standsAlone: alone)
+            isFull: alone)
     }
 
     private func load(_ harness: LogHarness) -> LoadedCheckpoint? {
