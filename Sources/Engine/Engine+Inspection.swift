@@ -42,17 +42,17 @@ extension Engine {
     /// Number of groups on this node. During recovery the groups appear one after the other.
     public var inspectedGroups: Int { groups.all.count }
 
-    /// 64 bits that change when the group changes. `place` is the group's position in shard order. O(1), so fast enough
+    /// 64 bits that change when the group changes. `position` is the group's position in shard order. O(1), so fast enough
     /// for every turn.
-    public func inspectionStamp(_ place: Int) -> UInt64 {
-        let group = groups.all[place]
+    public func inspectionStamp(_ position: Int) -> UInt64 {
+        let group = groups.all[position]
         let indexes = group.applied.rawValue << 32 ^ group.commit.rawValue ^ UInt64(group.shard.rawValue) << 48
         return group.raft.inspectStamp() ^ (indexes &* 0xBF58_476D_1CE4_E5B9)
     }
 
-    /// Returns the state of a group. `place` is the group's position in shard order. O(1).
-    public func inspectGroup(_ place: Int) -> GroupInspection {
-        let group = groups.all[place]
+    /// Returns the state of a group. `position` is the group's position in shard order. O(1).
+    public func inspectGroup(_ position: Int) -> GroupInspection {
+        let group = groups.all[position]
         return GroupInspection(
             shard: group.shard, raft: group.raft.inspect(), commit: group.commit, applied: group.applied,
             runningHash: group.clearing?.ledger.runningHash ?? 0, directoryVersion: group.ledger.directoryVersion)

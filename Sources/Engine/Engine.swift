@@ -49,7 +49,7 @@ public final class Engine {
     var logEvents = DoubleBuffer<LogEvent>()
     var logReads: [UInt64: LogRead] = [:]
     /// The end of the log, and since when it has not moved. Tells `closeIdleLog` that the log is idle.
-    var logEnd = (place: LogSequence.zero, since: MonotonicTime(0))
+    var logEnd = (position: LogSequence.zero, since: MonotonicTime(0))
     var isDiskFull = false
     /// Free bytes in the file system of the data directory, as last measured.
     public internal(set) var freeBytes: UInt64?

@@ -298,7 +298,7 @@ extension RaftReplica {
     /// Whether this replica comes after the node's replica in the list of voters, which is a ring.
     private func isNext(after node: NodeID) -> Bool {
         let voters = memberships.current.voters
-        guard let place = voters.firstIndex(where: { $0.node == node }) else { return false }
-        return voters[(place + 1) % voters.count] == me
+        guard let position = voters.firstIndex(where: { $0.node == node }) else { return false }
+        return voters[(position + 1) % voters.count] == me
     }
 }

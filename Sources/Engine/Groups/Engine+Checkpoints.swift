@@ -133,10 +133,10 @@ extension Engine {
         nextLaggard = 0
         var encodedBytes = 0
         for offset in groups.all.indices {
-            let place = (first + offset) % groups.all.count
-            let group = groups.all[place]
+            let position = (first + offset) % groups.all.count
+            let group = groups.all[position]
             guard active >= group.checkpointSegment + configuration.checkpointLagSegments else { continue }
-            guard encodedBytes < Self.encodedBytesAtOnce else { return nextLaggard = place }
+            guard encodedBytes < Self.encodedBytesAtOnce else { return nextLaggard = position }
             if group.isReady, group.applied == group.raft.lastIndex,
                 group.applied == log.checkpoints(of: group.shard).first?.index
             {
@@ -166,7 +166,7 @@ extension Engine {
     /// before it was durable. If recovery later finds damage there, it does not mistake the damage for a write that a
     /// crash interrupted.
     func closeIdleLog() {
-        if log.appendedThrough != logEnd.place { logEnd = (log.appendedThrough, now) }
+        if log.appendedThrough != logEnd.position { logEnd = (log.appendedThrough, now) }
         if now - logEnd.since >= .milliseconds(500) { log.closeIdle(&effects.disk) }
     }
 }

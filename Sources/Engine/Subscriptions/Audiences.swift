@@ -48,7 +48,7 @@ struct Audiences {
 
     private mutating func add(_ participant: UInt32, to audience: Int) {
         if (participants + 1) * 2 > cells.count { grow() }
-        let at = place(of: participant)
+        let at = position(of: participant)
         if cells[at].participant == 0 {
             cells[at].participant = participant
             participants += 1
@@ -60,13 +60,13 @@ struct Audiences {
     private mutating func grow() {
         let old = cells
         cells = [Cell](repeating: Cell(), count: old.count * 2)
-        for cell in old where cell.participant != 0 { cells[place(of: cell.participant)] = cell }
+        for cell in old where cell.participant != 0 { cells[position(of: cell.participant)] = cell }
     }
 
     /// Calls `body` with the number of each audience that has this participant.
     @inline(__always)
     func forEach(with participant: ParticipantID, _ body: (Int) -> Void) {
-        var link = Int(cells[place(of: participant.rawValue)].first)
+        var link = Int(cells[position(of: participant.rawValue)].first)
         while link >= 0 {
             body(Int(links[link].audience))
             link = Int(links[link].next)
@@ -75,7 +75,7 @@ struct Audiences {
 
     /// The cell of a participant, or the free cell where it belongs.
     @inline(__always)
-    private func place(of participant: UInt32) -> Int {
+    private func position(of participant: UInt32) -> Int {
         let mask = cells.count - 1
         var at = Int(truncatingIfNeeded: (UInt64(participant) &* factor) >> 32) & mask
         while cells[at].participant != participant, cells[at].participant != 0 { at = (at + 1) & mask }
