@@ -18,7 +18,7 @@ extension Engine {
         switch event {
         case .recovered(let shards): recovered(shards)
         case .recoveryFailed(let error): fail(configuration: !error.mayPass, "\(error)")
-        case .durable(let place): durable(through: place)
+        case .durable(let logSequence): durable(through: logSequence)
         case .entries(let token, let entries): logRead(token, entries)
         case .records(let token, let records): originals.found(token, records, in: self)
         case .readFailed(let token, let reason): logRead(token, [], failure: reason)

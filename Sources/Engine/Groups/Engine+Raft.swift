@@ -25,8 +25,8 @@ extension Engine {
             // Removing these entries may put the replica in doubt. The doubt must be on disk before the entries are
             // gone.
             saveFence(of: group)
-            let place = log.appendTruncate(shard: group.shard, from: from, term: term)
-            persists.add(sequence, of: group, at: place, now: now)
+            let logSequence = log.appendTruncate(shard: group.shard, from: from, term: term)
+            persists.add(sequence, of: group, at: logSequence, now: now)
         case .persistHardState(let state, let sequence):
             persists.add(sequence, of: group, at: log.appendHardState(state, shard: group.shard), now: now)
         case .send(let message): peer(message.to.node)?.add(message)
@@ -64,10 +64,10 @@ extension Engine {
         }
     }
 
-    /// The log is durable up to `place`. Tells each group's Raft replica which of its writes are durable, with one call
+    /// The log is durable up to `logSequence`. Tells each group's Raft replica which of its writes are durable, with one call
     /// for each group.
-    func durable(through place: LogSequence) {
-        persists.release(through: place)
+    func durable(through logSequence: LogSequence) {
+        persists.release(through: logSequence)
         for group in groups.all {
             guard let sequence = group.persisted else { continue }
             group.persisted = nil
