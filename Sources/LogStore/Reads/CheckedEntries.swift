@@ -7,16 +7,16 @@ struct CheckedEntries {
     /// An entry has at most `Limits.maximumEntryBytes`, so all of them together have at most 10 MB.
     private static let capacity = 8
     /// The entry that was used last is at the end.
-    private var entries: [(place: LogAddress, payload: Slab)] = []
+    private var entries: [(address: LogAddress, payload: Slab)] = []
 
-    mutating func find(_ place: LogAddress) -> Slab? {
-        guard let at = entries.firstIndex(where: { $0.place == place }) else { return nil }
+    mutating func find(_ address: LogAddress) -> Slab? {
+        guard let at = entries.firstIndex(where: { $0.address == address }) else { return nil }
         entries.append(entries.remove(at: at))
         return entries.last?.payload
     }
 
-    mutating func keep(_ payload: Slab, from place: LogAddress) {
+    mutating func keep(_ payload: Slab, from address: LogAddress) {
         if entries.count == Self.capacity { entries.removeFirst() }
-        entries.append((place, payload))
+        entries.append((address, payload))
     }
 }

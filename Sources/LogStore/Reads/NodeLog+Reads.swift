@@ -179,14 +179,14 @@ extension NodeLog {
         for extent in logs[slot].index.candidates(ordinal) {
             guard let table = segments.use(extent.segment) else { return wait(read, for: extent.segment) }
             guard let ref = table.find(slot: slot, ordinal: ordinal, in: extent) else { continue }
-            let place = LogAddress(segment: extent.segment, offset: Int(ref.offset))
-            if let payload = checked.find(place) { return take(ordinals, of: ref.index, payload, for: read, &events) }
+            let address = LogAddress(segment: extent.segment, offset: Int(ref.offset))
+            if let payload = checked.find(address) { return take(ordinals, of: ref.index, payload, for: read, &events) }
             let offset = EntryHeader.recordOffset(Int(ordinal.rawValue - ref.firstOrdinal))
             let record = offset..<offset + Instruction.size
             guard record.upperBound <= ref.length else { break }
             let next = ordinals.dropFirst().first?.rawValue ?? .max
             let isWhole = verify || ref.length <= Self.mergeGap || next < ref.firstOrdinal + UInt64(ref.recordCount)
-            if isWhole, !reads.wait(read, for: place) { return }
+            if isWhole, !reads.wait(read, for: address) { return }
             let ranges = isWhole ? [0..<Int(ref.length)] : [0..<EntryHeader.size, record]
             let parts = ranges.map {
                 ReadJob.Part(offset: Int(ref.offset) + $0.lowerBound, count: $0.count, refs: [ref])
@@ -202,10 +202,10 @@ extension NodeLog {
         _ job: ReadJob, _ ordinals: ArraySlice<Ordinal>, isWhole: Bool, _ events: inout [LogEvent]
     ) {
         let ref = job.parts[0].refs[0]
-        let place = LogAddress(segment: job.segment, offset: Int(ref.offset))
-        let readers = isWhole ? reads.stopWaiting(for: place) : [job.request]
+        let address = LogAddress(segment: job.segment, offset: Int(ref.offset))
+        let readers = isWhole ? reads.stopWaiting(for: address) : [job.request]
         if isWhole, let payload = job.parts[0].bytes, payload.checksum == ref.checksum, payload.count == ref.length {
-            checked.keep(payload, from: place)
+            checked.keep(payload, from: address)
             for read in readers { start(read, &events) }
             return
         }

@@ -71,12 +71,12 @@ struct ReadsInFlight {
 
     /// Keeps a read until the entry or table is in memory. Returns whether this is the first read that waits for it. In
     /// this case the caller must load it.
-    mutating func wait(_ read: ReadRequest, for place: LogAddress) -> Bool {
-        waiting[place, default: []].append(read)
-        return waiting[place]?.count == 1
+    mutating func wait(_ read: ReadRequest, for address: LogAddress) -> Bool {
+        waiting[address, default: []].append(read)
+        return waiting[address]?.count == 1
     }
 
-    mutating func stopWaiting(for place: LogAddress) -> [ReadRequest] { waiting.removeValue(forKey: place) ?? [] }
+    mutating func stopWaiting(for address: LogAddress) -> [ReadRequest] { waiting.removeValue(forKey: address) ?? [] }
 
     /// Reads the parts of the job that are not read yet.
     /// - Parameter synced: everything below this address is durable. Bytes above this address may still be on their way
