@@ -15,7 +15,7 @@ struct CheckpointHeader {
     }
 
     /// Returns the places of sections that have these lengths.
-    static func places(_ lengths: [UInt64]) -> [Section] {
+    static func layout(_ lengths: [UInt64]) -> [Section] {
         precondition(lengths.count <= maximumSections, "a checkpoint has at most \(maximumSections) sections")
         var offset = UInt64(bytes)
         return lengths.map { length in
@@ -57,7 +57,7 @@ struct CheckpointHeader {
 extension CheckpointHeader {
     init(info: CheckpointInfo, content: [[Slab]]) {
         self.info = info
-        sections = Self.places(content.map { UInt64($0.reduce(0) { $0 + $1.count }) })
+        sections = Self.layout(content.map { UInt64($0.reduce(0) { $0 + $1.count }) })
         for (at, slabs) in content.enumerated() {
             sections[at].checksum = slabs.reduce(0) { crc32c($1.bytes, from: $0) }
         }

@@ -25,7 +25,7 @@ struct CheckpointReader {
     /// Section 1 of every file, newest first.
     private var deltas: [Slab] = []
     /// The place of section 0 of the newest file, then the places of section 1 of every file, newest first.
-    private var places: [CheckpointSection] = []
+    private var layout: [CheckpointSection] = []
 
     init(_ chain: [CheckpointInfo], isOutline: Bool, _ disk: inout DiskRequests) {
         self.chain = chain
@@ -58,7 +58,7 @@ struct CheckpointReader {
             return .reading
         }
         if isOutline {
-            let sections = places[..<1] + places[1...].reversed()
+            let sections = layout[..<1] + layout[1...].reversed()
             return .opened(OpenCheckpoint(info: chain[0], sections: sections.filter { $0.length > 0 }))
         }
         disk.emit(.close(info.file), .read, .ignore)
@@ -72,7 +72,7 @@ struct CheckpointReader {
         self.header = header
         rest = (file == 0 ? 0 : 1)..<min(2, header.sections.count)
         guard isOutline else { return true }
-        places += header.sections[rest].map {
+        layout += header.sections[rest].map {
             CheckpointSection(
                 shard: info.shard, index: info.index, offset: $0.offset, length: $0.length, checksum: $0.checksum)
         }

@@ -19,7 +19,7 @@ struct IncomingSnapshot {
         id = disk.nextID
         self.shard = shard
         self.index = index
-        sections = CheckpointHeader.places(sectionBytes)
+        sections = CheckpointHeader.layout(sectionBytes)
         disk.emit(.open(file, create: true), .background, .snapshotPiece(id, through: 0))
     }
 
