@@ -110,8 +110,8 @@ extension Engine {
     /// Measures what the node keeps in memory. O(groups × shards + connections), so too slow for every turn.
     public func inspectResources() -> ResourceInspection {
         var found = ResourceInspection(
-            unsyncedBytes: log.unsyncedBytes, recordInquiries: originals.inquiries.count,
-            originalReads: originals.readCount, reads: queries.ids.used, groups: groups.all.count)
+            unsyncedBytes: log.unsyncedBytes, recordInquiries: duplicateCheck.inquiries.count,
+            originalReads: duplicateCheck.readCount, reads: queries.ids.used, groups: groups.all.count)
         for group in groups.all {
             found.cachedBytes = max(found.cachedBytes, group.raft.cachedBytes)
             found.uncommittedEntries = max(found.uncommittedEntries, group.raft.inspectProposals())

@@ -20,7 +20,7 @@ extension Engine {
         case .recoveryFailed(let error): fail(configuration: !error.mayPass, "\(error)")
         case .durable(let logSequence): durable(through: logSequence)
         case .entries(let token, let entries): logRead(token, entries)
-        case .records(let token, let records): originals.found(token, records, in: self)
+        case .records(let token, let records): duplicateCheck.found(token, records, in: self)
         case .readFailed(let token, let reason): logRead(token, [], failure: reason)
         case .checkpointLoaded(let shard, let checkpoint): checkpointLoaded(shard, checkpoint)
         case .checkpointOpened(let shard, let checkpoint): snapshotSender.opened(shard, checkpoint, in: self)
@@ -77,7 +77,7 @@ extension Engine {
         case .past(let shard, let past):
             // Without a failure that the disk or damage has caused, the log does not have what is not in `entries`.
             subscriptions.read(entries, isAll: failure ?? .notFound == .notFound, of: shard, past, in: self)
-        case nil: if let failure { originals.notFound(token, "\(failure)", in: self) }
+        case nil: if let failure { duplicateCheck.notFound(token, "\(failure)", in: self) }
         }
     }
 }

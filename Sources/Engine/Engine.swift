@@ -85,7 +85,7 @@ public final class Engine {
 
     // Each of these objects has one task, and keeps its own state.
     let queries: Queries
-    let originals = DuplicateCheck()
+    let duplicateCheck = DuplicateCheck()
     let subscriptions: Subscriptions
     let snapshotSender = SnapshotSender()
     let snapshotReceiver = SnapshotReceiver()

@@ -34,7 +34,7 @@ final class Housekeeping {
         engine.repairHoles()
         engine.requestStates()
         engine.watchDisputes()
-        engine.originals.watch(in: engine)
+        engine.duplicateCheck.watch(in: engine)
         engine.snapshotSender.watch(in: engine)
         engine.snapshotReceiver.watch(in: engine)
         engine.backfill.watch(in: engine)

@@ -47,8 +47,8 @@ extension Engine {
         [
             ("shard_queue", groups.clearing.map(\.queue.fill).max() ?? 0),
             ("query_ids", queries.ids.fill),
-            ("repeated_payments", originals.repeats.fill),
-            ("disk_reads", Double(originals.readCount) / Double(Limits.originalReads)),
+            ("repeated_payments", duplicateCheck.repeats.fill),
+            ("disk_reads", Double(duplicateCheck.readCount) / Double(Limits.originalReads)),
             ("audiences", subscriptions.audiences.shares.fill),
             ("directory_commands", Double(directory?.waiting.count ?? 0) / Double(Limits.maximumUncommittedEntries)),
         ]

@@ -30,7 +30,7 @@ extension Engine {
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
-            connection.pendingBytes + bytes <= Limits.connectionWindowBytes, originals.hasRoom(for: account)
+            connection.pendingBytes + bytes <= Limits.connectionWindowBytes, duplicateCheck.hasRoom(for: account)
         else { return refuse(reply, shard: submit.shard, .overloaded) }
         if !shard.open.hasRoom(records: submit.count, atMost: configuration.entryRecords) {
             // Closing an entry stamps it with the time. A stamp from a wrong clock would make all later stamps wrong
@@ -93,7 +93,7 @@ extension Engine {
         {
             let check = PendingCheck(request, shard: shard, isQuery: false, decisions: Array(decisions))
             check.takeRecords(of: entry)
-            return originals.start(check, in: self)
+            return duplicateCheck.start(check, in: self)
         }
         release(request)
         send(decisions, .submitReply, shard: shard.shard, to: request.reply)

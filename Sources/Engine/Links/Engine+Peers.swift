@@ -170,10 +170,10 @@ extension Engine {
             } else {
                 snapshotSender.receive(reply, from: replica, in: self)
             }
-        case .recordRequest: try originals.receiveRequest(&reader, from: replica.node, in: self)
+        case .recordRequest: try duplicateCheck.receiveRequest(&reader, from: replica.node, in: self)
         case .repairRequest: receive(try RepairRequest.decode(body), from: replica.node)
         case .repairReply: receive(try RepairReply.decode(body), from: replica.node)
-        case .recordReply: try originals.receiveReply(&reader, from: replica.node, in: self)
+        case .recordReply: try duplicateCheck.receiveReply(&reader, from: replica.node, in: self)
         case .goodbye: connection.saidGoodbye = true
         case .refusal: heardRefusal(try Refusal.decode(body), of: replica.node, connection)
         default: refuseAndClose(connection, .malformed, "a peer does not send \(header.type)")

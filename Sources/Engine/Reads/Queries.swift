@@ -141,7 +141,7 @@ final class Queries {
                     window: shard.ledger.windowState.open, index: LogIndex(hit?.ordinal.rawValue ?? 0),
                     shard: shard.shard, ledgerTime: .zero))
         }
-        engine.originals.start(check, in: engine)
+        engine.duplicateCheck.start(check, in: engine)
     }
 
     /// The read no longer counts towards the limits of its connection and of this node.
