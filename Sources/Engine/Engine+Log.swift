@@ -73,7 +73,7 @@ extension Engine {
             emit(.committedEntryUnreadable, of: group.shard, ["reason": "\(failure)"])
         case .follower(let group, let follower):
             raft(of: group) { $0.entriesLoaded(for: follower, entries, now: now, &$1) }
-        case .repair(let request, let node): answer(request, entries, to: node)
+        case .repair(let request, let node): respond(request, entries, to: node)
         case .past(let shard, let past):
             // Without a failure that the disk or damage has caused, the log does not have what is not in `entries`.
             subscriptions.read(entries, isAll: failure ?? .notFound == .notFound, of: shard, past, in: self)

@@ -192,7 +192,7 @@ final class ClearingShard {
             var offset = 0
             for request in sealed.requests {
                 dequeue(request)
-                engine.answer(request, of: entry, shard: self, decisions: decisions[offset..<offset + request.count])
+                engine.respond(request, of: entry, shard: self, decisions: decisions[offset..<offset + request.count])
                 offset += request.count
             }
         }

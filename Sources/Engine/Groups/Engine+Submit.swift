@@ -64,15 +64,15 @@ extension Engine {
                 return (.notSupported, slot, "only the shard itself ends a payment that nobody has answered")
             case nil: break
             }
-            let isAnswer = instruction.act == .accept || instruction.act == .reject
+            let isResponse = instruction.act == .accept || instruction.act == .reject
             let cancels = instruction.act == .cancel
             let id = instruction.id
-            let sender = isAnswer ? instruction.authoriser ?? .none : cancels ? id.debtor : id.instructing
+            let sender = isResponse ? instruction.authoriser ?? .none : cancels ? id.debtor : id.instructing
             guard authority.mayInstruct(sender) || cancels && authority.operatorName != nil else {
                 return (
                     .unauthorised, slot,
                     "the certificate (\(authority.summary)) does not name participant \(sender), who "
-                        + (isAnswer ? "was asked" : cancels ? "is the debtor" : "instructs this payment")
+                        + (isResponse ? "was asked" : cancels ? "is the debtor" : "instructs this payment")
                 )
             }
             guard slots.route(instruction.id) == submit.shard else {
@@ -85,7 +85,7 @@ extension Engine {
     /// Answers one request with the decisions of its entry. If the ledger already knows the id of a record, the answer
     /// must wait until the record is compared with the original. The same can happen if the business day of a record
     /// has closed.
-    func answer(_ request: PendingRequest, of entry: RaftEntry, shard: ClearingShard, decisions: ArraySlice<Decision>) {
+    func respond(_ request: PendingRequest, of entry: RaftEntry, shard: ClearingShard, decisions: ArraySlice<Decision>) {
         if request.reply.isNobody { return shard.isEndingOverdue = false }
         for decision in decisions
         where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue

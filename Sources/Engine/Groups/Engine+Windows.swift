@@ -24,7 +24,7 @@ extension Engine {
 
     // MARK: Requests
 
-    func answer(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
+    func respond(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
         let (ledger, authority) = (directory.ledger, connection.authority)
         if let order = request.operation, !authority.mayOrder(order, in: ledger) {
@@ -44,7 +44,7 @@ extension Engine {
         emit(.operation, ["operator": authority.summary, "what": "\(order)"])
     }
 
-    func answer(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {
+    func respond(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {
         guard groups.isClearing(request.shard) else { return refuse(reply, shard: request.shard, .wrongShard) }
         guard let shard = groups[request.shard]?.clearing, shard.isReady else {
             return refuse(reply, shard: request.shard, .notLeader)

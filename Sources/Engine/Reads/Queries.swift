@@ -118,7 +118,7 @@ final class Queries {
         guard let read = waiting[slot][token], let index = read.index, index <= shard.group.applied else { return }
         waiting[slot][token] = nil
         switch read.want {
-        case .query(let ids): answer(ids, shard, read.request, in: engine)
+        case .query(let ids): respond(ids, shard, read.request, in: engine)
         case .position(let participant):
             end(read.request, in: engine)
             engine.send(shard.ledger.position(of: participant), to: read.request.reply)
@@ -129,7 +129,7 @@ final class Queries {
         }
     }
 
-    private func answer(_ ids: [TransactionID], _ shard: ClearingShard, _ request: PendingRequest, in engine: Engine) {
+    private func respond(_ ids: [TransactionID], _ shard: ClearingShard, _ request: PendingRequest, in engine: Engine) {
         let check = PendingCheck(request, shard: shard, isQuery: true)
         for (position, id) in ids.enumerated() {
             let hit = shard.ledger.lookup(id)

@@ -84,7 +84,7 @@ extension Engine {
         let applied = isLogBegun(of: group) ? group.applied : .zero
         request.range.through = min(request.range.through, applied)
         guard from <= applied, !log.holes(of: shard).contains(where: { $0.contains(from) }) else {
-            return answer(request, [], to: node)
+            return respond(request, [], to: node)
         }
         readLog(shard, from: from, maxBytes: configuration.repairReplyBytes, for: .repair(request, node))
     }
@@ -95,7 +95,7 @@ extension Engine {
 
     /// Sends a peer the entries that the log has read. The range is already limited to entries that this node had
     /// applied.
-    func answer(_ request: RepairRequest, _ entries: [RaftEntry], to node: NodeID) {
+    func respond(_ request: RepairRequest, _ entries: [RaftEntry], to node: NodeID) {
         let (shard, range) = (request.shard, request.range)
         let given = entries.prefix(RepairReply.maximumEntries).filter { $0.index <= range.through }
         let isElsewhere = given.isEmpty && range.from < range.through

@@ -41,24 +41,24 @@ final class SnapshotReceiver {
         _ chunk: SnapshotChunk, _ bytes: UnsafeRawBufferPointer, from replica: ReplicaID, _ connection: Connection,
         in engine: Engine
     ) {
-        guard let group = engine.groups[chunk.shard] else { return answer(chunk, .refused, replica, in: engine) }
+        guard let group = engine.groups[chunk.shard] else { return respond(chunk, .refused, replica, in: engine) }
         guard wants(chunk.head, group, in: engine) else {
             // This replica has overtaken the snapshot. The transfer ends now, so that another transfer can start.
             if let transfer, transfer.content.first.id == chunk.id, !transfer.isReceived {
                 return dropOvertaken(in: engine)
             }
-            return answer(chunk, .refused, replica, in: engine)
+            return respond(chunk, .refused, replica, in: engine)
         }
         if let transfer, transfer.content.first.id != chunk.id || transfer.connection != connection.id {
             // Another node sends a snapshot, or the same node starts again. A snapshot that has arrived completely is
             // not replaced.
             let isReplaceable = !transfer.isReceived && (transfer.from == replica || transfer.shard == chunk.shard)
-            guard isReplaceable, chunk.offset == 0 else { return answer(chunk, .refused, replica, in: engine) }
+            guard isReplaceable, chunk.offset == 0 else { return respond(chunk, .refused, replica, in: engine) }
             forget(in: engine)
         }
         if transfer == nil {
             guard chunk.offset == 0, chunk.stateBytes + chunk.indexBytes <= engine.freeBytes ?? .max else {
-                return answer(chunk, .refused, replica, in: engine)
+                return respond(chunk, .refused, replica, in: engine)
             }
             transfer = Transfer(
                 from: replica, connection: connection.id, content: ReceivedSnapshot(first: chunk), heardAt: engine.now)
@@ -69,7 +69,7 @@ final class SnapshotReceiver {
         }
         guard transfer!.content.isContinued(by: chunk), crc32c(bytes) == chunk.checksum else {
             if transfer?.isReceived == false { forget(in: engine) }
-            return answer(chunk, .refused, replica, in: engine)
+            return respond(chunk, .refused, replica, in: engine)
         }
         transfer!.heardAt = engine.now
         do throws(CheckpointError) {
@@ -84,7 +84,7 @@ final class SnapshotReceiver {
     func written(_ shard: ShardID, _ index: LogIndex, _ bytes: UInt64, in engine: Engine) {
         guard let current = transfer, current.shard == shard, current.head.index == index else { return }
         transfer!.written = bytes
-        answer(current.content.first, .received, current.from, received: bytes, in: engine)
+        respond(current.content.first, .received, current.from, received: bytes, in: engine)
         finish(in: engine)
     }
 
@@ -132,7 +132,7 @@ final class SnapshotReceiver {
         engine.beginLog(of: group, behind: head)
         transfer = nil
         engine.emit(.snapshotInForce, of: group.shard, ["index": "\(head.index)"])
-        answer(current.content.first, .installed, current.from, received: current.content.received, in: engine)
+        respond(current.content.first, .installed, current.from, received: current.content.received, in: engine)
     }
 
     func checkpointFailed(_ group: Group, _ index: LogIndex, in engine: Engine) {
@@ -164,7 +164,7 @@ final class SnapshotReceiver {
         guard let dropped = transfer else { return }
         forget(in: engine)
         engine.emit(.snapshotDropped, of: dropped.shard, ["why": why])
-        if refuse { answer(dropped.content.first, .refused, dropped.from, in: engine) }
+        if refuse { respond(dropped.content.first, .refused, dropped.from, in: engine) }
     }
 
     private func forget(in engine: Engine) {
@@ -172,7 +172,7 @@ final class SnapshotReceiver {
         engine.log.dropSnapshot(ops: &engine.effects.disk)
     }
 
-    private func answer(
+    private func respond(
         _ chunk: SnapshotChunk, _ status: SnapshotReply.Status, _ replica: ReplicaID, received: UInt64 = 0,
         in engine: Engine
     ) {
