@@ -89,12 +89,12 @@ final class DuplicateCheck {
         let fingerprint = check.shard.ledger.fingerprint
         let sender = engine.connections[check.request.reply.connection]?.authority
         for ((_, record), original) in zip(check.open, originals) {
-            let answer = ShardLedger.compare(new: record, stored: original.instruction)
-            if answer != .duplicate, !original.verified {
+            let status = ShardLedger.compare(new: record, stored: original.instruction)
+            if status != .duplicate, !original.verified {
                 check.needsVerified = true
                 break
             }
-            if answer == .chooseAnotherSequence {
+            if status == .chooseAnotherSequence {
                 guard fingerprint(original.instruction.id) == fingerprint(record.id) else {
                     // According to the ledger, the record at this place has the same fingerprint as the submitted id.
                     // This record has another fingerprint, so the wrong record was read.
@@ -102,7 +102,7 @@ final class DuplicateCheck {
                 }
                 RareEvent.fingerprintCollision.happened()
             }
-            check.resolve(answer, original, for: sender)
+            check.resolve(status, original, for: sender)
         }
         goOn(check, in: engine)
     }

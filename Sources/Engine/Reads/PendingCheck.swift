@@ -72,15 +72,15 @@ final class PendingCheck {
     ///
     /// Anybody can send an answer with any id, and name itself as the creditor. So a sender that is no party of the
     /// original gets what it would get for an unknown id.
-    func resolve(_ answer: SubmitStatus, _ original: StoredRecord, for sender: Authority?) {
+    func resolve(_ status: SubmitStatus, _ original: StoredRecord, for sender: Authority?) {
         guard let slot = open.popFirst()?.position, ordinals.popFirst() != nil else { return }
         var decision = decisions[slot]
-        if answer == .chooseAnotherSequence {
+        if status == .chooseAnotherSequence {
             // Another id has the same fingerprint. The requested id itself was never decided.
-            decision.statusCode = (isQuery ? .notFound : answer).rawValue
+            decision.statusCode = (isQuery ? .notFound : status).rawValue
             (decision.outcomeCode, decision.index) = (Outcome.unsupported.rawValue, entry.rawValue)
         } else if sender?.maySee(original.instruction) == true {
-            decision.statusCode = (isQuery ? .decided : answer).rawValue
+            decision.statusCode = (isQuery ? .decided : status).rawValue
             decision.index = original.index.rawValue
             decision.slot = UInt16(original.slot)
             decision.ledgerTime = original.ledgerTime
