@@ -48,10 +48,10 @@ final class DirectoryShard {
     /// Cuts off when the schedule says so. There is one such order at a time, because the next one depends on it.
     func keepSchedule(in engine: Engine) {
         guard group.isReady, !engine.isDiskFull, !waiting.contains(where: { $0.reply.isNobody }),
-            group.mayPropose(in: engine), let order = dueCutOff(in: engine)
+            group.mayPropose(in: engine), let operation = dueCutOff(in: engine)
         else { return }
         var builder = EntryBuilder()
-        let isAdded = builder.add(order)
+        let isAdded = builder.add(operation)
         precondition(isAdded, "an empty entry has room for an order")
         _ = log(&builder, reply: .nobody, in: engine)
     }

@@ -27,21 +27,21 @@ extension Engine {
     func respond(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
         let (ledger, authority) = (directory.ledger, connection.authority)
-        if let order = request.operation, !authority.mayOrder(order, in: ledger) {
+        if let operation = request.operation, !authority.mayRequest(operation, in: ledger) {
             return refuse(
                 reply, shard: .directory, .unauthorised,
                 message: "only an operator gives this order, and a settlement agent may say what is settled; this is "
                     + authority.summary)
         }
         let result = ledger.reply(to: request.operation)
-        guard let order = request.operation, result == .done else {
+        guard let operation = request.operation, result == .done else {
             let state = WindowReply(
                 result, windows: ledger.windows, digest: ledger.windowDigest, scheduleSeconds: ledger.scheduleSeconds,
                 cutOffAt: ledger.cutOffAt)
             return send(state, to: reply)
         }
-        guard logCommand(for: reply, { $0.add(order) }) else { return }
-        emit(.operation, ["operator": authority.summary, "what": "\(order)"])
+        guard logCommand(for: reply, { $0.add(operation) }) else { return }
+        emit(.operation, ["operator": authority.summary, "what": "\(operation)"])
     }
 
     func respond(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {
@@ -122,17 +122,17 @@ extension ClearingShard {
     private func isRestarting(to destination: ShardID) -> Bool {
         let stream = outgoing[Int(destination.rawValue)]
         // The order waits, or its entry is not applied yet.
-        let isOrdered =
+        let isRequested =
             stream.restartDue != nil || stream.knownRestart > ledger.lastClosed(to: destination).number.restart
-        return isOrdered || ledger.isRestarting(to: destination)
+        return isRequested || ledger.isRestarting(to: destination)
     }
 }
 
 extension Authority {
     /// Operators may order everything. A settlement agent may say what is settled.
-    fileprivate func mayOrder(_ order: WindowOperation, in directory: DirectoryLedger) -> Bool {
+    fileprivate func mayRequest(_ operation: WindowOperation, in directory: DirectoryLedger) -> Bool {
         if operatorName != nil { return true }
-        guard case .settled = order else { return false }
+        guard case .settled = operation else { return false }
         return isSettlementAgent { directory.participant($0)?.record }
     }
 
