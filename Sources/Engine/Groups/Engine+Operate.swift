@@ -27,15 +27,15 @@ extension Engine {
             let message = "there is no shard \(shard): shards are 1 to \(groups.shardCount - 1), the directory is 0"
             return send(OperateReply(.unknownShard, message: message), to: reply)
         }
-        guard let group = groups[shard], let answer = order(request.operation, group) else {
+        guard let group = groups[shard], let result = perform(request.operation, group) else {
             return refuse(reply, shard: shard, .notLeader)
         }
-        send(answer, to: reply)
+        send(result, to: reply)
     }
 
     /// Carries out an operation on one group. Returns `nil` if another node must do it, because that node leads the
     /// group.
-    private func order(_ operation: Operation, _ group: Group) -> OperateReply? {
+    private func perform(_ operation: Operation, _ group: Group) -> OperateReply? {
         switch operation {
         case .transferLeadership(_, let node): group.isLeader ? transferLeadership(of: group, to: node) : nil
         case .replaceReplica(_, let replica):
