@@ -4,7 +4,7 @@ import Wire
 final class Connection {
     enum Kind {
         /// TLS is ready, but the other side has not sent its hello yet.
-        case greeting
+        case handshake
         case client
         case peer(ReplicaID)
     }
@@ -16,7 +16,7 @@ final class Connection {
     var hasSlot = false
     /// The peer to which this node opened the connection; `nil` if the other side opened it.
     let dialled: NodeID?
-    var kind = Kind.greeting
+    var kind = Kind.handshake
     var decoder = FrameDecoder()
     /// When the frame began that has not arrived whole yet.
     var frameBegan: MonotonicTime?

@@ -10,7 +10,7 @@ extension Engine {
     public func opened(authority: Authority, dialled: NodeID?, now: MonotonicTime) -> ConnectionID {
         let connection = connections.add(authority: authority, dialled: dialled, now: now)
         metrics.connectionsOpened += 1
-        if dialled != nil { greet(connection, as: .peer) }
+        if dialled != nil { sendHello(connection, as: .peer) }
         return connection.id
     }
 
@@ -152,14 +152,14 @@ extension Engine {
     private func dispatch(_ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection) {
         do throws(WireError) {
             switch connection.kind {
-            case .greeting:
+            case .handshake:
                 if header.type == .refusal, let peer = connection.dialled {
                     return heardRefusal(try Refusal.decode(body), of: peer, connection)
                 }
                 guard header.type == .hello else {
                     return refuseAndClose(connection, .malformed, "the first frame must be a hello, not \(header.type)")
                 }
-                greeted(connection, try Hello.decode(body))
+                receiveHello(connection, try Hello.decode(body))
             case .client: try dispatchClient(header, body, connection)
             case .peer(let replica): try dispatchPeer(header, body, connection, replica)
             }
@@ -202,7 +202,7 @@ extension Engine {
         }
     }
 
-    private func greet(_ connection: Connection, as side: Hello.Side) {
+    private func sendHello(_ connection: Connection, as side: Hello.Side) {
         let cluster = configuration.topology.cluster
         let digest = side == .peer ? topologyDigest : nil
         let hello = Hello(cluster: cluster, side: side, replica: me, name: "suanpan node \(me)", digest: digest)
@@ -210,7 +210,7 @@ extension Engine {
     }
 
     /// Why the sender's topology does not fit this node's; `nil` = it does.
-    private func topologyFault(_ hello: Hello) -> String? {
+    private func topologyError(_ hello: Hello) -> String? {
         let sender = hello.replica.map { "node \($0.node)" } ?? "the client"
         let isClient = hello.side == .client
         guard let digest = hello.digest else { return isClient ? nil : "\(sender) sent no digest of its topology" }
@@ -221,13 +221,13 @@ extension Engine {
         }
     }
 
-    private func greeted(_ connection: Connection, _ hello: Hello) {
+    private func receiveHello(_ connection: Connection, _ hello: Hello) {
         let cluster = configuration.topology.cluster
         guard hello.cluster == cluster else {
             return refuseAndClose(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
         if let fault = hello.versionError { return refuseAndClose(connection, .unsupportedVersion, fault) }
-        if let fault = topologyFault(hello) {
+        if let fault = topologyError(hello) {
             if let node = connection.authority.node { peer(node)?.hasOtherTopology = true }
             return refuseAndClose(connection, .wrongCluster, fault)
         }
@@ -237,14 +237,14 @@ extension Engine {
                 return refuseAndClose(connection, .malformed, "a peer greeted as a client")
             }
             connection.kind = .client
-            greet(connection, as: .node)
+            sendHello(connection, as: .node)
         case .peer, .node:
             guard let replica = hello.replica, connection.authority.node == replica.node, replica.node != me.node,
                 connection.dialled == nil || connection.dialled == replica.node
             else {
                 return refuseAndClose(connection, .unauthorised, "hello as a node that the certificate does not name")
             }
-            if connection.dialled == nil { greet(connection, as: .peer) }
+            if connection.dialled == nil { sendHello(connection, as: .peer) }
             connection.kind = .peer(replica)
             peerOpened(replica, connection)
         }

@@ -98,7 +98,7 @@ extension Engine {
     /// Closes connections whose other side sends no hello, or does not read its answers.
     func watchConnections() {
         for connection in connections.all where !connection.isClosing {
-            if case .greeting = connection.kind {
+            if case .handshake = connection.kind {
                 // A network failure may have interrupted the greeting between two nodes.
                 if connection.authority.node != nil { endIfSilent(connection) }
                 if linkWatch.maySuspect(now), now - connection.openedAt >= .seconds(5) {
