@@ -24,7 +24,7 @@ final class DuplicateCheck {
         /// Nodes that can still be asked, or `nil` if no other node was needed yet.
         var peers: [NodeID]?
         /// The node that was asked, and when.
-        var asked: (node: NodeID, at: MonotonicTime)?
+        var pending: (node: NodeID, at: MonotonicTime)?
     }
 
     /// The comparisons that need another read.
@@ -148,7 +148,7 @@ final class DuplicateCheck {
             guard engine.peer(node)?.isConnected ?? false else { continue }
             let token = engine.token()
             read.peers = left
-            read.asked = (node, engine.now)
+            read.pending = (node, engine.now)
             reads[token] = read
             engine.sendFrame(.recordRequest, to: node) {
                 $0.id(group.shard)
@@ -163,8 +163,8 @@ final class DuplicateCheck {
     /// Asks the next replica if a replica does not answer in time.
     func watch(in engine: Engine) {
         for token in reads.keys.sorted() {
-            guard let asked = reads[token]?.asked, engine.now - asked.at >= Self.timeout else { continue }
-            notFound(token, "node \(asked.node) does not answer", in: engine)
+            guard let pending = reads[token]?.pending, engine.now - pending.at >= Self.timeout else { continue }
+            notFound(token, "node \(pending.node) does not answer", in: engine)
         }
     }
 
@@ -172,7 +172,7 @@ final class DuplicateCheck {
         let token = try reader.u64()
         var originals: [StoredRecord] = []
         while reader.left > 0 { originals.append(try StoredRecord(decoding: &reader)) }
-        guard reads[token]?.asked?.node == node else { return }
+        guard reads[token]?.pending?.node == node else { return }
         guard !originals.isEmpty else { return notFound(token, "no replica has it", in: engine) }
         RareEvent.recordFetchedFromPeer.happened()
         engine.metrics.recordsFetched += UInt64(originals.count)

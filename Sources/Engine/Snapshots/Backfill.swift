@@ -28,7 +28,7 @@ final class Backfill {
             }
         }
         /// The request that waits for an answer.
-        var asked: (node: NodeID, range: IndexRange, at: MonotonicTime)?
+        var pending: (node: NodeID, range: IndexRange, at: MonotonicTime)?
         /// Peers that do not have the entry at `cursor`, or do not answer.
         var tried: [NodeID] = []
         /// The lowest entry after `cursor` that one of these peers has.
@@ -36,7 +36,7 @@ final class Backfill {
         var fetched = 0
 
         mutating func hasNothing(_ node: NodeID, next: LogIndex?) {
-            asked = nil
+            pending = nil
             tried.append(node)
             if let next { self.next = min(self.next ?? next, next) }
         }
@@ -76,14 +76,14 @@ final class Backfill {
     /// Asks for the next entries, if it is time and no more important work is under way.
     func goOn(in engine: Engine) {
         guard let round, engine.now >= due else { return }
-        if let asked = round.asked {
-            guard engine.now - asked.at >= Self.timeout || !engine.isConnected(to: asked.node) else { return }
-            self.round!.hasNothing(asked.node, next: nil)
+        if let pending = round.pending {
+            guard engine.now - pending.at >= Self.timeout || !engine.isConnected(to: pending.node) else { return }
+            self.round!.hasNothing(pending.node, next: nil)
         }
-        ask(in: engine)
+        requestNext(in: engine)
     }
 
-    private func ask(in engine: Engine) {
+    private func requestNext(in engine: Engine) {
         guard engine.mayBackfill, let round else { return }
         guard let gap = missing(round.shard, in: engine).first(where: { $0.through >= round.cursor }) else {
             return end(in: engine)
@@ -101,7 +101,7 @@ final class Backfill {
             return tried.isEmpty ? () : skip(in: engine)
         }
         let range = IndexRange(from: from, through: gap.through)
-        self.round!.asked = (node, range, engine.now)
+        self.round!.pending = (node, range, engine.now)
         engine.metrics.backfillsAsked += 1
         engine.requestEntries(group.shard, range, of: node)
     }
@@ -126,14 +126,14 @@ final class Backfill {
 
     /// Accepts a peer's answer, if it belongs to the current request.
     func receive(_ reply: RepairReply, from node: NodeID, in engine: Engine) {
-        guard let round, let asked = round.asked, round.shard.shard == reply.shard, asked.node == node,
-            asked.range.from == reply.from
+        guard let round, let pending = round.pending, round.shard.shard == reply.shard, pending.node == node,
+            pending.range.from == reply.from
         else { return }
         guard let last = reply.entries.last else {
             self.round!.hasNothing(node, next: reply.next)
-            return ask(in: engine)
+            return requestNext(in: engine)
         }
-        if let fault = fault(in: reply, asked.range, round.shard, logStart: engine.log.start(of: reply.shard).term) {
+        if let fault = fault(in: reply, pending.range, round.shard, logStart: engine.log.start(of: reply.shard).term) {
             engine.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "why": fault])
             return self.round!.hasNothing(node, next: nil)
         }
@@ -141,7 +141,7 @@ final class Backfill {
         let wanted = reply.entries.filter { entry in ranges.contains { $0.contains(entry.index) } }
         engine.log.appendRepair(wanted, shard: reply.shard)
         engine.metrics.backfilledEntries += UInt64(wanted.count)
-        self.round!.asked = nil
+        self.round!.pending = nil
         self.round!.cursor = last.index.next
         self.round!.fetched += wanted.count
         let busy = isBusy || engine.log.unsyncedBytes > Limits.backfillBusyBytes
