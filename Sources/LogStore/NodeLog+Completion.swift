@@ -26,7 +26,7 @@ extension NodeLog {
         case .segmentNamed: if succeeded(result, &events) { segmentNamed() }
         case .spareStep(let isLast): spareStepped(spare.stepped(result, isLast: isLast, &disk), &events)
         case .spareFilled(let through): spareStepped(spare.wasFilled(through: through, result, &disk), &events)
-        case .freeSpace: freeSpaceAnswered(result, &events)
+        case .freeSpace: freeSpaceMeasured(result, &events)
         case .readPart(let job, let part): readPart(job, part, result, &events)
         case .tableFooter(let segment): tableFooter(segment, result, &events)
         case .tableBody(let segment, let checksum): tableBody(segment, checksum, result, &events)

@@ -91,7 +91,7 @@ extension NodeLog {
         guard case .opening(let found) = phase else { return }
         phase = .running
         events += found
-        space.ask(&disk)
+        space.query(&disk)
     }
 
     /// Stops the log after a failed write or sync.

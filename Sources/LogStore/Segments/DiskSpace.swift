@@ -2,34 +2,34 @@
 struct DiskSpace {
     private let options: NodeLog.Options
     private(set) var isFull = false
-    private var isAsked = false
-    private var bytesSinceAsked = 0
+    private var isQuerying = false
+    private var bytesSinceQuery = 0
 
     init(_ options: NodeLog.Options) { self.options = options }
 
     /// Asks for the free space, unless an earlier question is still open.
-    mutating func ask(_ disk: inout DiskRequests) {
-        guard !isAsked else { return }
-        isAsked = true
-        bytesSinceAsked = 0
+    mutating func query(_ disk: inout DiskRequests) {
+        guard !isQuerying else { return }
+        isQuerying = true
+        bytesSinceQuery = 0
         disk.emit(.freeSpace, .read, .freeSpace)
     }
 
     /// Counts the bytes that were written. Asks for the free space each time they reach `freeSpaceIntervalBytes`.
     mutating func wrote(_ count: Int, _ disk: inout DiskRequests) {
-        bytesSinceAsked += count
-        if bytesSinceAsked >= options.freeSpaceIntervalBytes { ask(&disk) }
+        bytesSinceQuery += count
+        if bytesSinceQuery >= options.freeSpaceIntervalBytes { query(&disk) }
     }
 
     /// Takes the answer.
     /// - Returns: the free bytes, or `nil` if the disk did not tell them.
-    mutating func answered(_ result: DiskCompletion.Result) -> UInt64? {
-        isAsked = false
+    mutating func takeResult(_ result: DiskCompletion.Result) -> UInt64? {
+        isQuerying = false
         return if case .number(let bytes) = result { bytes } else { nil }
     }
 
     /// - Parameter hasSpare: whether the file of the next segment exists or is being made.
-    mutating func judge(free bytes: UInt64, hasSpare: Bool, _ events: inout [LogEvent]) {
+    mutating func update(free bytes: UInt64, hasSpare: Bool, _ events: inout [LogEvent]) {
         if bytes < options.diskReserveBytes {
             ranOut(free: bytes, &events)
         } else if isFull, bytes >= options.diskReserveBytes + options.segmentBytes, hasSpare {

@@ -79,13 +79,13 @@ extension NodeLog {
     /// writes. Call this about once a second, to notice also without writes when a full disk has space again.
     public mutating func checkFreeSpace(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
-        if !hasFailed { space.ask(&disk) }
+        if !hasFailed { space.query(&disk) }
     }
 
-    mutating func freeSpaceAnswered(_ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
-        guard let bytes = space.answered(result) else { return }
+    mutating func freeSpaceMeasured(_ result: DiskCompletion.Result, _ events: inout [LogEvent]) {
+        guard let bytes = space.takeResult(result) else { return }
         events.append(.freeSpace(bytes: bytes))
         if spare.hasFailed, bytes > 2 * UInt64(spare.size) { prepareSpare() }
-        space.judge(free: bytes, hasSpare: !spare.hasFailed, &events)
+        space.update(free: bytes, hasSpare: !spare.hasFailed, &events)
     }
 }
