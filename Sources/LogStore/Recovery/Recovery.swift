@@ -204,7 +204,7 @@ final class Recovery {
     }
 
     private func finish() {
-        for slot in shards.indices { shards[slot].settle() }
+        for slot in shards.indices { shards[slot].finishReplay() }
         let recovered = shards.map(\.recovered)
         events = damages + zip(shards, recovered).flatMap { $0.damages($1.holes) }
         events?.append(.recovered(recovered))

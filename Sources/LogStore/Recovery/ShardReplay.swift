@@ -226,7 +226,7 @@ struct ShardReplay {
 
     /// Finishes the replay after the last record. Saves the doubts that remain, and uses what the newest checkpoint
     /// proves.
-    mutating func settle() {
+    mutating func finishReplay() {
         // If the membership of the log's start could not be read, use the membership in a checkpoint of the same entry.
         if tail.start.membership == .empty,
             let same = checkpoints.infos.first(where: { $0.index == tail.start.index })
