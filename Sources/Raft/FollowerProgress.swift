@@ -86,12 +86,12 @@ struct FollowerProgress: Sendable {
 
     /// When the leader sent the heartbeat that this reply answers; `nil` if it was not remembered.
     mutating func takeClockProbe(_ sequence: UInt64) -> MonotonicTime? {
-        var asked: MonotonicTime?
+        var sentAt: MonotonicTime?
         while let first = clockProbes.first, first.sequence <= sequence {
-            asked = first.at
+            sentAt = first.at
             clockProbes.removeFirst()
         }
-        return asked
+        return sentAt
     }
 
     /// Also forgets the open questions, so that their answers are ignored.

@@ -31,7 +31,7 @@ enum LeaderClock: Sendable {
 }
 
 extension RaftReplica {
-    private enum Comparison {
+    private enum ClockComparison {
         case unknown
         case near(aheadMicros: Int64)
         case far
@@ -67,7 +67,7 @@ extension RaftReplica {
         return low.magnitude <= high.magnitude ? -low : -high
     }
 
-    private func compareClocks() -> Comparison {
+    private func compareClocks() -> ClockComparison {
         guard let (low, _) = middleClocks, let skew = clockSkewMicros else { return .unknown }
         if skew.magnitude > Limits.clockTolerance { return .far }
         return low < -Int64(Limits.clockTolerance) ? .split : .near(aheadMicros: skew)
@@ -135,9 +135,9 @@ extension RaftReplica {
 
     /// Reads a follower's clock from the answer to a heartbeat. The way back takes half of the round trip.
     mutating func sampleClock(_ position: Int, _ theirs: WallTime, _ report: RaftMessage.FollowerReport) {
-        let asked = followers[position].takeClockProbe(report.sequence)
-        guard let asked, wall > .zero, theirs > .zero else { return }
-        let wayBack = Self.micros(now - asked) / 2
+        let sentAt = followers[position].takeClockProbe(report.sequence)
+        guard let sentAt, wall > .zero, theirs > .zero else { return }
+        let wayBack = Self.micros(now - sentAt) / 2
         followers[position].clock = (Self.micros(theirs) + wayBack - Self.micros(wall), now)
         if case .unknown = clock { checkClock() }
     }
