@@ -48,7 +48,7 @@ struct FollowerProgress: Sendable {
     var snapshotRequestedAt: MonotonicTime?
     var lastHeard: MonotonicTime
     /// Highest sequence that the follower has answered.
-    var answered: UInt64 = 0
+    var repliedSequence: UInt64 = 0
     /// Heartbeats whose answers will tell the follower's clock, oldest first. Several may be on their way.
     private var clockProbes = Deque<(sequence: UInt64, at: MonotonicTime)>()
     /// By how much the follower's wall clock was ahead of the leader's.

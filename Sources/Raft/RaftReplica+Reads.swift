@@ -48,10 +48,10 @@ extension RaftReplica {
     /// Ends the round when a majority has answered one of its heartbeats or a later message.
     mutating func confirmReads(_ effects: inout [RaftEffect]) {
         guard role == .leader, !reads.running.isEmpty else { return }
-        let answered = Quorum.reached(by: memberships.current) { voter in
-            voter == me ? UInt64.max : follower(voter).map { followers[$0].answered } ?? 0
+        let repliedSequence = Quorum.reached(by: memberships.current) { voter in
+            voter == me ? UInt64.max : follower(voter).map { followers[$0].repliedSequence } ?? 0
         }
-        guard let answered, answered >= reads.sequence else { return }
+        guard let repliedSequence, repliedSequence >= reads.sequence else { return }
         for token in reads.running { effects.append(.readReady(token: token, index: reads.index)) }
         reads.running.removeAll(keepingCapacity: true)
         startReadRound(&effects)

@@ -33,13 +33,13 @@ extension RaftReplica {
             noteRecovery(nonce, position)
             return position
         }
-        followers[position].answered = max(followers[position].answered, report.sequence)
+        followers[position].repliedSequence = max(followers[position].repliedSequence, report.sequence)
         // After `matchSequence`, the follower's log must reach `match`. A shorter log has lost durable entries.
         let (match, matchSequence) = (followers[position].match, followers[position].matchSequence)
         if report.sequence > matchSequence, report.lastIndex < match {
             followers[position].become(.quarantined, next: match.next)
             followers[position].match = .zero
-            followers[position].answered = 0
+            followers[position].repliedSequence = 0
             effects.append(.quarantined(from))
             return nil
         }
