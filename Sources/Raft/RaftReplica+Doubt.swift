@@ -34,10 +34,10 @@ import ClearingModel
 extension RaftReplica {
     /// The leader forgets the acknowledgements of a follower in doubt, and finds out again where the logs agree.
     mutating func noteRecovery(_ nonce: RaftMessage.RecoveryNonce, _ position: Int) {
-        let isNews = followers[position].nonce?.name != nonce
-        if isNews { followers[position].nonce = (nonce, log.lastIndex) }
+        let isNew = followers[position].nonce?.name != nonce
+        if isNew { followers[position].nonce = (nonce, log.lastIndex) }
         // Acknowledgements from an earlier start may still arrive.
-        guard isNews || followers[position].match > .zero else { return }
+        guard isNew || followers[position].match > .zero else { return }
         followers[position].match = .zero
         followers[position].become(.probe, next: log.lastIndex.next)
     }
@@ -56,7 +56,7 @@ extension RaftReplica {
     }
 
     /// Ends the doubt if the settlement belongs to this start, and the log agrees with the leader's far enough.
-    mutating func settle(_ grant: RaftMessage.RecoveryGrant, _ from: ReplicaID) {
+    mutating func acceptGrant(_ grant: RaftMessage.RecoveryGrant, _ from: ReplicaID) {
         guard fence.contains(.noVote), grant.nonce == nonce, matched >= grant.index else { return }
         fence.remove(.noVote)
         RareEvent.voteFenceLifted.happened()

@@ -122,7 +122,7 @@ extension RaftReplica {
         // restart, unless the log is now shorter. A replica in doubt may have lost a truncation: compare its log again.
         if !fence.contains(.noVote), message.match <= durability.index { matched = max(matched, message.match) }
         commit(through: min(message.commit, matched), &effects)
-        if let grant = message.grant { settle(grant, from) }
+        if let grant = message.grant { acceptGrant(grant, from) }
         send(.heartbeatReply(match: acknowledgeable, wall: wall, report), to: from, &effects)
     }
 
