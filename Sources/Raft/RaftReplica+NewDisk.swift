@@ -23,9 +23,9 @@ import ClearingModel
 
 /// What a replica on a new disk has heard from the other voters.
 struct Bootstrap: Sendable {
-    typealias Answer = (replica: ReplicaID, start: RaftMessage.RecoveryNonce, all: UInt64)
+    typealias Announcement = (replica: ReplicaID, start: RaftMessage.RecoveryNonce, all: UInt64)
 
-    private var heard: [Answer] = []
+    private var heard: [Announcement] = []
     /// The starts of all voters, after it was proved that all their disks were new at the same moment.
     private var vouched: [RaftMessage.RecoveryNonce] = []
     /// When to send to the others again.
@@ -36,9 +36,9 @@ struct Bootstrap: Sendable {
     /// Remembers the latest message of a replica. Returns false if this start of the replica was already known.
     mutating func note(_ replica: ReplicaID, _ start: RaftMessage.RecoveryNonce, all: UInt64) -> Bool {
         if let position = heard.firstIndex(where: { $0.replica == replica }) {
-            let isNews = heard[position].start != start
+            let isNew = heard[position].start != start
             heard[position] = (replica, start, all)
-            return isNews
+            return isNew
         }
         if heard.count < Limits.maximumReplicas { heard.append((replica, start, all)) }
         return true
@@ -51,8 +51,8 @@ struct Bootstrap: Sendable {
     func sum(of others: [ReplicaID], and own: RaftMessage.RecoveryNonce) -> UInt64 {
         var sum = own.rawValue
         for replica in others {
-            guard let answer = heard.first(where: { $0.replica == replica }) else { return 0 }
-            sum &+= answer.start.rawValue
+            guard let announcement = heard.first(where: { $0.replica == replica }) else { return 0 }
+            sum &+= announcement.start.rawValue
         }
         return sum
     }
@@ -60,14 +60,14 @@ struct Bootstrap: Sendable {
     /// Checks whether all voters report the same sum. If so, all disks were new at the same moment.
     ///
     /// - Returns: the answers of the others; `nil` if the check fails, or has succeeded before with the same starts.
-    mutating func close(_ others: [ReplicaID], and own: RaftMessage.RecoveryNonce) -> [Answer]? {
+    mutating func close(_ others: [ReplicaID], and own: RaftMessage.RecoveryNonce) -> [Announcement]? {
         let sum = sum(of: others, and: own)
-        let answers = heard.filter { others.contains($0.replica) }
-        guard sum != 0, answers.allSatisfy({ $0.all == sum }) else { return nil }
-        let starts = [own] + answers.map { $0.start }
+        let announcements = heard.filter { others.contains($0.replica) }
+        guard sum != 0, announcements.allSatisfy({ $0.all == sum }) else { return nil }
+        let starts = [own] + announcements.map { $0.start }
         guard starts != vouched else { return nil }
         vouched = starts
-        return answers
+        return announcements
     }
 }
 
@@ -96,11 +96,11 @@ extension RaftReplica {
         _ from: ReplicaID, _ start: RaftMessage.RecoveryNonce, all: UInt64, _ effects: inout [RaftEffect]
     ) {
         if bootstrap.vouches(for: start) { return send(.allDisksNew(start), to: from, &effects) }
-        let isNews = bootstrap.note(from, start, all: all)
+        let isNew = bootstrap.note(from, start, all: all)
         if isOnNewDisk, isBlank {
-            if isNews { bootstrap.due = now }
+            if isNew { bootstrap.due = now }
             completeBootstrap(&effects)
-        } else if isNews {
+        } else if isNew {
             effects.append(.cameBackEmpty(from))
         }
     }
