@@ -6,7 +6,7 @@ extension RaftReplica {
     mutating func requestSnapshots(_ effects: inout [RaftEffect]) {
         for position in followers.indices where followers[position].state == .snapshot {
             let follower = followers[position]
-            if let asked = follower.snapshotRequestedAt, now - asked < .seconds(1) { continue }
+            if let requestedAt = follower.snapshotRequestedAt, now - requestedAt < .seconds(1) { continue }
             followers[position].snapshotRequestedAt = now
             effects.append(.needsSnapshot(for: follower.replica))
         }
