@@ -7,7 +7,7 @@ import ClearingModel
 struct Transfer: Sendable {
     var target: ReplicaID
     var deadline: MonotonicTime
-    var asked = false
+    var hasSentTimeoutNow = false
 }
 
 public enum TransferStart: Hashable, Sendable {
@@ -63,15 +63,15 @@ extension RaftReplica {
 
     /// Asks the target to campaign, as soon as it has the whole log.
     mutating func continueTransfer(_ effects: inout [RaftEffect]) {
-        guard role == .leader, let under = transfer, !under.asked, let position = follower(under.target),
+        guard role == .leader, let running = transfer, !running.hasSentTimeoutNow, let position = follower(running.target),
             followers[position].match == log.lastIndex
         else { return }
-        transfer?.asked = true
-        send(.timeoutNow, to: under.target, &effects)
+        transfer?.hasSentTimeoutNow = true
+        send(.timeoutNow, to: running.target, &effects)
     }
 
     mutating func tickTransfer(_ effects: inout [RaftEffect]) {
-        if let under = transfer, now >= under.deadline || follower(under.target) == nil {
+        if let running = transfer, now >= running.deadline || follower(running.target) == nil {
             RareEvent.transferFailed.happened()
             transfer = nil
         }
