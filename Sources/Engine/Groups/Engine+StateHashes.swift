@@ -15,7 +15,7 @@ extension Engine {
         guard let group = groups[shard], let mine = group.stateHashes.first(where: { $0.index == index })
         else { return }
         let membership = group.raft.membership
-        let majority = membership.quorum
+        let quorum = membership.quorum
         var theirs: [(node: NodeID, hash: UInt64)] = []
         for peer in peers where membership.voters.contains(where: { $0.node == peer.node }) {
             let state = peer.notice?.hashes.first { $0.shard == shard && $0.index == index }
@@ -24,12 +24,12 @@ extension Engine {
         let differing = theirs.filter { $0.hash != mine.hash }
         let agreeing = theirs.count - differing.count + 1
         guard let other = differing.first else {
-            if agreeing >= majority, group.dispute?.mine.index == index { group.dispute = nil }
+            if agreeing >= quorum, group.dispute?.mine.index == index { group.dispute = nil }
             return
         }
         metrics.stateHashMismatches += 1
-        let isOutvoted = differing.contains { one in differing.filter { $0.hash == one.hash }.count >= majority }
-        if agreeing >= majority {
+        let isOutvoted = differing.contains { one in differing.filter { $0.hash == one.hash }.count >= quorum }
+        if agreeing >= quorum {
             group.dispute = nil
             emit(.peerHoldsAnotherState, of: shard, ["index": "\(index)", "node": "\(other.node)"])
         } else if isOutvoted {
