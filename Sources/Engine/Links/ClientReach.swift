@@ -50,7 +50,7 @@ struct ClientReach {
     /// Call this once a second, after `note`.
     ///
     /// - Parameter redirected: the accounts that peers keep sending to this node.
-    mutating func judge(redirected: [ParticipantID], now: MonotonicTime) {
+    mutating func evaluate(redirected: [ParticipantID], now: MonotonicTime) {
         heard = heard.filter { now - $0.value < Self.memory }
         let age = missedAt.map { now - $0 } ?? Self.longestRetreat
         missed = missed.filter { heard[$0] == nil }
@@ -98,7 +98,7 @@ extension Engine {
         guard linkWatch.maySuspect(now) else { return }
         for connection in connections.all { clientReach.note(connection, now: now) }
         let wasUnreached = clientReach.isUnreached
-        clientReach.judge(redirected: peers.flatMap { $0.notice?.redirected ?? [] }.map(\.id), now: now)
+        clientReach.evaluate(redirected: peers.flatMap { $0.notice?.redirected ?? [] }.map(\.id), now: now)
         guard clientReach.isUnreached != wasUnreached else { return }
         if wasUnreached { return emit(.leadsForClientsAgain) }
         emit(
