@@ -10,7 +10,7 @@ public struct EngineMetrics: Sendable {
     public internal(set) var truncatedFrames: UInt64 = 0
     public internal(set) var submittedRecords: UInt64 = 0
     public internal(set) var appliedRecords: UInt64 = 0
-    public internal(set) var comparisons: UInt64 = 0
+    public internal(set) var duplicateChecks: UInt64 = 0
     public internal(set) var elections: UInt64 = 0
     public internal(set) var checkpoints: UInt64 = 0
     public internal(set) var recordsFetched: UInt64 = 0
@@ -18,9 +18,9 @@ public struct EngineMetrics: Sendable {
     public internal(set) var snapshotsInstalled: UInt64 = 0
     public internal(set) var damagedRecords: UInt64 = 0
     public internal(set) var statesLost: UInt64 = 0
-    public internal(set) var repairsAsked: UInt64 = 0
+    public internal(set) var repairRequests: UInt64 = 0
     public internal(set) var repairedEntries: UInt64 = 0
-    public internal(set) var backfillsAsked: UInt64 = 0
+    public internal(set) var backfillRequests: UInt64 = 0
     public internal(set) var backfilledEntries: UInt64 = 0
     public internal(set) var stateHashMismatches: UInt64 = 0
     public internal(set) var creditBatchesSent: UInt64 = 0
@@ -28,14 +28,14 @@ public struct EngineMetrics: Sendable {
     public internal(set) var expiredFrames: UInt64 = 0
     /// Answers by outcome code, and by answer code. Each decision is counted in both lists.
     public var outcomes = [UInt64](repeating: 0, count: 256)
-    public var answers = [UInt64](repeating: 0, count: 256)
+    public var statuses = [UInt64](repeating: 0, count: 256)
     /// Refused requests, by `RefusalCode`.
     public var refused = [UInt64](repeating: 0, count: 256)
 
     mutating func count(_ decisions: ArraySlice<Decision>) {
         for decision in decisions {
             outcomes[Int(decision.outcomeCode)] += 1
-            answers[Int(decision.statusCode)] += 1
+            statuses[Int(decision.statusCode)] += 1
         }
     }
 }

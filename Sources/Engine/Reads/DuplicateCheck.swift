@@ -46,7 +46,7 @@ final class DuplicateCheck {
     /// Reads the original record for each decision that needs a comparison. Answers at once if no decision needs one.
     func start(_ check: PendingCheck, in engine: Engine) {
         check.begin()
-        engine.metrics.comparisons += UInt64(check.open.count)
+        engine.metrics.duplicateChecks += UInt64(check.open.count)
         count(check.repeats, of: check)
         goOn(check, in: engine)
     }

@@ -48,7 +48,7 @@ extension Engine {
     }
 
     private func requestRepair(of group: Group, _ hole: IndexRange, of node: NodeID) {
-        metrics.repairsAsked += 1
+        metrics.repairRequests += 1
         let front = hole.from.previous
         let range = IndexRange(from: isConfirmed(front, group) ? hole.from : front, through: hole.through)
         requestEntries(group.shard, range, of: node)

@@ -102,7 +102,7 @@ final class Backfill {
         }
         let range = IndexRange(from: from, through: gap.through)
         self.round!.pending = (node, range, engine.now)
-        engine.metrics.backfillsAsked += 1
+        engine.metrics.backfillRequests += 1
         engine.requestEntries(group.shard, range, of: node)
     }
 
