@@ -17,7 +17,7 @@ final class WindowWatch {
     private var unconfirmed: [ShardID: [(destination: ShardID, after: BatchNumber, since: MonotonicTime)]] = [:]
     private var hasReportedDate = false
     /// The shards whose credits are missing, as last reported.
-    private var told: (missing: [ShardID], at: MonotonicTime)?
+    private var reportedMissing: (missing: [ShardID], at: MonotonicTime)?
     /// Whether it was reported that too many windows wait for their settlement.
     private var hasReportedBacklog = false
 
@@ -108,9 +108,9 @@ final class WindowWatch {
             if engine.now - since >= Self.timeout { late.append(shard) }
         }
         let missing: [ShardID] = Set(late.flatMap(\.ledger.awaitedShards)).sorted()
-        guard let window = late.map(\.ledger.closedThrough.next).min(), !missing.isEmpty else { return told = nil }
-        if let told, told.missing == missing, engine.now - told.at < .seconds(60) { return }
-        told = (missing, engine.now)
+        guard let window = late.map(\.ledger.closedThrough.next).min(), !missing.isEmpty else { return reportedMissing = nil }
+        if let reportedMissing, reportedMissing.missing == missing, engine.now - reportedMissing.at < .seconds(60) { return }
+        reportedMissing = (missing, engine.now)
         engine.emit(
             .windowWaits,
             [
