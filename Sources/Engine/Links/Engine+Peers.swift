@@ -183,7 +183,7 @@ extension Engine {
     // MARK: Notices
 
     func sendNotices() {
-        linkWatch.told(now)
+        linkWatch.noticesSent(now)
         for group in groups.all where group.isReady {
             group.catchUp.heard(commit: group.commit, applied: group.applied, now: now)
         }

@@ -8,7 +8,7 @@ struct LinkWatch {
 
     func isDue(_ now: MonotonicTime) -> Bool { noticesSentAt.map { now - $0 >= Limits.heartbeatInterval } ?? true }
 
-    mutating func told(_ now: MonotonicTime) { noticesSentAt = now }
+    mutating func noticesSent(_ now: MonotonicTime) { noticesSentAt = now }
 
     /// If the event loop was blocked for a while, messages from peers may still be unread. So the node waits a little
     /// before it treats any peer as silent.
