@@ -30,20 +30,20 @@ extension Engine {
 
     /// Gives a new connection of a client a place.
     ///
-    /// - Parameter places: how many connections the clients of this node may have together.
+    /// - Parameter limit: how many connections the clients of this node may have together.
     /// - Returns: the connection that is refused and closed for lack of a place: the new one, or an idle one of an
     ///   account that holds more.
-    public func admit(_ id: ConnectionID, places: Int) -> ConnectionID? {
+    public func admit(_ id: ConnectionID, limit: Int) -> ConnectionID? {
         guard let new = connections[id] else { return nil }
         new.hasSlot = true
         clientLimits.add(1, to: new.account)
-        guard clientLimits.used > places else { return nil }
+        guard clientLimits.used > limit else { return nil }
         let largest = clientLimits.largest(or: new.account)
         let loser = largest == new.account ? new : idlestConnection(of: largest) ?? new
         releaseSlot(of: loser)
         refuseAndClose(
             loser, .tooManyConnections,
-            "\(places) clients are connected, as many as this node may have, and nobody has more connections than "
+            "\(limit) clients are connected, as many as this node may have, and nobody has more connections than "
                 + "\(loser.authority.summary): use fewer, or raise the node's limit of open files (ulimit -Hn, "
                 + "LimitNOFILE of the unit)")
         return loser.id
