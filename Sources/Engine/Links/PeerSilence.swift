@@ -15,7 +15,7 @@ public struct PeerSilence: Sendable {
     /// If more time passes between two ticks, this node was held up itself. The rest of that time does not count.
     private static let longestStep = MonotonicTime.Span.milliseconds(25)
 
-    private var lookedAt = MonotonicTime(0)
+    private var checkedAt = MonotonicTime(0)
     private var silence = MonotonicTime.Span.zero
     /// The longest silences of the present five seconds, and of the five seconds before.
     private var (longest, longestBefore) = (MonotonicTime.Span.zero, MonotonicTime.Span.zero)
@@ -33,14 +33,14 @@ public struct PeerSilence: Sendable {
     ///
     /// - Parameter heardAt: when the last bytes arrived.
     public mutating func becomesSuspicious(heardAt: MonotonicTime, now: MonotonicTime) -> Bool {
-        defer { lookedAt = now }
-        guard heardAt < lookedAt else {
+        defer { checkedAt = now }
+        guard heardAt < checkedAt else {
             remember(now)
             return false
         }
-        let wasPatient = silence < timeout
-        silence = silence + min(now - lookedAt, Self.longestStep)
-        return wasPatient && silence >= timeout
+        let wasWithinTimeout = silence < timeout
+        silence = silence + min(now - checkedAt, Self.longestStep)
+        return wasWithinTimeout && silence >= timeout
     }
 
     /// The silence is over.
