@@ -79,7 +79,7 @@ extension Subscriptions {
     }
 
     func readPast(in engine: Engine) {
-        guard past == nil else { return lookOn(in: engine) }
+        guard past == nil else { return continueScan(in: engine) }
         guard !isReading, let feed = nextFeed(in: engine) else { return }
         let shard = feed.shard
         // After a snapshot, the log has its new start in a moment.
@@ -143,19 +143,19 @@ extension Subscriptions {
         // Most feeds stop in the middle of an entry. Nobody needs the records before the first of them.
         let next = feeds.map(\.next).min() ?? read.wanted
         past = PastEntries(entries, from: next, of: shard, for: feeds)
-        lookOn(in: engine)
+        continueScan(in: engine)
     }
 
     /// Looks at the next old records, and tells the reading feeds. After the last record, feeds that know everything
     /// become live. The others get in line again.
-    private func lookOn(in engine: Engine) {
+    private func continueScan(in engine: Engine) {
         guard var past = past.take() else { return }
         let shard = past.shard
         let isSlow = mayWait(from: past.next, of: shard, in: engine)
         var (room, isUpToDate) = (isSlow ? Limits.feedBusyRecords : engine.configuration.feedRecords, false)
         while room > 0 {
             if let (entry, header, slots) = past.take(room) {
-                look(at: slots, of: entry, header, of: shard, in: engine)
+                scan(at: slots, of: entry, header, of: shard, in: engine)
                 room -= slots.count
             } else if let newest = shard.feeds.takeNewest(), !newest.isEmpty {
                 past.append(newest)
@@ -183,7 +183,7 @@ extension Subscriptions {
     }
 
     /// Tells the reading feeds of some payments in an entry.
-    private func look(
+    private func scan(
         at slots: Range<Int>, of entry: RaftEntry, _ header: EntryHeader, of shard: ClearingShard, in engine: Engine
     ) {
         let (feeds, audiences, bytes) = (shard.feeds, audiences, entry.payload.bytes)
