@@ -29,7 +29,7 @@ final class Feed {
     let filter: FeedFilter
     var state = State.behind
     /// Whether it stands in the line for payments of the past. It may have become live there.
-    var isInLine = false
+    var isQueued = false
     /// Everything below this ordinal was told, or does not concern the subscriber.
     private(set) var next: Ordinal
     /// The lines of the next frame.

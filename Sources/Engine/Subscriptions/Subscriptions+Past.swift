@@ -62,8 +62,8 @@ extension Subscriptions {
     /// The feed needs payments of the past, so it gets in line.
     func fallBehind(_ feed: Feed, in engine: Engine) {
         feed.state = .behind
-        guard !feed.isInLine else { return }
-        feed.isInLine = true
+        guard !feed.isQueued else { return }
+        feed.isQueued = true
         late.join(feed, of: feed.account)
     }
 
@@ -103,7 +103,7 @@ extension Subscriptions {
     private func nextFeed(in engine: Engine) -> Feed? {
         /// Feeds that have ended or are live again leave the line without a turn.
         func isLate(_ feed: Feed) -> Bool {
-            feed.isInLine = false
+            feed.isQueued = false
             return feed.state == .behind
         }
         while let feed = late.next(where: isLate) {
