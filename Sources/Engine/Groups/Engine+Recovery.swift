@@ -43,7 +43,7 @@ extension Engine {
             }
             log.appendLogStart(shard: shard, index: .zero, term: .zero, membership: state.membership)
         }
-        if state.hardState.term == .zero, state.lastIndex == .zero, doubtsNewDisks {
+        if state.hardState.term == .zero, state.lastIndex == .zero, distrustsNewDisks {
             // This disk has no votes or acknowledgements. But the node may have had another disk before, and may have
             // forgotten what it promised there (see RaftReplica+NewDisk.swift).
             state.fence.insert(.noVote)
@@ -101,7 +101,7 @@ extension Engine {
         }
     }
 
-    private var doubtsNewDisks: Bool {
+    private var distrustsNewDisks: Bool {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .trustNewDisk { return false }
         #endif
