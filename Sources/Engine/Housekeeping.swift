@@ -67,7 +67,7 @@ final class Housekeeping {
     }
 
     /// Reports once why groups on new disks do not start. Either no leader has accepted this replica, or other nodes
-    /// are still missing: such a group starts only when all its replicas have started (RaftReplica+NewDisk.swift).
+    /// are still missing: such a group starts only when all its replicas have started (RaftReplica+Bootstrap.swift).
     private func reportBootstrapWait(in engine: Engine) {
         guard !hasReportedBootstrapWait, engine.now - startedAt >= .seconds(5) else { return }
         let strange = engine.groups.all.filter { !$0.raft.membership.contains(engine.me) && $0.raft.lastIndex == .zero }

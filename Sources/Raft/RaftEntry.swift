@@ -78,7 +78,7 @@ public struct Fence: OptionSet, Hashable, Sendable {
     /// hole or anything after it.
     public static let noCampaign = Fence(rawValue: 1)
     /// The hard state or the end of the log may be lost. The replica does not vote, campaign or acknowledge until a
-    /// leader has settled this doubt (see RaftReplica+Doubt.swift).
+    /// leader has settled this doubt (see RaftReplica+Recovering.swift).
     public static let noVote = Fence(rawValue: 2)
     /// The log ends before entries that this replica had acknowledged, for example because an older disk image was
     /// restored. The replica takes no part any more. The node has to come back with a new incarnation.

@@ -36,7 +36,7 @@ public struct RaftMessage: Hashable, Sendable {
         /// The leader hands over its leadership: the receiver must campaign at once (Raft thesis §3.10).
         case timeoutNow
         /// The sender's disk is new; the name is that of this start of the sender. `all` is the sum of the names of all
-        /// voters, or 0 while the sender does not know them all (see RaftReplica+NewDisk.swift).
+        /// voters, or 0 while the sender does not know them all (see RaftReplica+Bootstrap.swift).
         case newDisk(RecoveryNonce, all: UInt64)
         /// All voters had new disks at the same moment. The name is that of the receiver's start to which this applies.
         case allDisksNew(RecoveryNonce)
@@ -116,7 +116,7 @@ public struct RaftMessage: Hashable, Sendable {
     }
 
     /// Tells a replica that its doubt is over: the promises that it forgot can no longer decide anything (see
-    /// RaftReplica+Doubt.swift).
+    /// RaftReplica+Recovering.swift).
     public struct RecoveryGrant: Hashable, Sendable {
         public var nonce: RecoveryNonce
         /// When the replica's log agrees with the leader's up to here, it has everything that it may have acknowledged.

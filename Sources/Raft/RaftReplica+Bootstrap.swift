@@ -4,7 +4,7 @@ import ClearingModel
 // that contained votes and acknowledged entries: an operator can give both the same name. So the replica starts in
 // doubt (`Fence.noVote`) and promises nothing. One of two things ends the doubt:
 //
-// - The group exists already. Then a leader settles this doubt like any other (see RaftReplica+Doubt.swift).
+// - The group exists already. Then a leader settles this doubt like any other (see RaftReplica+Recovering.swift).
 // - The group is new: all voters had new disks at the same moment. To prove this, every start has a random name. A
 //   replica on a new disk sends its name to the others. When it knows all names, it also sends their sum:
 //

@@ -81,7 +81,7 @@ public struct RaftReplica: Sendable {
     var guessed: [Range<LogIndex>]
     /// The name of this start's doubt, used while `fence` contains `.noVote`.
     var nonce: RaftMessage.RecoveryNonce
-    /// Whether the disk was new at this start; see RaftReplica+NewDisk.swift.
+    /// Whether the disk was new at this start; see RaftReplica+Bootstrap.swift.
     let isOnNewDisk: Bool
     var bootstrap: Bootstrap
     public internal(set) var halted: HaltReason?

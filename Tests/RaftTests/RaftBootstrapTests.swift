@@ -3,7 +3,7 @@ import Raft
 import Testing
 
 @Suite("Raft: replicas on new disks")
-struct RaftNewDiskTests {
+struct RaftBootstrapTests {
     private static let (one, two, three) = (replica(1), replica(2), replica(3))
 
     private func onNewDisks(_ members: [ReplicaID], of cluster: ReplicaGroup) {

@@ -45,7 +45,7 @@ extension Engine {
         }
         if state.hardState.term == .zero, state.lastIndex == .zero, distrustsNewDisks {
             // This disk has no votes or acknowledgements. But the node may have had another disk before, and may have
-            // forgotten what it promised there (see RaftReplica+NewDisk.swift).
+            // forgotten what it promised there (see RaftReplica+Bootstrap.swift).
             state.fence.insert(.noVote)
         }
         if let info = checkpoint?.info { findMembership(info, &state, shard) }

@@ -46,7 +46,7 @@ extension NodeLog {
 
     /// Stages what the replica must not do, so that the replica still knows this after a restart. Call this whenever
     /// the fence changes. This call is also the only way to end a doubt, because the log does not show that a leader
-    /// has settled the doubt (see Raft's RaftReplica+Doubt.swift).
+    /// has settled the doubt (see Raft's RaftReplica+Recovering.swift).
     ///
     /// `.noCampaign` is not saved, because every start finds the remaining holes again.
     @discardableResult
