@@ -159,7 +159,7 @@ let package = Package(
         tests(
             "ConsoleTests",
             ["ClearingModel", "Wire", "Faults", "LocalCluster", "Reports", "Console", "TestKit", nioCore, nioPosix]),
-        tests("MonitoringTests", ["ClearingModel", "Text", "Monitoring"]),
+        tests("MonitoringTests", ["ClearingModel", "Text", "Engine", "Node", "Monitoring", logging]),
         tests("PlanningTests", ["ClearingModel", "LocalCluster", "Planning", "TestKit"]),
         tests("BenchTests", ["ClearingModel", "Workload", "Audit", "LocalCluster", "Bench", "TestKit"]),
         tests("ClusterTests", ["ClearingModel", "Wire", "TLS", "COpenSSL", "Text", nioCore, yams]),

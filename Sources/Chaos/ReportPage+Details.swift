@@ -101,8 +101,6 @@ extension ReportPage {
 
     /// The text of a line without the time of day. The time in the run stands before it already.
     private static func message(_ line: RunRecord.LogLine) -> String {
-        let stamp = line.text.prefix(24)
-        let hasStamp = stamp.first?.isNumber == true && stamp.last == "Z"
-        return Readable.short(String(hasStamp ? line.text.dropFirst(25) : line.text[...]), columns: 240)
+        Readable.short(LogFormat.split(line.text)?.rest ?? line.text, columns: 240)
     }
 }

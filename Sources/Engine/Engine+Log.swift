@@ -39,13 +39,13 @@ extension Engine {
         case .diskFull(let bytes):
             freeBytes = bytes
             isDiskFull = true
-            emit(.diskFull, ["freeBytes": "\(bytes)"])
+            emit(.diskFull, ["free_bytes": "\(bytes)"])
             sendNotices()
             housekeeping.transferAllLeaderships(in: self)
         case .diskRecovered(let bytes):
             freeBytes = bytes
             isDiskFull = false
-            emit(.diskHasRoom, ["freeBytes": "\(bytes)"])
+            emit(.diskRecovered, ["free_bytes": "\(bytes)"])
             sendNotices()
         case .failed(let error):
             fail(

@@ -216,12 +216,12 @@ public final class Engine {
         }
         wallReadAt = self.now
         guard leaptBefore != (clock.leapMicros != 0) else { return }
-        if leaptBefore { return emit(.clockBack) }
+        if leaptBefore { return emit(.clockRestored) }
         emit(
-            .clockLeapt,
+            .clockJump,
             [
                 "seconds": "\(clock.leapMicros / 1_000_000)",
-                "do": "set the clock right; if it is right now, restart the nodes one after the other",
+                "action": "set the clock right; if it is right now, restart the nodes one after the other",
             ])
     }
 

@@ -2,7 +2,7 @@ import ClearingModel
 
 /// Something that happened on a node and that its operator may want to know. `Engine.emit` reports events.
 public struct EngineEvent: Sendable {
-    public enum Severity: Sendable { case debug, info, notice, warning, error }
+    public enum Severity: String, Sendable { case debug, info, notice, warning, error }
 
     public let kind: Kind
     public let severity: Severity
@@ -16,96 +16,147 @@ public struct EngineEvent: Sendable {
         (shard.map { [("shard", "\($0)")] } ?? []) + details.map { ($0.key, $0.value) }
     }
 
-    /// All kinds of events. The raw value is the text in the node's log.
-    public enum Kind: String, Sendable {
+    /// All kinds of events. The raw value is the key in the node's log. Programs match on it, never on the message.
+    public enum Kind: String, CaseIterable, Sendable {
         // The node
-        case recovered
-        case clockLeapt = "the wall clock leapt; payments and business days go on by the time before"
-        case clockBack = "the wall clock is back"
-        case clockAheadOfLog = "the clock is days ahead of the log; payments wait"
-        case heldUp = "this node was held up, and sent nothing for a while"
-        case operation
+        case recovered = "recovery_complete"
+        case clockJump = "clock_jump"
+        case clockRestored = "clock_restored"
+        case clockAheadOfLog = "clock_ahead_of_log"
+        case nodeStalled = "node_stalled"
+        case operation = "operator_command"
         // Links
-        case peerConnected = "peer connected"
-        case peerLeft = "peer left"
-        case peerLost = "peer lost"
-        case peerSilent = "peer silent; the shards that it leads look for other leaders"
-        case linkSilent = "link silent; it is opened anew"
-        case refusedByPeer = "peer refuses this node"
-        case connectionRefused = "connection refused"
-        case unreachedByClients = "clients do not reach this node; it hands its shards over"
-        case leadsForClientsAgain = "this node may lead for clients again"
+        case peerConnected = "peer_connected"
+        case peerLeft = "peer_left"
+        case peerLost = "peer_lost"
+        case peerSilent = "peer_unresponsive"
+        case linkSilent = "link_timeout"
+        case refusedByPeer = "refused_by_peer"
+        case connectionRefused = "connection_refused"
+        case unreachedByClients = "clients_unreachable"
+        case leadsForClientsAgain = "leadership_allowed"
         // Groups and their replicas
-        case leader
-        case leadershipLost = "leadership lost"
-        case noLeader = "this node hears no leader of these shards"
-        case leadersAreBack = "this node hears a leader of every shard again"
-        case returnsToPreferredLeader = "shard returns to its preferred leader"
-        case shardReady = "shard ready"
-        case directoryChange = "directory change"
-        case secretRefused = "another secret of the cluster is refused; the first one counts"
-        case windowWaits = "a settlement window does not close, because credits of other shards are missing"
-        case settlementBacklog = "too many windows wait for their settlement, so there is no further cut-off"
-        case creditsHalted = "credits from one shard to another have stopped, and no settlement window closes any more"
-        case creditsCorrected = "credits from another shard were corrected by its totals"
-        case membership
-        case membershipChangeWaits = "membership change waits"
-        case membershipFromCheckpoint = "membership taken from the checkpoint"
-        case replicaReplaced = "replica replaced"
-        case replicaCameBackEmpty =
-            "replica came back with an empty disk; it counts again once a leader has brought it up to date"
-        case replicaQuarantined = "replica lost what it had acknowledged; it no longer counts"
-        case replicaHalted = "replica halted"
-        case replicaFenced = "replica fenced"
-        case fence
-        case newShardsWait = "shards on new disks wait for all their nodes"
-        case notTakenIn = "no leader has taken this replica in"
-        case goesOnAlone = "shard goes on with this replica alone, by an operator's order"
-        case statesDiffer = "two replicas hold different states"
-        case peerHoldsAnotherState = "a peer holds another state"
+        case leader = "leader_elected"
+        case leadershipLost = "leadership_lost"
+        case noLeader = "no_leader"
+        case leadersRestored = "leaders_restored"
+        case returnsToPreferredLeader = "leadership_transfer"
+        case shardReady = "shard_ready"
+        case directoryChange = "directory_change"
+        case secretRefused = "secret_refused"
+        case windowBlocked = "window_blocked"
+        case settlementBacklog = "settlement_backlog"
+        case creditsHalted = "credits_halted"
+        case creditsCorrected = "credits_corrected"
+        case membership = "membership_committed"
+        case membershipChangeDeferred = "membership_deferred"
+        case membershipFromCheckpoint = "membership_restored"
+        case replicaReplaced = "replica_replaced"
+        case replicaCameBackEmpty = "replica_empty"
+        case replicaQuarantined = "replica_quarantined"
+        case replicaHalted = "replica_halted"
+        case replicaFenced = "replica_fenced"
+        case fence = "fence_changed"
+        case bootstrapWaiting = "bootstrap_waiting"
+        case notMember = "replica_not_member"
+        case unsafeRecovery = "unsafe_recovery"
+        case stateMismatch = "state_mismatch"
+        case peerStateMismatch = "peer_state_mismatch"
         // The disk
-        case diskFull = "disk full: no new work is taken; free space or move the node"
-        case diskHasRoom = "disk has room again"
-        case segmentExpired = "segment expired"
-        case checkpoint
-        case checkpointNotWritten = "checkpoint not written"
-        case checkpointDamaged = "checkpoint damaged; an earlier one is used"
+        case diskFull = "disk_full"
+        case diskRecovered = "disk_recovered"
+        case segmentExpired = "segment_expired"
+        case checkpoint = "checkpoint_started"
+        case checkpointNotWritten = "checkpoint_failed"
+        case checkpointDamaged = "checkpoint_damaged"
         // Damage and its repair
-        case damagedRecords = "damaged records"
-        case damageRepaired = "damage repaired"
-        case damagePassed = "damage passed: the log goes on behind a checkpoint"
-        case entriesRepaired = "entries repaired"
-        case committedEntryUnreadable = "committed entry unreadable"
-        case originalUnreadable = "original unreadable"
-        case backfillBegins = "backfill begins"
-        case backfillEnds = "backfill ends"
-        case backfillRefused = "backfill refused"
+        case damagedRecords = "records_damaged"
+        case damageRepaired = "damage_repaired"
+        case damageSkipped = "damage_skipped"
+        case entriesRepaired = "entries_repaired"
+        case committedEntryUnreadable = "entry_unreadable"
+        case originalUnreadable = "original_unreadable"
+        case backfillBegins = "backfill_started"
+        case backfillEnds = "backfill_complete"
+        case backfillRefused = "backfill_refused"
         // Snapshots
-        case stateLost = "state lost; a snapshot is fetched"
-        case stateRestored = "state restored"
-        /// Reported by the sender of a snapshot. After the start, either the receiver has installed the snapshot, or
-        /// the transfer has ended early.
-        case snapshotBegins = "snapshot begins"
-        case snapshotInstalled = "snapshot installed"
-        case snapshotEnded = "snapshot ended"
-        /// Reported by the receiver of a snapshot.
-        case snapshotInForce = "snapshot in force"
-        case snapshotDropped = "snapshot dropped"
+        case stateLost = "state_lost"
+        case stateRestored = "state_restored"
+        /// Emitted by the sender of a snapshot. After the start, either the receiver has installed the snapshot, or
+        /// the transfer was aborted.
+        case snapshotBegins = "snapshot_started"
+        case snapshotInstalled = "snapshot_sent"
+        case snapshotEnded = "snapshot_aborted"
+        /// Emitted by the receiver of a snapshot.
+        case snapshotApplied = "snapshot_installed"
+        case snapshotDropped = "snapshot_dropped"
 
-        var severity: Severity {
+        /// The usual severity, and the message for people.
+        public var definition: (severity: Severity, message: String) {
             switch self {
-            case .membershipChangeWaits: .debug
-            case .peerConnected, .peerLeft, .returnsToPreferredLeader, .segmentExpired, .checkpoint: .info
-            case .peerLost, .linkSilent, .connectionRefused, .membershipFromCheckpoint, .replicaCameBackEmpty,
-                .newShardsWait, .notTakenIn, .damagePassed, .snapshotEnded, .snapshotDropped, .windowWaits,
-                .settlementBacklog, .creditsCorrected, .unreachedByClients:
-                .warning
-            case .clockLeapt, .refusedByPeer, .noLeader, .replicaQuarantined, .replicaHalted, .replicaFenced,
-                .goesOnAlone, .statesDiffer, .peerHoldsAnotherState, .secretRefused, .creditsHalted, .diskFull,
-                .checkpointNotWritten, .checkpointDamaged, .damagedRecords, .committedEntryUnreadable,
-                .originalUnreadable, .backfillRefused, .stateLost, .clockAheadOfLog:
-                .error
-            default: .notice
+            case .recovered: (.notice, "the node has recovered its state from disk")
+            case .clockJump: (.error, "the wall clock jumped; payments and business days ignore the jump")
+            case .clockRestored: (.notice, "the wall clock is correct again")
+            case .clockAheadOfLog: (.error, "the clock is days ahead of the log; payments wait")
+            case .nodeStalled: (.notice, "this node stalled, and sent nothing for a while")
+            case .operation: (.notice, "an operator sent a command")
+            case .peerConnected: (.info, "peer connected")
+            case .peerLeft: (.info, "peer shut down")
+            case .peerLost: (.warning, "connection to peer lost")
+            case .peerSilent: (.notice, "peer unresponsive; its shards elect other leaders")
+            case .linkSilent: (.warning, "link timed out; reconnecting")
+            case .refusedByPeer: (.error, "peer refuses this node")
+            case .connectionRefused: (.warning, "connection refused")
+            case .unreachedByClients: (.warning, "clients cannot reach this node; it transfers leadership")
+            case .leadsForClientsAgain: (.notice, "this node may lead for clients again")
+            case .leader: (.notice, "this node is now the leader")
+            case .leadershipLost: (.notice, "leadership lost")
+            case .noLeader: (.error, "this node knows no leader of these shards")
+            case .leadersRestored: (.notice, "this node knows a leader of every shard again")
+            case .returnsToPreferredLeader: (.info, "shard returns to its preferred leader")
+            case .shardReady: (.notice, "shard ready")
+            case .directoryChange: (.notice, "directory change submitted")
+            case .secretRefused: (.error, "a second cluster secret was refused; the first one stays")
+            case .windowBlocked: (.warning, "a settlement window cannot close: credits are missing")
+            case .settlementBacklog: (.warning, "too many unsettled windows; no further cut-off")
+            case .creditsHalted: (.error, "a credit stream has halted; no settlement window can close")
+            case .creditsCorrected: (.warning, "credits from another shard were corrected by its totals")
+            case .membership: (.notice, "membership committed")
+            case .membershipChangeDeferred: (.debug, "membership change deferred")
+            case .membershipFromCheckpoint: (.warning, "membership taken from the checkpoint")
+            case .replicaReplaced: (.notice, "replica replaced")
+            case .replicaCameBackEmpty: (.warning, "replica came back empty; not voting until it has caught up")
+            case .replicaQuarantined: (.error, "replica lost acknowledged entries; not voting")
+            case .replicaHalted: (.error, "replica halted")
+            case .replicaFenced: (.error, "replica fenced")
+            case .fence: (.notice, "the replica's fence has changed")
+            case .bootstrapWaiting: (.warning, "shards on new disks wait for all their nodes")
+            case .notMember: (.warning, "no leader has added this replica")
+            case .unsafeRecovery: (.error, "unsafe recovery: this replica is now the only member")
+            case .stateMismatch: (.error, "two replicas hold different states")
+            case .peerStateMismatch: (.error, "a peer holds a different state")
+            case .diskFull: (.error, "disk full, no new work is accepted; free space or move the node")
+            case .diskRecovered: (.notice, "disk has free space again")
+            case .segmentExpired: (.info, "segment expired")
+            case .checkpoint: (.info, "checkpoint started")
+            case .checkpointNotWritten: (.error, "checkpoint not written")
+            case .checkpointDamaged: (.error, "checkpoint damaged; an earlier one is used")
+            case .damagedRecords: (.error, "log records damaged")
+            case .damageRepaired: (.notice, "damage repaired")
+            case .damageSkipped: (.warning, "damage skipped; the log continues after a checkpoint")
+            case .entriesRepaired: (.notice, "entries repaired")
+            case .committedEntryUnreadable: (.error, "committed entry unreadable")
+            case .originalUnreadable: (.error, "a duplicate check cannot read the original")
+            case .backfillBegins: (.notice, "backfill started")
+            case .backfillEnds: (.notice, "backfill complete")
+            case .backfillRefused: (.error, "backfill refused")
+            case .stateLost: (.error, "state lost; fetching a snapshot")
+            case .stateRestored: (.notice, "state restored")
+            case .snapshotBegins: (.notice, "sending a snapshot")
+            case .snapshotInstalled: (.notice, "the follower has installed the snapshot")
+            case .snapshotEnded: (.warning, "snapshot transfer aborted")
+            case .snapshotApplied: (.notice, "snapshot installed")
+            case .snapshotDropped: (.warning, "incoming snapshot dropped")
             }
         }
 
@@ -117,7 +168,7 @@ public struct EngineEvent: Sendable {
             case .damagedRecords, .checkpointDamaged: \.damagedRecords
             case .stateLost: \.statesLost
             case .snapshotInstalled: \.snapshotsSent
-            case .snapshotInForce: \.snapshotsInstalled
+            case .snapshotApplied: \.snapshotsInstalled
             default: nil
             }
         }
@@ -125,14 +176,14 @@ public struct EngineEvent: Sendable {
         /// The simulator's counter for these events.
         var rareEvent: RareEvent? {
             switch self {
-            case .clockLeapt: .clockLeapt
+            case .clockJump: .clockLeapt
             case .linkSilent: .silentLinkEnded
             case .replicaReplaced: .replicaReplaced
             case .replicaCameBackEmpty: .cameBackEmpty
             case .damagedRecords: .damageFound
             case .damageRepaired: .entriesRepaired
             case .stateRestored: .stateRestored
-            case .snapshotInForce: .snapshotInstalled
+            case .snapshotApplied: .snapshotInstalled
             default: nil
             }
         }
@@ -150,6 +201,6 @@ extension Engine {
         if let counter = kind.counter { metrics[keyPath: counter] += 1 }
         kind.rareEvent?.happened()
         effects.events.append(
-            EngineEvent(kind: kind, severity: severity ?? kind.severity, shard: shard, details: details))
+            EngineEvent(kind: kind, severity: severity ?? kind.definition.severity, shard: shard, details: details))
     }
 }

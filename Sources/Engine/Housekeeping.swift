@@ -74,10 +74,10 @@ final class Housekeeping {
         if !strange.isEmpty {
             hasReportedBootstrapWait = true
             engine.emit(
-                .notTakenIn,
+                .notMember,
                 [
                     "shards": strange.map(\.shard.description).joined(separator: " "),
-                    "do": "suanpan cluster rejoin \(engine.me.node) --incarnation \(engine.me.incarnation)",
+                    "action": "suanpan cluster rejoin \(engine.me.node) --incarnation \(engine.me.incarnation)",
                 ])
         }
         let waiting = engine.groups.all.filter { !$0.raft.awaitedForBootstrap.isEmpty }
@@ -85,11 +85,11 @@ final class Housekeeping {
         hasReportedBootstrapWait = true
         let awaited = waiting.flatMap { $0.raft.awaitedForBootstrap.map(\.node) }
         engine.emit(
-            .newShardsWait,
+            .bootstrapWaiting,
             [
                 "shards": waiting.map(\.shard.description).joined(separator: " "),
                 "nodes": Set(awaited).sorted().map(\.description).joined(separator: " "),
-                "do": "start these nodes; if there was data, and its disks are lost: suanpan cluster recover",
+                "action": "start these nodes; if there was data, and its disks are lost: suanpan cluster recover",
             ])
     }
 
@@ -110,7 +110,7 @@ final class Housekeeping {
             return group.raft.halted == nil && group.raft.membership.contains(engine.me)
         }
         guard let first = groups.compactMap(\.leaderlessSince).min() else {
-            if reportedLeaderless != nil { engine.emit(.leadersAreBack) }
+            if reportedLeaderless != nil { engine.emit(.leadersRestored) }
             reportedLeaderless = nil
             return
         }
@@ -127,7 +127,7 @@ final class Housekeeping {
             .noLeader,
             [
                 "shards": shards.map(\.description).joined(separator: " "),
-                "unreached": reasons.isEmpty ? "none" : reasons.joined(separator: "; "),
+                "unreachable": reasons.isEmpty ? "none" : reasons.joined(separator: "; "),
             ])
     }
 
@@ -143,7 +143,7 @@ final class Housekeeping {
             if peer.notice?.isUntried == true, engine.clientReach.isInUse { continue }
             group.lastPreferredTry = engine.now
             group.preferredBackOff = min(group.preferredBackOff * 2, .seconds(60))
-            engine.emit(.returnsToPreferredLeader, of: group.shard, ["node": "\(target.node)"])
+            engine.emit(.returnsToPreferredLeader, of: group.shard, ["to": "\(target.node)"])
             engine.raft(of: group) { $0.transferLeadership(to: target, now: engine.now, &$1) }
             return
         }

@@ -64,7 +64,7 @@ final class WindowWatch {
         defer { hasReportedDate = group != nil }
         guard let group, !hasReportedDate else { return }
         let blocker = engine.clockAheadOfLog(of: group)
-        engine.emit(.clockAheadOfLog, ["why": blocker.why, "do": blocker.advice])
+        engine.emit(.clockAheadOfLog, ["reason": blocker.why, "action": blocker.advice])
     }
 
     /// The leader of the directory reports a backlog once. It does so again only after half of it was settled.
@@ -77,7 +77,7 @@ final class WindowWatch {
         hasReportedBacklog = true
         engine.emit(
             .settlementBacklog,
-            ["open": "\(windows.open)", "settled": "\(windows.settled)", "do": "suanpan settle"])
+            ["open": "\(windows.open)", "settled": "\(windows.settled)", "action": "suanpan settle"])
     }
 
     private func reportStopped(_ led: [ClearingShard], in engine: Engine) {
@@ -89,7 +89,7 @@ final class WindowWatch {
                 guard !before.contains(credits) else { continue }
                 engine.emit(
                     .creditsHalted, of: shard.shard,
-                    ["missing": credits.text, "do": "suanpan cluster recover --credits"])
+                    ["missing": credits.text, "action": "suanpan cluster recover --credits"])
             }
         }
     }
@@ -112,7 +112,7 @@ final class WindowWatch {
         if let reportedMissing, reportedMissing.missing == missing, engine.now - reportedMissing.at < .seconds(60) { return }
         reportedMissing = (missing, engine.now)
         engine.emit(
-            .windowWaits,
+            .windowBlocked,
             [
                 "window": "\(window)", "shards": late.map(\.shard.description).joined(separator: " "),
                 "missing": "credits of shards " + missing.map(\.description).joined(separator: " "),

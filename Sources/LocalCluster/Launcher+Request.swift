@@ -1,4 +1,5 @@
 import ClearingModel
+import Text
 
 extension Launcher {
     /// The settings for a new cluster.
@@ -6,6 +7,7 @@ extension Launcher {
         let plan: TopologyPlan
         let allowFaults: Bool
         let logLevel: String
+        let logFormat: LogFormat
         /// The participants that will be generated; `nil` for an empty directory. The same number always gives the same
         /// participants. So the launcher, the import and the load agree without a file.
         let population: Population?
@@ -13,7 +15,7 @@ extension Launcher {
         let banksAuthorise: Bool
 
         public init(
-            plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", participants: Int,
+            plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text, participants: Int,
             banksAuthorise: Bool = false
         ) throws(FlagError) {
             let possible = Population.minimumCount...Limits.maximumParticipants
@@ -24,6 +26,7 @@ extension Launcher {
             self.plan = plan
             self.allowFaults = allowFaults
             self.logLevel = logLevel
+            self.logFormat = logFormat
             self.banksAuthorise = banksAuthorise
             population = participants == 0 ? nil : Population.generate(count: participants)
         }

@@ -93,7 +93,7 @@ public struct Launcher {
             try FileStore.replace(
                 directory.nodeFile(node.id),
                 with: NodeFile.text(
-                    node.id, allowFaults: request.allowFaults, logLevel: request.logLevel,
+                    node.id, allowFaults: request.allowFaults, logLevel: request.logLevel, logFormat: request.logFormat,
                     metrics: isForHere ? nil : topology.metricsAddress(of: node)))
             try formatData(node.id, topology: topology, incarnation: Incarnation(1))
         }
@@ -242,7 +242,7 @@ public struct Launcher {
             let dead = state.nodes.filter { $0.process != nil && !$0.isRunning }
             if dead.isEmpty {
                 if condition(status) { return }
-            } else if !status.nodes.contains(where: { $0.state == .silent || $0.state == .starting }) {
+            } else if !status.nodes.contains(where: { $0.state == .unresponsive || $0.state == .starting }) {
                 throw death(of: dead)
             } else if !hasDeaths {
                 // A node that does not answer yet may end too. Wait a moment for it, to name all of them at once.

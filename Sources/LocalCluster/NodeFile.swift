@@ -17,7 +17,8 @@ public struct NodeFile: Hashable, Sendable {
     public var revoked: String?
     public var allowFaults: Bool
     public var logLevel: String
-    /// Where everybody may read the node's metrics; `nil` = nowhere.
+    public var logFormat = LogFormat.text
+    /// The address that serves the node's metrics without authentication; `nil` = none.
     public var metrics: ClusterState.Listener?
 
     public init(path: String) throws(ConfigurationError) {
@@ -26,7 +27,7 @@ public struct NodeFile: Hashable, Sendable {
         let block = try YAMLValue.top(
             text, file: path, "the node file",
             required: ["node", "topology", "data", "certificate", "key", "authority"],
-            optional: ["revoked", "allowFaults", "logLevel", "metrics"], example: Self.text(NodeID(1)))
+            optional: ["revoked", "allowFaults", "logLevel", "logFormat", "metrics"], example: Self.text(NodeID(1)))
         let directory = path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
         func resolved(_ key: String) throws(ConfigurationError) -> String {
             let text = try block.required(key).text(key)
@@ -45,12 +46,19 @@ public struct NodeFile: Hashable, Sendable {
             throw block["logLevel"]!.error(
                 "there is no log level '\(logLevel)'", "choose one of \(Self.logLevels.joined(separator: ", "))")
         }
+        if let value = block["logFormat"] {
+            let name = try value.text("logFormat")
+            guard let format = LogFormat(rawValue: name) else {
+                throw value.error("there is no log format '\(name)'", "choose text or json")
+            }
+            logFormat = format
+        }
         if let value = block["metrics"] { metrics = try Self.listener(value) }
     }
 
     private static func listener(_ value: YAMLValue) throws(ConfigurationError) -> ClusterState.Listener {
         let text = try value.text("metrics")
-        // An IPv6 address usually stands in brackets.
+        // An IPv6 address is usually written in brackets.
         guard let parts = text.wholeMatch(of: #/\[?([0-9A-Fa-f.:]+)\]?:([0-9]+)/#),
             TopologyFile.isNumericAddress(String(parts.1)), let port = UInt16(parts.2), port > 0
         else {
@@ -65,7 +73,7 @@ public struct NodeFile: Hashable, Sendable {
     /// - Parameter metrics: see `ClusterTopology.metricsAddress`.
     public static func text(
         _ node: NodeID, data: String = "data", allowFaults: Bool = false, logLevel: String = "info",
-        metrics: String? = nil
+        logFormat: LogFormat = .text, metrics: String? = nil
     ) -> String {
         let line = metrics.map { "metrics: \($0.json)\n" } ?? ""
         return """
@@ -80,6 +88,7 @@ public struct NodeFile: Hashable, Sendable {
             revoked: ../certificates/revoked.pem
             allowFaults: \(allowFaults)
             logLevel: \(logLevel)
+            logFormat: \(logFormat.rawValue)
             \(line)
             """
     }

@@ -1,5 +1,6 @@
 import ClearingModel
 import Glibc
+import Text
 
 /// The logs of several nodes as one text, in the order of time.
 public struct NodeLogs {
@@ -21,7 +22,8 @@ public struct NodeLogs {
         return lines.sorted { $0.time < $1.time }.map { line in
             let number = "\(line.node)"
             let pad = String(repeating: " ", count: max(0, width - number.count))
-            return width == 0 ? "\(line.text)\n" : "\(pad)\(number) \(line.text)\n"
+            // A JSON line names its node itself, and must stay valid JSON.
+            return width == 0 || line.format == .json ? "\(line.text)\n" : "\(pad)\(number) \(line.text)\n"
         }.joined()
     }
 }
@@ -33,6 +35,8 @@ private struct LogFile {
         /// As it stands in the log, for example `2026-11-23T12:00:00.123Z`.
         var time: String
         var text: String
+        /// `nil` for a line that is no log event.
+        var format: LogFormat?
     }
 
     private static let newline = UInt8(ascii: "\n")
@@ -67,9 +71,9 @@ private struct LogFile {
         return bytes[..<end].split(separator: Self.newline, omittingEmptySubsequences: false).map { line in
             let text = String(decoding: line, as: UTF8.self)
             // The lines of a crash have no time. They stay behind the line before them.
-            let stamp = text.prefix(24)
-            if stamp.first?.isNumber == true, stamp.last == "Z" { time = max(time, String(stamp)) }
-            return Line(node: node, time: time, text: text)
+            let parts = LogFormat.split(text)
+            if let parts { time = max(time, String(parts.time)) }
+            return Line(node: node, time: time, text: text, format: parts?.format)
         }
     }
 

@@ -30,14 +30,14 @@ extension ClearingNode {
             certificateReloads.error = nil
             // The event loop must not wait for the disk.
             Self.keeper.async { [configuration, log] in configuration.keepRevocations(of: credentials, log) }
-            log.write(.notice, "certificates reloaded")
+            log.write(.certificatesReloaded)
             renewLinks(all: isRenewed)
             endDistrusted(links: false)
             let node = NIOLoopBound(self, eventLoop: loop)
             loop.scheduleTask(in: Self.timeout) { node.value.endDistrusted(links: true) }
         } catch {
             certificateReloads.error = "\(error)"
-            log.write(.error, "certificates not reloaded; the old ones stay", ["error": "\(error)"])
+            log.write(.certificateReloadFailed, ["error": "\(error)"])
         }
     }
 
@@ -130,8 +130,7 @@ extension NodeConfiguration {
         guard file >= 0, Glibc.write(file, lists, lists.count) == lists.count, fsync(file) == 0,
             rename(temporary, keptRevocations) == 0, fsync(folder) == 0
         else {
-            return log.write(
-                .error, "revocation list not saved", ["file": "\(keptRevocations)", "error": "\(errorText(errno))"])
+            return log.write(.revocationsNotSaved, ["file": "\(keptRevocations)", "error": "\(errorText(errno))"])
         }
     }
 

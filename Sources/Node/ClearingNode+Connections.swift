@@ -18,16 +18,14 @@ extension ClearingNode: SecureConnectionDelegate {
         let authority = peer.authority(in: cluster)
         guard !authority.isEmpty else {
             refusedHandshakes += 1
-            log.write(
-                .warning, "connection refused: the certificate names nobody of this cluster",
+            log.write(.unknownCertificate,
                 ["from": "\(connection.remoteAddress)", "uris": "\(peer)"])
             return connection.abort()
         }
         let dial = dials.first { $0.connection === connection }
         if let dialled = dial?.peer, authority.node != dialled {
-            log.write(
-                .error, "the node that answered is another one than was called; check the addresses in the topology",
-                ["called": "\(dialled)", "uris": "\(peer)"])
+            log.write(.wrongPeer,
+                ["peer": "\(dialled)", "uris": "\(peer)"])
             engine.notReached(dialled, why: "another node answers at its address")
             return connection.abort()
         }
@@ -41,7 +39,7 @@ extension ClearingNode: SecureConnectionDelegate {
         if authority.node == nil {
             // Raft limits how much is sent to another node. For a client that never reads, only this limits the queue.
             connection.queueLimit = Limits.connectionWindowBytes * 2
-            if let refused = engine.admit(id, places: places.clients).flatMap({ connections[$0] }) {
+            if let refused = engine.admit(id, limit: places.clients).flatMap({ connections[$0] }) {
                 places.turnAway(refused)?.abort()
             }
         }
@@ -66,15 +64,13 @@ extension ClearingNode: SecureConnectionDelegate {
         let dial = dials.first { $0.connection === connection }
         if places.end(connection) {
             refusedHandshakes += 1
-            log.write(
-                .warning, "connection refused in its handshake",
-                ["from": "\(caller(connection))", "why": "\(reason)"])
+            log.write(.handshakeFailed,
+                ["from": "\(caller(connection))", "reason": "\(reason)"])
         } else if reason == .silence || reason == .tls(.tooManyKeyUpdates) {
-            log.write(
-                .warning, "connection lost",
+            log.write(.connectionLost,
                 [
                     "from": "\(connection.remoteAddress)", "uris": "\(connection.peer?.description ?? "?")",
-                    "why": "\(reason)",
+                    "reason": "\(reason)",
                 ])
         }
         let id = ConnectionID(connection.token)

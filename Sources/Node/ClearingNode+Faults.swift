@@ -18,10 +18,9 @@ extension ClearingNode {
             guard before != after else { return }
             let begun = after.filter { !before.contains($0) }.joined(separator: "; ")
             let ended = before.filter { !after.contains($0) }.joined(separator: "; ")
-            log.write(.warning, "faults on purpose changed", ["begun": "\(begun)", "ended": "\(ended)"])
+            log.write(.faultsChanged, ["injected": "\(begun)", "healed": "\(ended)"])
         } catch {
-            log.write(
-                .error, "faults.json cannot be read; the node keeps the faults that it has", ["error": "\(error)"])
+            log.write(.faultsUnreadable, ["error": "\(error)"])
         }
     }
 

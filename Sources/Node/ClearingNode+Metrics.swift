@@ -53,10 +53,10 @@ extension ClearingNode {
             for outcome in Outcome.allCases { text.add(counts.outcomes[Int(outcome.rawValue)], outcome.name) }
         case .answers:
             for answer in SubmitStatus.allCases where answer != .needsDuplicateCheck {
-                text.add(counts.answers[Int(answer.rawValue)], "\(answer)")
+                text.add(counts.statuses[Int(answer.rawValue)], "\(answer)")
             }
         case .refusals: for code in RefusalCode.allCases { text.add(counts.refused[Int(code.rawValue)], code.name) }
-        case .comparisons: text.add(counts.comparisons)
+        case .comparisons: text.add(counts.duplicateChecks)
         case .recordsFetched: text.add(counts.recordsFetched)
         case .commitTime: text.add(commitTime)
         case .creditBatchesSent: text.add(counts.creditBatchesSent)
@@ -83,9 +83,9 @@ extension ClearingNode {
         case .snapshotsInstalled: text.add(counts.snapshotsInstalled)
         case .damagedRecords: text.add(counts.damagedRecords)
         case .statesLost: text.add(counts.statesLost)
-        case .repairsAsked: text.add(counts.repairsAsked)
+        case .repairsAsked: text.add(counts.repairRequests)
         case .repairedEntries: text.add(counts.repairedEntries)
-        case .backfillsAsked: text.add(counts.backfillsAsked)
+        case .backfillsAsked: text.add(counts.backfillRequests)
         case .backfilledEntries: text.add(counts.backfilledEntries)
         case .stateHashMismatches: text.add(counts.stateHashMismatches)
 

@@ -6,6 +6,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import TLS
+import Text
 
 /// Why a node cannot start, or why it stopped without being told to.
 public struct NodeFailure: Error, Sendable, CustomStringConvertible {
@@ -35,7 +36,7 @@ extension ClearingNode {
     /// - Parameter configure: reads the configuration. If it cannot be read, the node's log says why, as it does for
     ///   every `NodeFailure`.
     public static func run(
-        _ node: NodeID, logLevel: Logger.Level, _ configure: () throws -> NodeConfiguration
+        _ node: NodeID, logLevel: Logger.Level, logFormat: LogFormat, _ configure: () throws -> NodeConfiguration
     ) throws {
         signal(SIGPIPE, SIG_IGN)
         // A node that is still starting reads its faults anyway.
@@ -47,12 +48,14 @@ extension ClearingNode {
         pthread_sigmask(SIG_BLOCK, &reload, nil)
         suanpan_keep_large_allocations()
         let descriptors = Int(clamping: suanpan_raise_descriptor_limit())
-        let sink = LogSink(descriptor: STDERR_FILENO)
+        var options = LogSink.Options()
+        options.format = logFormat
+        let sink = LogSink(descriptor: STDERR_FILENO, options: options)
         let log = Self.log(of: node, logLevel, sink)
         defer { sink.stop() }
         func logged(_ failure: NodeFailure) -> NodeFailure {
             sink.flush()
-            log.write(.critical, "the node cannot continue", ["why": "\(failure)"])
+            log.write(.fatal, ["reason": "\(failure)"])
             sink.flush()
             return failure
         }
@@ -110,7 +113,7 @@ extension ClearingNode {
             throw logged(NodeFailure(isConfiguration: failure.isConfiguration, description: failure.text))
         }
         sink.flush()
-        log.write(.notice, "stopped")
+        log.write(.stopped)
         sink.flush()
     }
 
@@ -143,8 +146,7 @@ extension ClearingNode {
                 let node = addresses.node(at: address?.plainIPAddress)
                 connection.account = FairScheduler.Account.greeting(from: address, node: node).rawValue
                 if let oldest = places.begin(connection, isFromNode: node != nil) {
-                    log.write(
-                        .warning, "connection ended in its handshake: too many others are in theirs",
+                    log.write(.handshakeEvicted,
                         ["others": "\(places.greetings)"])
                     oldest.abort()
                 }
@@ -174,7 +176,7 @@ extension ClearingNode {
                 failed: { [unowned self] reason, isNew in
                     engine.notReached(peer.id, why: reason)
                     guard isNew else { return }
-                    log.write(.warning, "peer not reached", ["peer": "\(peer.id)", "error": "\(reason)"])
+                    log.write(.peerUnreachable, ["peer": "\(peer.id)", "error": "\(reason)"])
                 })
             dials.append(dial)
             dial.connector.want()
@@ -186,8 +188,7 @@ extension ClearingNode {
             },
             loop.scheduleRepeatedTask(initialDelay: .seconds(0), delay: .seconds(1)) { _ in node.value.findCallers() },
         ]
-        log.write(
-            .notice, "started",
+        log.write(.started,
             [
                 "address": "\(own.address):\(own.port)", "admin": "127.0.0.1:\(own.adminPort)",
                 "replica": "\(configuration.replica)", "data": "\(configuration.dataDirectory)",

@@ -187,7 +187,7 @@ public final class ClearingNode {
     /// call.
     func drain() {
         guard !isEnding, engine.isRunning else { return end(.stopped) }
-        log.write(.notice, "stopping")
+        log.write(.stopping)
         engine.stop()
         scheduleTurn()
         // If all nodes stop at the same time, no other node can take over the leadership. So the wait is short.

@@ -65,11 +65,10 @@ extension ClearingNode {
             if bytes > 0 { taken.append((connection, bytes)) }
         }
         for (connection, bytes) in memory.excess(taken) {
-            log.write(
-                .warning, "connection ended: clients take too much memory, and this one most",
+            log.write(.clientEvicted,
                 [
-                    "who": "\(connection.peer?.description ?? "?")", "from": "\(connection.remoteAddress)",
-                    "bytes": "\(bytes)", "do": "read the answers, and send whole requests",
+                    "client": "\(connection.peer?.description ?? "?")", "from": "\(connection.remoteAddress)",
+                    "bytes": "\(bytes)", "action": "read the answers, and send whole requests",
                 ])
             connection.abort()
         }

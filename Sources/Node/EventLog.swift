@@ -1,13 +1,15 @@
 import Engine
 import Logging
 
-/// The node's log. The text of an event is always the same, because the log counts repeated events by their texts.
+/// The node's log. Each event has a key and a fixed message, because the sink counts repeated events by their messages.
 /// Everything that varies is a field.
 struct EventLog {
     let logger: Logger
 
-    func write(_ level: Logger.Level, _ event: StaticString, _ fields: Logger.Metadata = [:]) {
-        logger.log(level: level, "\(event)", metadata: fields)
+    func write(_ event: NodeEvent, _ fields: Logger.Metadata = [:]) {
+        var fields = fields
+        fields["event"] = .string(event.rawValue)
+        logger.log(level: event.definition.level, "\(event.definition.message)", metadata: fields)
     }
 
     func write(_ event: EngineEvent) {
@@ -19,8 +21,8 @@ struct EventLog {
             case .warning: .warning
             case .error: .error
             }
-        var fields: Logger.Metadata = [:]
+        var fields: Logger.Metadata = ["event": .string(event.kind.rawValue)]
         for (name, value) in event.fields { fields[name] = .string(value) }
-        logger.log(level: level, "\(event.kind.rawValue)", metadata: fields)
+        logger.log(level: level, "\(event.kind.definition.message)", metadata: fields)
     }
 }

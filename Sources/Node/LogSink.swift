@@ -1,6 +1,7 @@
 import ClearingModel
 import Logging
 import Synchronization
+import Text
 
 /// Writes log lines on its own thread, so that a slow terminal or a full pipe never delays the caller.
 ///
@@ -9,6 +10,7 @@ import Synchronization
 /// and later logs how many it has dropped.
 public final class LogSink: Sendable {
     public struct Options: Sendable {
+        public var format = LogFormat.text
         /// The most lines that may wait. A line has about 300 bytes.
         public var capacity = 8_192
         public var burst = 10

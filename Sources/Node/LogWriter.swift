@@ -3,9 +3,7 @@ import Glibc
 import Logging
 import Text
 
-/// Formats lines and writes them. Runs on the sink's thread. A line looks like this:
-///
-///     2026-11-23T12:00:00.123Z INFO node=3 event="leader elected" shard=2 term=7
+/// Writes lines in a `LogFormat`. Runs on the sink's thread.
 struct LogWriter {
     /// Counts lines over some time.
     private struct Window {
@@ -34,6 +32,7 @@ struct LogWriter {
         var shards: Set<String> = []
     }
 
+    /// Values are truncated from here on. The line still gets its remaining keys and its end, so it can be parsed.
     static let maximumLineBytes = 8_192
     /// The number of different messages whose repetitions are counted at the same time.
     static let maximumWatched = 512
@@ -100,10 +99,11 @@ struct LogWriter {
         let dropped = total.leftOut
         total = Window(start: now)
         guard dropped > 0 else { return }
+        let event = NodeEvent.logLinesDropped
         format(
             LogSink.Line(
-                time: clock.wall, level: .warning, message: "log lines dropped", metadata: ["count": "\(dropped)"],
-                error: nil))
+                time: clock.wall, level: event.definition.level, message: event.definition.message,
+                metadata: ["event": .string(event.rawValue), "count": "\(dropped)"], error: nil))
     }
 
     private mutating func write(_ line: LogSink.Line) {
@@ -113,16 +113,32 @@ struct LogWriter {
     }
 
     private mutating func format(_ line: LogSink.Line) {
-        let start = buffer.count
-        append("\(line.time.date)T\(line.time.timeOfDay)Z \(line.level.rawValue.uppercased())")
-        if let node = line.metadata["node"] { appendField("node", "\(node)") }
-        append(" event=")
-        appendQuoted(line.message)
-        for key in line.metadata.keys.sorted() where key != "node" { appendField(key, "\(line.metadata[key]!)") }
-        if let error = line.error { appendField("error", error) }
-        if buffer.count - start > Self.maximumLineBytes {
-            buffer.removeLast(buffer.count - start - Self.maximumLineBytes)
-            append("…")
+        let limit = buffer.count + Self.maximumLineBytes
+        let time = "\(line.time.date)T\(line.time.timeOfDay)Z"
+        var metadata = line.metadata
+        var fields = ["node", "event"].compactMap { key in metadata.removeValue(forKey: key).map { (key, "\($0)") } }
+        fields.append(("msg", line.message))
+        if let error = line.error { metadata["error"] = .string(error) }
+        fields += metadata.map { ($0.key, "\($0.value)") }.sorted { $0.0 < $1.0 }
+        switch options.format {
+        case .text:
+            append("\(time) \(line.level.rawValue.uppercased())")
+            for (key, value) in fields {
+                append(" \(key)=")
+                let isPlain = value.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && $0 != 0x22 && $0 != 0x3D }
+                if isPlain, !value.isEmpty, buffer.count + value.utf8.count <= limit {
+                    append(value)
+                } else {
+                    appendQuoted(value, limit: limit)
+                }
+            }
+        case .json:
+            append(#"{"time":"\#(time)","level":"\#(line.level.rawValue)""#)
+            for (key, value) in fields {
+                append(",\(key.json):")
+                appendQuoted(value, limit: limit)
+            }
+            append("}")
         }
         buffer.append(10)
         if buffer.count >= 64 << 10 { flush() }
@@ -149,21 +165,22 @@ struct LogWriter {
 
     private mutating func append(_ text: String) { buffer.append(contentsOf: text.utf8) }
 
-    private mutating func appendField(_ key: String, _ value: String) {
-        append(" \(key)=")
-        let plain = !value.isEmpty && value.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F && $0 != 0x22 && $0 != 0x3D }
-        if plain { append(value) } else { appendQuoted(value) }
-    }
-
-    /// Writes the value in double quotes. Escapes every character that could end the line or look like another field.
-    private mutating func appendQuoted(_ value: String) {
+    /// Writes the value as a JSON string. Escapes every character that could end the line, look like another field, or
+    /// control a terminal.
+    ///
+    /// - Parameter limit: the size of the buffer at which the value is truncated.
+    private mutating func appendQuoted(_ value: String, limit: Int) {
         buffer.append(0x22)
-        for byte in value.utf8 {
-            switch byte {
-            case 0x22, 0x5C: buffer.append(contentsOf: [0x5C, byte])
+        for scalar in value.unicodeScalars {
+            guard buffer.count < limit else {
+                append("…")
+                break
+            }
+            switch scalar.value {
+            case 0x22, 0x5C: buffer.append(contentsOf: [0x5C, UInt8(scalar.value)])
             case 0x0A: append("\\n")
-            case 0..<0x20, 0x7F: append("\\x" + byte.zeroPadded(2, radix: 16))
-            default: buffer.append(byte)
+            case 0..<0x20, 0x7F...0x9F, 0x2028, 0x2029: append("\\u" + scalar.value.zeroPadded(4, radix: 16))
+            default: buffer.append(contentsOf: scalar.utf8)
             }
         }
         buffer.append(0x22)

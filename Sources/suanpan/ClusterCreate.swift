@@ -2,6 +2,7 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import Text
 
 struct ClusterCreate: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -50,11 +51,12 @@ struct NewClusterOptions: ParsableArguments {
     @Flag(help: "The nodes take faults of links, disks and clocks (see 'cluster partition').") var allowFaults = false
     @Option(help: "trace, debug, info, notice, warning, error or critical.", completion: .list(NodeFile.logLevels))
     var logLevel: String?
+    @Option(help: "The format of the nodes' logs (default text).") var logFormat: LogFormat?
 
     /// Whether there is a flag that an existing cluster cannot take. It can take new ports, and learn to take faults.
     var isForNewOnly: Bool {
         nodes != nil || shards != nil || replicas != nil || sites != nil || participants != nil || topology != nil
-            || retainedDays != nil || unasked || logLevel != nil
+            || retainedDays != nil || unasked || logLevel != nil || logFormat != nil
     }
 
     func request() throws -> Launcher.Request {
@@ -75,7 +77,7 @@ struct NewClusterOptions: ParsableArguments {
             throw FlagError("--log-level '\(logLevel)': choose one of \(NodeFile.logLevels.joined(separator: ", "))")
         }
         return try Launcher.Request(
-            plan: plan, allowFaults: allowFaults, logLevel: logLevel ?? "info", participants: participants ?? 3_000,
+            plan: plan, allowFaults: allowFaults, logLevel: logLevel ?? "info", logFormat: logFormat ?? .text, participants: participants ?? 3_000,
             banksAuthorise: !unasked)
     }
 }

@@ -7,7 +7,7 @@ import LocalCluster
 struct ClusterLogs: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs", abstract: "Show the logs of the nodes as one, in the order of time.",
-        discussion: "Each line begins with the number of its node, unless you choose only one node.")
+        discussion: "Each line begins with its node's id, unless it is JSON or you choose one node.")
 
     @OptionGroup var location: WorkspaceOptions
     @Argument(

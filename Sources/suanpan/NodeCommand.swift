@@ -7,6 +7,9 @@ import LocalCluster
 import Logging
 import Node
 import Settings
+import Text
+
+extension LogFormat: ExpressibleByArgument {}
 
 struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -16,7 +19,8 @@ struct NodeCommand: ParsableCommand {
     @Flag(help: "Give the node's empty data directory its identity, then exit.") var format = false
     @Option(help: "With --format: 1 for a node of a new cluster; after a lost disk a number that the node never had.")
     var incarnation: UInt32?
-    /// The process number of the launcher, if the launcher runs in the foreground. The node ends together with it.
+    @Option(help: "The format of the log (default: logFormat in node.yaml, or text).") var logFormat: LogFormat?
+    /// The process id of the launcher, if the launcher runs in the foreground. The node ends together with it.
     @Option(help: .hidden) var parent: Int32?
 
     func run() throws {
@@ -36,7 +40,8 @@ struct NodeCommand: ParsableCommand {
             Terminal.out("\(file.data) now belongs to node \(replica.node), incarnation \(replica.incarnation)")
             return
         }
-        try ClearingNode.run(file.node, logLevel: Logger.Level(rawValue: file.logLevel) ?? .info) {
+        let logLevel = Logger.Level(rawValue: file.logLevel) ?? .info
+        try ClearingNode.run(file.node, logLevel: logLevel, logFormat: logFormat ?? file.logFormat) {
             let topology = try Self.topology(of: file, config)
             let identity = try DataFormat.read(file.data, cluster: topology.cluster, node: file.node)
             try OriginalTopology(in: file.data).check(topology, from: file.topology)

@@ -53,7 +53,7 @@ struct ReportSample {
         let kind = Fault.Kind.allCases[number % Fault.Kind.allCases.count]
         var fault = RunRecord.Fault(
             number: number + 1, kind: kind, text: "\(kind.rawValue) of node \(victim)\(outside)",
-            way: "signal\(outside)", nodes: [victim], begin: begin)
+            mechanism: "signal\(outside)", nodes: [victim], begin: begin)
         fault.end = end
         fault.caughtUp = end + 0.5
         fault.evidence = ["process gone\(outside)"]
@@ -65,14 +65,14 @@ struct ReportSample {
         }
         record.faults.append(fault)
         addState("up", of: node, from: cluster.upSince[node], to: begin, &record)
-        addState(kind == .pause ? "frozen" : "dead", of: node, from: begin, to: end, &record)
+        addState(kind == .pause ? "paused" : "dead", of: node, from: begin, to: end, &record)
         addState("catching up", of: node, from: end, to: end + 0.5, &record)
         cluster.upSince[node] = end + 0.5
         for line in 0..<nodes * 10 {
             record.logs.append(
                 RunRecord.LogLine(
                     time: begin + Double(line) * 0.01, node: UInt32(line % nodes + 1),
-                    text: "2026-12-18T20:05:11.177Z INFO event=\"leader elected\" shard=2 term=7\(outside)"))
+                    text: "2026-12-18T20:05:11.177Z INFO event=leader_elected shard=2 term=7\(outside)"))
         }
     }
 
@@ -97,7 +97,7 @@ struct ReportSample {
         let first = Int(begin * 100)
         let last = min(Int(end * 100), seconds * 100 - 1)
         cluster.accepted[shard][last] += cluster.accepted[shard][first..<last].reduce(0, +)
-        for place in first..<last { cluster.accepted[shard][place] = 0 }
+        for position in first..<last { cluster.accepted[shard][position] = 0 }
     }
 
     private func finish(_ record: inout RunRecord, _ cluster: Cluster) {
@@ -110,16 +110,16 @@ struct ReportSample {
                     end: length))
             record.series.append(RunRecord.Series(shard: UInt16(shard + 1), counts: cluster.accepted[shard]))
         }
-        for place in 0..<seconds * 10 {
-            var tenth = RunRecord.Tenth(end: Double(place + 1) / 10)
+        for position in 0..<seconds * 10 {
+            var tenth = RunRecord.Tenth(end: Double(position + 1) / 10)
             tenth.due = UInt64(rate / 10)
             for counts in cluster.accepted {
-                tenth.accepted += UInt64(counts[place * 10..<place * 10 + 10].reduce(0, +))
+                tenth.accepted += UInt64(counts[position * 10..<position * 10 + 10].reduce(0, +))
             }
             let isLate = tenth.accepted < tenth.due
             tenth.late = isLate ? tenth.due - tenth.accepted : 0
-            tenth.p50Ms = tenth.accepted == 0 ? 0 : 1.2 + Double(place % 7) / 10
-            tenth.p99Ms = tenth.accepted == 0 ? 0 : isLate ? 480 : 4 + Double(place % 11) / 5
+            tenth.p50Ms = tenth.accepted == 0 ? 0 : 1.2 + Double(position % 7) / 10
+            tenth.p99Ms = tenth.accepted == 0 ? 0 : isLate ? 480 : 4 + Double(position % 11) / 5
             record.sent += tenth.due
             record.tenths.append(tenth)
         }

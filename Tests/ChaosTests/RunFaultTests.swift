@@ -65,12 +65,16 @@ struct RunFaultTests {
     @Test func linesOfALog() throws {
         // 2026-11-23T12:00:00Z
         let start: UInt64 = 1_795_435_200_000
-        let text = "2026-11-23T12:00:07.250Z INFO node=3 event=\"leads\""
+        let text = "2026-11-23T12:00:07.250Z INFO node=3 event=leader_elected"
         let line = try #require(RunRecord.LogLine(text, of: 3, start: start))
-        #expect(line == RunRecord.LogLine(time: 7.25, node: 3, text: "INFO node=3 event=\"leads\""))
+        #expect(line == RunRecord.LogLine(time: 7.25, node: 3, text: "INFO node=3 event=leader_elected"))
+        let json = #"{"time":"2026-11-23T12:00:07.250Z","event":"leader_elected"}"#
+        #expect(
+            RunRecord.LogLine(json, of: 3, start: start)
+                == RunRecord.LogLine(time: 7.25, node: 3, text: #"{"event":"leader_elected"}"#))
         #expect(RunRecord.LogLine("Fatal error: it is 12:00 on 2026-11-23", of: 3, start: start) == nil)
 
-        var fault = RunRecord.Fault(number: 1, kind: .kill, text: "", way: "", nodes: [3], begin: 5)
+        var fault = RunRecord.Fault(number: 1, kind: .kill, text: "", mechanism: "", nodes: [3], begin: 5)
         #expect(!line.isNear([fault]) && !line.isNear([]))
         fault.end = 8
         #expect(line.isNear([fault]))

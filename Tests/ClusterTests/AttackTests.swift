@@ -199,7 +199,7 @@ extension TimedProcesses {
             }
             return probes
         }
-        #expect(cluster.log(of: 1).contains("clients take too much memory"))
+        #expect(cluster.log(of: 1).contains("event=client_evicted"))
         print("resident before, at most, after:", before, highest, try cluster.memory(), "MB")
         // 420 such frames have 550 MB.
         #expect(highest < before + 400)

@@ -68,7 +68,7 @@ extension TimedProcesses {
         let undecided = lines.filter { $0.index == 0 }
         #expect(!undecided.isEmpty && undecided.allSatisfy { $0.id.split(separator: "-")[1] == "7" }, "\(result)")
         #expect(try cluster.status().shards.map(\.term) == terms, "no shard has looked for another leader")
-        for node in 1...3 { #expect(!cluster.log(of: node).contains("peer lost")) }
+        for node in 1...3 { #expect(!cluster.log(of: node).contains("event=peer_lost")) }
         try cluster.expectValid(journal: load.journal, acknowledged: lines)
 
         // Only the certificate is shut out, and not its holder.
@@ -86,7 +86,7 @@ extension RealProcesses {
         let revoked = try cluster.changeCertificates("--revoke", "node-3")
         #expect(revoked.error.contains("node 3 is cut off from the other nodes"), "\(revoked)")
         try eventually("node 3 hears why") {
-            cluster.log(of: 3).contains("peer refuses this node") && cluster.log(of: 3).contains("was revoked")
+            cluster.log(of: 3).contains("event=refused_by_peer") && cluster.log(of: 3).contains("was revoked")
         }
         try eventually("the others lead") {
             try cluster.status().shards.allSatisfy { $0.leader != nil && $0.leader != 3 }
@@ -162,7 +162,7 @@ extension RealProcesses {
         let lists = try ended.revoke(after: nil, at: CertificateValidity.days(-5, 0).notBefore)
         try cluster.replace("ca", with: ended.stored)
         try Data(lists).write(to: URL(fileURLWithPath: "\(cluster.path)/certificates/revoked.pem"))
-        try expect(["--renew", "node-1"], 78, "the certificate authority ended on")
+        try expect(["--renew", "node-1"], 78, "the certificate authority expired on")
         try FileManager.default.removeItem(atPath: "\(cluster.path)/certificates/ca.key")
         try expect(["--renew", "node-1"], 78, "ca.key is missing")
         // A new authority does not need the old key.

@@ -39,7 +39,7 @@ extension RealProcesses {
 
         let old = try probe()
         #expect(old.uris == [CertificateHolder.node(NodeID(2)).uri(cluster: id)])
-        _ = try reload(issue("renewed"), says: "certificates reloaded")
+        _ = try reload(issue("renewed"), says: "event=certificates_reloaded")
         #expect(try probe().uris.contains("test:renewed"))
         // The connection from before is served on, and so are those between the nodes.
         #expect(try old.isAnswered(cluster.hello(id)))
@@ -58,14 +58,14 @@ extension RealProcesses {
             ),
         ]
         for (issued, why) in unusable {
-            let line = try reload(issued, says: "certificates not reloaded")
+            let line = try reload(issued, says: "event=certificate_reload_failed")
             #expect(line.contains(why), "\(line)")
             #expect(try probe().uris.contains("test:renewed"), "a certificate that cannot be used changes nothing")
         }
-        _ = try reload(issue("last"), says: "certificates reloaded")
+        _ = try reload(issue("last"), says: "event=certificates_reloaded")
         #expect(try probe().uris.contains("test:last"))
 
-        #expect(!cluster.log(of: 2).contains("peer lost") && !cluster.log(of: 1).contains("peer lost"))
+        #expect(!cluster.log(of: 2).contains("event=peer_lost") && !cluster.log(of: 1).contains("event=peer_lost"))
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
         #expect(try cluster.node(2).pid == pid)
 
@@ -74,8 +74,8 @@ extension RealProcesses {
         try cluster.awaitCaughtUp()
         // Its orderly end was no loss.
         for other in [2, 3] {
-            #expect(cluster.log(of: other).contains("peer left"))
-            #expect(!cluster.log(of: other).contains("peer lost"), "\(cluster.log(of: other))")
+            #expect(cluster.log(of: other).contains("event=peer_left"))
+            #expect(!cluster.log(of: other).contains("event=peer_lost"), "\(cluster.log(of: other))")
         }
         #expect(try cluster.submit(Payment(sequence: 2)).code == 0)
     }
@@ -125,7 +125,7 @@ extension RealProcesses {
         close(pipe)
         try eventually("the node reads its certificate again") {
             guard node.isRunning else { throw Failure("\(try node.wait())") }
-            return node.error.contains("certificates reloaded")
+            return node.error.contains("event=certificates_reloaded")
         }
     }
 
@@ -137,7 +137,7 @@ extension RealProcesses {
         let id = try #require(ClusterID(cluster.clusterID))
         let old = cluster.stored("node-3")
         try cluster.pause(.node(1))
-        try eventually("node 3 calls node 1 again") { cluster.log(of: 3).contains("link silent") }
+        try eventually("node 3 calls node 1 again") { cluster.log(of: 3).contains("event=link_timeout") }
         let authority = try CertificateAuthority(cluster.stored("ca"))
         try cluster.replace("node-3", with: authority.issue([.node(NodeID(3))], cluster: id, validity: .days(-1, 10)))
         try cluster.reloadCertificates(of: 3)

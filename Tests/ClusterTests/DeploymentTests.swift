@@ -60,7 +60,7 @@ extension RealProcesses {
         try eventually("the node is healthy") { (try? HTTP.get("/healthz", port: port).status) == 200 }
         #expect(unit["ExecReload"] == "/bin/kill -HUP $MAINPID")
         node.signal(SIGHUP)
-        try eventually("certificates reloaded") { node.error.contains("certificates reloaded") }
+        try eventually("certificates reloaded") { node.error.contains("event=certificates_reloaded") }
         #expect(unit["KillSignal"] == "SIGTERM")
         node.signal(SIGTERM)
         let timeout = try #require(unit["TimeoutStopSec"].flatMap { Double($0) })

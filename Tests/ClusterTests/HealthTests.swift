@@ -26,26 +26,26 @@ extension RealProcesses {
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 
-    @Test func aNodeThatIsCutOffAndThenALostMajority() throws {
+    @Test func aNodeThatIsCutOffAndThenALostQuorum() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }
-        try cluster.awaitHealth("healthy: every replica counts\n", code: 0)
+        try cluster.awaitHealth("healthy: 9 of 9 replicas in sync\n", code: 0)
         try eventually("node 3 is ready") { try cluster.page("/healthz", of: 3).contains(" 200 OK") }
 
         for node in [1, 2] { try cluster.cut(3, node) }
         let degraded = """
-            degraded: node 3 does not count in the directory and shards 1 2
+            degraded: node 3 is not voting in the directory and shards 1 2
               it hears no leader: start the other nodes, or mend the network
 
             """
         try cluster.awaitHealth(degraded, code: 4)
         try cluster.expectOut(3, of: ["directory", "1", "2"], why: "it hears no leader")
-        try eventually("node 3 says what it misses") { cluster.log(of: 3).contains("hears no leader of these shards") }
+        try eventually("node 3 says what it misses") { cluster.log(of: 3).contains("event=no_leader") }
         let log = cluster.log(of: 3)
-        #expect(log.contains("shards=\"directory 1 2\" unreached=\"node 1: ") && log.contains("; node 2: "), "\(log)")
+        #expect(log.contains("shards=\"directory 1 2\" unreachable=\"node 1: ") && log.contains("; node 2: "), "\(log)")
 
         // Two nodes are the last majority.
-        let warning = "the directory and shards 1 2 will have no majority: payments wait until a node is back"
+        let warning = "the directory and shards 1 2 will have no quorum: payments wait until a node is back"
         let paused = try cluster.run("cluster", "pause", "2")
         #expect(paused.code == 0 && paused.error.contains(warning), "\(paused)")
         try cluster.resume(.node(2))
@@ -53,7 +53,7 @@ extension RealProcesses {
         let healed = try cluster.run("cluster", "status", "--wait", "30s")
         #expect(healed.code == 0 && healed.out.hasPrefix("healthy: "), "\(healed)")
         try eventually("node 3 says that it is back") {
-            cluster.log(of: 3).contains("hears a leader of every shard again")
+            cluster.log(of: 3).contains("event=leaders_restored")
         }
 
         let load = try cluster.start("load", "--rate", "200", "--duration", "5s")
@@ -87,9 +87,9 @@ extension RealProcesses {
         try cluster.endLog(of: 3, at: end)
         try cluster.restart(.node(3))
         let lost = "its disk has lost entries that it had confirmed"
-        try cluster.awaitHealth("degraded: node 3 does not count in shard 1\n  \(lost):", code: 4)
+        try cluster.awaitHealth("degraded: node 3 is not voting in shard 1\n  \(lost):", code: 4)
         try cluster.expectOut(3, of: ["1"], why: lost)
-        #expect(cluster.log(of: 1).contains("replica lost what it had acknowledged"))
+        #expect(cluster.log(of: 1).contains("event=replica_quarantined"))
 
         // A node writes once a second what is committed. Only then can it contradict the others after a restart.
         try eventually("node 1 has written what is committed") { Date().timeIntervalSince(confirmed) > 2 }
@@ -100,9 +100,9 @@ extension RealProcesses {
         try eventually("another payment takes its place") { try cluster.submit(Payment(sequence: 2)).code == 0 }
         try cluster.restart(.node(1))
         let halted = "its log contradicts what was committed"
-        try cluster.awaitHealth("degraded: node 1 does not count in shard 1\n  \(halted):", code: 4)
+        try cluster.awaitHealth("degraded: node 1 is not voting in shard 1\n  \(halted):", code: 4)
         try cluster.expectOut(1, of: ["1"], why: halted)
-        #expect(cluster.log(of: 1).contains("replica halted"))
+        #expect(cluster.log(of: 1).contains("event=replica_halted"))
         // The status names these commands.
         try cluster.mustRun(["cluster", "kill", "1"])
         try cluster.mustRun(["cluster", "rejoin", "1", "--wipe"])

@@ -35,7 +35,7 @@ extension RealProcesses {
         load.interrupt()
         let loaded = try load.finish()
         #expect(loaded.code == 130, "\(loaded)")
-        #expect((1...6).contains { cluster.log(of: $0).contains("credits from another shard were corrected") })
+        #expect((1...6).contains { cluster.log(of: $0).contains("event=credits_corrected") })
         let again = try cluster.run("cluster", "recover", "--credits")
         #expect(again.code == 0 && again.out.contains("no credits have stopped"), "\(again)")
 

@@ -38,7 +38,7 @@ extension RealProcesses {
 
         try machines.move(1, isPublished: false)
         try eventually("node 1 hands over", seconds: 60) {
-            machines.log(of: 1).contains("clients do not reach this node")
+            machines.log(of: 1).contains("event=clients_unreachable")
         }
         try machines.loseNames()
         try machines.stall(2)
@@ -62,7 +62,7 @@ extension RealProcesses {
         let node = try cluster.launch([LocalCluster.binary(), "node", "--config", file])
         try eventually("node 1 listens") {
             guard node.isRunning else { throw Failure("\(try node.wait())") }
-            return node.error.contains("event=\"started\"")
+            return node.error.contains("event=started")
         }
         // Not a new file, because /etc/hosts is a mount of this one.
         try Data("192.0.2.2 node-2\n127.0.0.1 node-3\n".utf8).write(to: URL(fileURLWithPath: hosts))
@@ -102,7 +102,7 @@ private final class Machines {
         nodes.append(child)
         try eventually("node \(node) listens") {
             guard child.isRunning else { throw Failure("\(try child.wait())") }
-            return child.error.contains("event=\"started\"")
+            return child.error.contains("event=started")
         }
         try run("ip", "link", "add", "to-\(node)", "type", "veth", "peer", "name", "from-\(node)")
         try run("ip", "link", "set", "to-\(node)", "master", "bridge-0")
@@ -131,7 +131,7 @@ private final class Machines {
         nodes[node - 1].signal(SIGSTOP)
         for other in 1...3 where other != node {
             try eventually("node \(other) misses node \(node)") {
-                log(of: other).dropFirst(logs[other - 1]).contains("opened anew\" peer=node/\(node)")
+                log(of: other).dropFirst(logs[other - 1]).hasEvent("link_timeout", "peer=node/\(node)")
             }
         }
         nodes[node - 1].signal(SIGCONT)
@@ -146,7 +146,7 @@ private final class Machines {
     private func awaitReturn(of node: Int, after logs: [Int]) throws {
         for other in 1...3 where other != node {
             try eventually("node \(other) finds node \(node)") {
-                nodes[other - 1].error.dropFirst(logs[other - 1]).contains("event=\"peer connected\" peer=\(node).1")
+                nodes[other - 1].error.dropFirst(logs[other - 1]).hasEvent("peer_connected", "peer=\(node).1")
             }
         }
         try awaitHealth()

@@ -28,7 +28,7 @@ extension RealProcesses {
 
         // A file that cannot be read changes nothing.
         try cluster.setFaults("{", of: 3)
-        try eventually("node 3 complains") { cluster.log(of: 3).contains("faults.json cannot be read") }
+        try eventually("node 3 complains") { cluster.log(of: 3).contains("event=faults_unreadable") }
         try cluster.awaitPeers([], of: 3, revision: 7)
         try cluster.setFaults(NodeFaults(), of: 3)
         try cluster.awaitPeers([1, 2], of: 3, revision: 0)
@@ -120,6 +120,6 @@ extension LocalCluster {
 
     /// How often a node has connected to another one since the cluster was made.
     fileprivate func connections(inLogOf node: Int) -> Int {
-        log(of: node).components(separatedBy: "event=\"peer connected\"").count
+        log(of: node).components(separatedBy: "event=peer_connected").count
     }
 }

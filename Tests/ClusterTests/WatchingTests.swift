@@ -33,7 +33,7 @@ extension RealProcesses {
             _ = socket.receiveAll()
         }
         try eventually("all refusals in the metrics") { try refusals() >= before + 104 }
-        let lines = cluster.log(of: 1).split(separator: "\n").filter { $0.contains("connection refused") }
+        let lines = cluster.log(of: 1).split(separator: "\n").filter { $0.contains("event=handshake_failed") }
         #expect(!lines.isEmpty && lines.allSatisfy { $0.contains("from=") }, "\(cluster.log(of: 1))")
         #expect(lines.count < 50, "the log repeats itself")
 
@@ -81,6 +81,21 @@ extension RealProcesses {
         }
     }
 
+    @Test func logsAsJSON() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 1, "--log-format", "json")
+        defer { cluster.end() }
+        try cluster.down()
+        let logs = try cluster.start("cluster", "logs", "--lines", "1000").wait()
+        let lines = try logs.out.split(separator: "\n").map {
+            try JSONDecoder().decode([String: String].self, from: Data($0.utf8))
+        }
+        for event in ["started", "peer_connected", "stopped"] {
+            #expect(Set(lines.filter { $0["event"] == event }.map { $0["node"] }) == ["1", "2", "3"], "\(event)")
+        }
+        let times = lines.compactMap { $0["time"] }
+        #expect(times.count == lines.count && times == times.sorted())
+    }
+
     @Test func metricsForOtherMachines() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
@@ -94,7 +109,7 @@ extension RealProcesses {
         func metrics() throws -> HTTP.Page { try HTTP.get("/metrics", address: address, port: port) }
         #expect(try metrics().status == 200)
         try eventually("the node leads") { try metrics().body.contains("suanpan_shard_leader{shard=\"1\"} 1\n") }
-        // Each new page would have another processor time.
+        // Each new page would have another CPU time.
         try eventually("the same page twice") { try metrics().body == metrics().body }
         try eventually("the node is healthy") { try HTTP.get("/healthz", address: address, port: port).status == 200 }
         #expect(try HTTP.get("/status", address: address, port: port).status == 404)

@@ -27,7 +27,7 @@ struct ClockTests {
         cluster.run(milliseconds: 6_000)
         #expect(
             cluster.machines.allSatisfy {
-                $0.has(.clockLeapt)
+                $0.has(.clockJump)
             })
         #expect(cluster.machines.allSatisfy { $0.engine?.clockLeapSeconds == Int(days) * 86_400 })
         #expect(try scenario.pay(1...20).allSatisfy { $0.1.outcome == .accepted })

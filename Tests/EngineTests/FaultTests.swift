@@ -143,13 +143,13 @@ struct FaultTests {
         #expect(told() == [report])
         cluster.run(milliseconds: 60_000)
         #expect(told() == [report, report])
-        #expect(!machine.has(.leadersAreBack))
+        #expect(!machine.has(.leadersRestored))
         #expect(machine.engine?.notVoting(ShardID(1))?.why == "it hears no leader")
         cluster.start(NodeID(2))
         try cluster.require(cluster.leader(of: ShardID(1)) != nil, within: 10_000)
         let leader = try #require(cluster.leader(of: ShardID(1)))
         #expect(cluster.machine(leader).engine?.notVoting(ShardID(1)) == nil, "a leader never says that there is none")
-        cluster.expect(machine.has(.leadersAreBack), within: 10_000)
+        cluster.expect(machine.has(.leadersRestored), within: 10_000)
     }
 
     @Test("say that a record is in doubt which they had logged when they lost the shard, and only then")

@@ -172,7 +172,7 @@ struct SharesTests {
     /// Connects to a node with room for four clients.
     private func enter(_ holder: CertificateHolder) throws -> TestClient {
         let client = connect(holder)
-        _ = engine.admit(try #require(client.connection?.id), places: 4)
+        _ = engine.admit(try #require(client.connection?.id), limit: 4)
         cluster.run(milliseconds: 5)
         return client
     }

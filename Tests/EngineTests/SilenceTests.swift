@@ -109,6 +109,6 @@ struct SilenceTests {
         let cluster = try Scenario(shards: 1).cluster
         cluster.jump(days: 1)
         cluster.run(milliseconds: 1_000)
-        #expect(cluster.machines.allSatisfy { $0.has(.heldUp) && !$0.has(.peerSilent) })
+        #expect(cluster.machines.allSatisfy { $0.has(.nodeStalled) && !$0.has(.peerSilent) })
     }
 }

@@ -44,6 +44,15 @@ struct NodeLogsTests {
         #expect(next().isEmpty)
     }
 
+    @Test func jsonLinesAreMergedAndStayJSON() throws {
+        func json(_ second: Int) -> String { #"{"time":"2026-11-23T12:00:0\#(second).000Z","event":"started"}"# + "\n" }
+        try append(json(1) + json(4), to: 1)
+        try append(line(2, "before a restart") + json(3), to: 2)
+        var logs = NodeLogs([NodeID(1), NodeID(2)], in: directory, lines: 20)
+        let text = logs.next()
+        #expect(text == json(1) + "2 " + line(2, "before a restart") + json(3) + json(4))
+    }
+
     @Test func newLinesFollow() throws {
         try append(line(1, "a") + line(2, "b") + line(3, "c"), to: 1)
         var logs = NodeLogs([NodeID(1)], in: directory, lines: 2)

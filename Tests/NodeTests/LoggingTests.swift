@@ -1,4 +1,5 @@
 import ClearingModel
+import Foundation
 import Glibc
 import Logging
 import Node
@@ -60,15 +61,51 @@ struct LoggingTests {
         let pipe = Pipe()
         let sink = LogSink(descriptor: pipe.input)
         let logger = logger(sink)
-        logger.info("leader elected", metadata: ["shard": "2", "term": "7", "from": "a b"])
+        logger.info("elected now", metadata: ["event": "leader_elected", "shard": "2", "term": "7", "from": "a b"])
         logger.debug("not this one")
         logger.warning("odd \"text\"\nwith a second line", metadata: ["empty": "", "equals": "a=b"])
         sink.stop()
         let lines = pipe.lines()
         #expect(lines.count == 2)
         let stamp = try #require(lines[0].firstMatch(of: #/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z /#))
-        #expect(lines[0][stamp.range.upperBound...] == #"INFO node=3 event="leader elected" from="a b" shard=2 term=7"#)
-        #expect(lines[1].hasSuffix(#"WARNING node=3 event="odd \"text\"\nwith a second line" empty="" equals="a=b""#))
+        #expect(lines[0][stamp.range.upperBound...] == #"INFO node=3 event=leader_elected msg="elected now" from="a b" shard=2 term=7"#)
+        #expect(lines[1].hasSuffix(#"WARNING node=3 msg="odd \"text\"\nwith a second line" empty="" equals="a=b""#))
+    }
+
+    private func lines(_ format: LogFormat, value: String) -> [String] {
+        let pipe = Pipe()
+        var options = LogSink.Options()
+        options.format = format
+        let sink = LogSink(descriptor: pipe.input, options: options)
+        logger(sink).warning("peer lost", metadata: ["event": "peer_lost", "detail": .string(value), "shard": "2"])
+        sink.stop()
+        return pipe.lines()
+    }
+
+    @Test(arguments: [
+        "", "a b", #"","event":"forged"#, "\\", "\\\"", "one\ntwo\r\n{}", "\u{0}\u{1B}[2J\u{7F}\u{9B}", "\u{2028}\t",
+        "杭州 🧮", "\u{301}\"\u{301}",
+    ])
+    func jsonLinesKeepHostileValuesInTheirField(value: String) throws {
+        let lines = lines(.json, value: value)
+        try #require(lines.count == 1)
+        #expect(!lines[0].unicodeScalars.contains { $0.properties.generalCategory == .control })
+        let time = try #require(LogFormat.split(lines[0])?.time)
+        #expect(
+            try JSONDecoder().decode([String: String].self, from: Data(lines[0].utf8)) == [
+                "time": String(time), "level": "warning", "node": "3", "event": "peer_lost", "msg": "peer lost",
+                "detail": value, "shard": "2",
+            ])
+    }
+
+    @Test(arguments: ["x", "\"", "\u{1}", "🧮"])
+    func aTruncatedLineCanStillBeParsed(character: String) throws {
+        let value = String(repeating: character, count: 10_000)
+        let (json, text) = (try #require(lines(.json, value: value).first), lines(.text, value: value).joined())
+        let fields = try JSONDecoder().decode([String: String].self, from: Data(json.utf8))
+        #expect(fields["event"] == "peer_lost" && fields["detail"]?.hasSuffix(character + "…") == true)
+        #expect(text.hasSuffix(#"…" shard="…""#))
+        #expect(json.utf8.count < 8_300 && text.utf8.count < 8_300)
     }
 
     @Test func repeatsAreCountedInsteadOfWritten() throws {
@@ -85,7 +122,7 @@ struct LoggingTests {
     }
 
     /// Otherwise a node would seem to go on after its end.
-    @Test func repeatsAreToldBeforeTheLastLine() {
+    @Test func repeatsAreReportedBeforeTheLastLine() {
         let pipe = Pipe()
         let sink = LogSink(descriptor: pipe.input)
         let logger = logger(sink)
@@ -94,11 +131,11 @@ struct LoggingTests {
         logger.notice("stopped")
         sink.stop()
         let lines = pipe.lines()
-        #expect(lines.count == 12 && lines[10].hasSuffix("event=\"leader\" repeated=3"), "\(lines)")
-        #expect(lines.last?.hasSuffix("event=\"stopped\"") == true, "\(lines)")
+        #expect(lines.count == 12 && lines[10].hasSuffix("msg=leader repeated=3"), "\(lines)")
+        #expect(lines.last?.hasSuffix("msg=stopped") == true, "\(lines)")
     }
 
-    @Test func aFoldedLineNamesAllItsShards() throws {
+    @Test func aSummaryLineNamesAllItsShards() throws {
         let pipe = Pipe()
         let sink = LogSink(descriptor: pipe.input)
         let logger = logger(sink)
@@ -106,7 +143,7 @@ struct LoggingTests {
         sink.stop()
         let lines = pipe.lines()
         #expect(lines.count == 11)
-        #expect(lines.last?.hasSuffix(#"event="ready" repeated=3 shards="9 12""#) == true)
+        #expect(lines.last?.hasSuffix(#"msg=ready repeated=3 shards="9 12""#) == true)
     }
 
     @Test func allMessagesTogetherHaveALimit() throws {
@@ -119,7 +156,7 @@ struct LoggingTests {
         sink.stop()
         let lines = pipe.lines()
         #expect(lines.count == 101)
-        #expect(lines.last?.hasSuffix("event=\"log lines dropped\" count=4900") == true)
+        #expect(lines.last?.hasSuffix(#"event=log_lines_dropped msg="log lines dropped" count=4900"#) == true)
     }
 
     @Test func aBlockedOutputNeverBlocksTheCaller() throws {
@@ -136,7 +173,7 @@ struct LoggingTests {
         pipe.startReading()
         sink.stop()
         let lines = pipe.lines()
-        #expect(lines.contains { $0.contains("log lines dropped") && $0.contains("count=") })
+        #expect(lines.contains { $0.contains("event=log_lines_dropped") && $0.contains("count=") })
     }
 
     @Test func flushWaitsForEarlierLines() throws {
@@ -145,7 +182,7 @@ struct LoggingTests {
         pipe.startReading()
         logger(sink).error("last words")
         sink.flush()
-        #expect(pipe.hasRead("2026-11-23T12:00:00.123Z ERROR node=3 event=\"last words\"\n".utf8.count))
+        #expect(pipe.hasRead("2026-11-23T12:00:00.123Z ERROR node=3 msg=\"last words\"\n".utf8.count))
         sink.stop()
         #expect(pipe.lines().count == 1)
     }

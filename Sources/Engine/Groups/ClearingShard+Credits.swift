@@ -139,7 +139,7 @@ extension ClearingShard {
         guard isReady, waitingUpdate == nil, update.after == ledger.directoryCursor else { return }
         if ledger.secret != .none, update.secret != .none, update.secret != ledger.secret {
             // The directory has lost what it had decided, and began anew. The shard keeps the secret that it has.
-            engine.emit(.secretRefused, of: shard, ["do": "suanpan audit"])
+            engine.emit(.secretRefused, of: shard, ["action": "suanpan audit"])
         }
         waitingUpdate = update
         isQuiet = false

@@ -203,7 +203,7 @@ final class ClearingShard {
             .creditsCorrected, of: shard,
             [
                 "source": "\(correction.source)", "participants": "\(correction.participants)",
-                "added": "\(correction.added)", "taken": "\(correction.taken)",
+                "added": "\(correction.added)", "removed": "\(correction.taken)",
             ])
     }
 

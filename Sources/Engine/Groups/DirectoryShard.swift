@@ -103,7 +103,7 @@ final class DirectoryShard {
         ledger.apply(entry.payload.bytes, index: entry.index, term: entry.term, replies: &replies)
         if ledger.cutOffAt != cutOffAt { cutOffAppliedAt = engine.now }
         if ledger.refusedSecrets > refusedSecrets {
-            engine.emit(.secretRefused, of: group.shard, ["index": "\(entry.index)", "do": "suanpan audit"])
+            engine.emit(.secretRefused, of: group.shard, ["index": "\(entry.index)", "action": "suanpan audit"])
         }
         while let command = waiting.first, command.index <= entry.index {
             waiting.removeFirst()
@@ -157,7 +157,7 @@ extension Engine {
 
     func listDirectory(_ request: DirectoryListRequest, _ reply: ReplyAddress, _ connection: Connection) {
         // Wallets show a payer who is paid.
-        let isPublic = request.subject == .merchants
+        let isPublic = request.subject == .merchants || request.subject == .profiles
         guard isPublic || connection.authority.operatorName != nil || connection.authority.regulatorName != nil else {
             return refuse(
                 reply, shard: .directory, .unauthorised,

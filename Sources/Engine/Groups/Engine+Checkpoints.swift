@@ -29,7 +29,7 @@ extension Engine {
         compareStates(of: group.shard, at: group.applied)
         emit(
             .checkpoint, of: group.shard,
-            ["index": "\(group.applied)", "hash": String(state.hash, radix: 16), "isFull": "\(isFull)"])
+            ["index": "\(group.applied)", "hash": String(state.hash, radix: 16), "standalone": "\(isFull)"])
     }
 
     /// Whether the next checkpoint must contain the whole index, instead of continuing the newest checkpoint's chain.

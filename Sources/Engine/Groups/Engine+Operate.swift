@@ -21,7 +21,7 @@ extension Engine {
                 reply, shard: .directory, .unauthorised,
                 message: "only an operator gives orders; this is \(connection.authority.summary)")
         }
-        emit(.operation, ["operator": connection.authority.summary, "what": "\(request.operation)"])
+        emit(.operation, ["operator": connection.authority.summary, "command": "\(request.operation)"])
         let shard = request.operation.shard
         guard Int(shard.rawValue) < groups.shardCount else {
             let message = "there is no shard \(shard): shards are 1 to \(groups.shardCount - 1), the directory is 0"
@@ -104,7 +104,7 @@ extension Engine {
         }
         let refusal = raft(of: group) { $0.recoverUnsafely(learners: learners, &$1) }
         if let refusal { return OperateReply(.notNow, message: refusal.rawValue) }
-        emit(.goesOnAlone, of: group.shard, ["entries": "\(group.raft.lastIndex)"])
+        emit(.unsafeRecovery, of: group.shard, ["entries": "\(group.raft.lastIndex)"])
         return OperateReply(.started)
     }
 
@@ -125,7 +125,7 @@ extension Engine {
                 present == new ? .promote(new) : .addLearner(new)
             }
         if case .refused(let refusal) = raft(of: group, { $0.propose(membership: change, &$1) }) {
-            emit(.membershipChangeWaits, of: group.shard, ["why": "\(refusal)"])
+            emit(.membershipChangeDeferred, of: group.shard, ["reason": "\(refusal)"])
         }
     }
 }

@@ -54,11 +54,11 @@ extension Engine {
         case .quarantined(let replica):
             emit(
                 .replicaQuarantined, of: group.shard,
-                ["replica": "\(replica)", "do": Self.newDisk(for: replica.node)])
+                ["replica": "\(replica)", "action": Self.newDisk(for: replica.node)])
         case .cameBackEmpty(let replica):
             emit(
                 .replicaCameBackEmpty, of: group.shard,
-                ["replica": "\(replica)", "do": "where no majority is left that has the data: suanpan cluster recover"])
+                ["replica": "\(replica)", "action": "where no majority is left that has the data: suanpan cluster recover"])
         case .halted(let reason): emit(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
         case .membershipCommitted(let membership): emit(.membership, of: group.shard, ["members": "\(membership)"])
         }

@@ -30,7 +30,7 @@ extension Engine {
         if checkpoint?.info.index ?? .zero < state.snapshotIndex {
             // See Engine+LostState.swift.
             state.fence.insert(.noState)
-            emit(.stateLost, of: shard, ["log starts after": "\(state.snapshotIndex)"])
+            emit(.stateLost, of: shard, ["snapshot_index": "\(state.snapshotIndex)"])
             checkpoint = nil
         }
         let applied = checkpoint?.info.index ?? .zero

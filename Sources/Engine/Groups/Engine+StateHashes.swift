@@ -31,12 +31,12 @@ extension Engine {
         let isOutvoted = differing.contains { one in differing.filter { $0.hash == one.hash }.count >= quorum }
         if agreeing >= quorum {
             group.dispute = nil
-            emit(.peerHoldsAnotherState, of: shard, ["index": "\(index)", "node": "\(other.node)"])
+            emit(.peerStateMismatch, of: shard, ["index": "\(index)", "peer": "\(other.node)"])
         } else if isOutvoted {
             stopForState(mine, other)
         } else if group.dispute == nil {
             group.dispute = (mine, other, now)
-            emit(.statesDiffer, of: shard, ["index": "\(index)", "node": "\(other.node)"])
+            emit(.stateMismatch, of: shard, ["index": "\(index)", "peer": "\(other.node)"])
         }
     }
 

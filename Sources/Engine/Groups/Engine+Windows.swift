@@ -41,7 +41,7 @@ extension Engine {
             return send(state, to: reply)
         }
         guard logCommand(for: reply, { $0.add(operation) }) else { return }
-        emit(.operation, ["operator": authority.summary, "what": "\(operation)"])
+        emit(.operation, ["operator": authority.summary, "command": "\(operation)"])
     }
 
     func respond(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {

@@ -105,7 +105,7 @@ extension Engine {
             .unreachedByClients,
             [
                 "accounts": "\(clientReach.missedAccounts)",
-                "do": "check the clients' network, and the address that their name servers give for this node",
+                "action": "check the clients' network, and the address that their name servers give for this node",
             ])
     }
 }

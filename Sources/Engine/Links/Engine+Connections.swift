@@ -83,7 +83,7 @@ extension Engine {
         send(Refusal(code, message: message), to: ReplyAddress(connection: connection.id, request: request))
         effects.close.append(connection.id)
         noteAbsence(connection, "refused by this node: \(message)")
-        emit(.connectionRefused, ["reason": code.name, "what": message, "who": connection.authority.summary])
+        emit(.connectionRefused, ["reason": code.name, "detail": message, "client": connection.authority.summary])
     }
 
     func refuse(
@@ -143,7 +143,7 @@ extension Engine {
     func heardRefusal(_ refusal: Refusal, of peer: NodeID, _ connection: Connection) {
         if refusal.code == .wrongCluster { self.peer(peer)?.hasOtherTopology = true }
         noteAbsence(connection, "refuses this node: \(refusal.message)")
-        emit(.refusedByPeer, ["peer": "\(peer)", "reason": refusal.code.name, "what": refusal.message])
+        emit(.refusedByPeer, ["peer": "\(peer)", "reason": refusal.code.name, "detail": refusal.message])
         effects.close.append(connection.id)
     }
 

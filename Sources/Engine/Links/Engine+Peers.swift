@@ -83,7 +83,7 @@ extension Engine {
     /// network fails for 14 seconds, TCP may wait another 14 seconds before it sends the next packet.
     func endSilentLinks() {
         let pause = linkWatch.noteStall(now)
-        if pause >= Limits.minimumTimeout { emit(.heldUp, ["milliseconds": "\(Int(pause.milliseconds))"]) }
+        if pause >= Limits.minimumTimeout { emit(.nodeStalled, ["milliseconds": "\(Int(pause.milliseconds))"]) }
         for link in peers.compactMap(\.connection) { endIfSilent(link) }
     }
 

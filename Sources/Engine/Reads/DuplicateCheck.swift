@@ -119,7 +119,7 @@ final class DuplicateCheck {
         if requestFromPeer(for: read, in: engine) { return }
         let check = read.check
         let ordinal = check.ordinals.first.map { "\($0)" } ?? ""
-        engine.emit(.originalUnreadable, of: check.shard.shard, ["ordinal": ordinal, "what": why])
+        engine.emit(.originalUnreadable, of: check.shard.shard, ["ordinal": ordinal, "reason": why])
         finish(check, isUnreadable: true, in: engine)
         beginReads(in: engine)
     }

@@ -134,7 +134,7 @@ final class Backfill {
             return requestNext(in: engine)
         }
         if let fault = fault(in: reply, pending.range, round.shard, logStart: engine.log.start(of: reply.shard).term) {
-            engine.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "why": fault])
+            engine.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "reason": fault])
             return self.round!.hasNothing(node, next: nil)
         }
         let ranges = missing(round.shard, in: engine)

@@ -64,7 +64,7 @@ extension Engine {
                 && log.term(of: group.shard, at: $0.index) == $0.term
         }
         guard let checkpoint else { return takeCheckpoint(group) }
-        emit(.damagePassed, of: group.shard, ["hole": "\(hole)", "checkpoint": "\(checkpoint.index)"])
+        emit(.damageSkipped, of: group.shard, ["hole": "\(hole)", "checkpoint": "\(checkpoint.index)"])
         group.resumeApply()
         beginLog(
             of: group,

@@ -131,7 +131,7 @@ final class SnapshotReceiver {
         if isRestored { engine.emit(.stateRestored, of: group.shard, ["index": "\(head.index)"]) }
         engine.beginLog(of: group, behind: head)
         transfer = nil
-        engine.emit(.snapshotInForce, of: group.shard, ["index": "\(head.index)"])
+        engine.emit(.snapshotApplied, of: group.shard, ["index": "\(head.index)"])
         respond(current.content.first, .installed, current.from, received: current.content.received, in: engine)
     }
 
@@ -163,7 +163,7 @@ final class SnapshotReceiver {
     private func drop(_ why: String, refuse: Bool, in engine: Engine) {
         guard let dropped = transfer else { return }
         forget(in: engine)
-        engine.emit(.snapshotDropped, of: dropped.shard, ["why": why])
+        engine.emit(.snapshotDropped, of: dropped.shard, ["reason": why])
         if refuse { respond(dropped.content.first, .refused, dropped.from, in: engine) }
     }
 

@@ -171,6 +171,6 @@ final class SnapshotSender {
         transfer = nil
         // If the checkpoint is still being opened, `opened` closes it later.
         if !isOpening { engine.log.closeCheckpoint(shard: dropped.shard, ops: &engine.effects.disk) }
-        engine.emit(.snapshotEnded, of: dropped.shard, ["replica": "\(dropped.follower)", "why": why])
+        engine.emit(.snapshotEnded, of: dropped.shard, ["replica": "\(dropped.follower)", "reason": why])
     }
 }

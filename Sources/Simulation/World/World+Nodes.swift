@@ -151,7 +151,7 @@ extension World {
         guard let engine = machine.engine else { return }
         let life = machine.life
         // The snapshot's checkpoint is durable, and the log's new start is not written yet.
-        if effects.events.contains(where: { $0.kind == .snapshotInForce }), strikes(machine, .snapshot) { return }
+        if effects.events.contains(where: { $0.kind == .snapshotApplied }), strikes(machine, .snapshot) { return }
         for operation in effects.disk {
             trace.mix(operation)
             machine.lanes[DiskLane.index(of: operation.lane)].operations.append(operation)

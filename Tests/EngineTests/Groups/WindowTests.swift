@@ -77,7 +77,7 @@ struct WindowTests {
         let open = try #require(scenario.report(of: source, WindowID(1)))
         #expect(open.result == .notClosed && open.waitsFor == [dead])
         cluster.run(milliseconds: 7_000)
-        #expect(cluster.machines.contains { $0.has(.windowWaits) })
+        #expect(cluster.machines.contains { $0.has(.windowBlocked) })
 
         for node in nodes { cluster.start(node) }
         cluster.expect(cluster.windowsAre { $0.closed == 20 && $0.waitsFor.isEmpty }, within: 10_000)

@@ -32,7 +32,7 @@ struct BackfillTests {
         func begin() throws {
             cluster.start(node)
             try cluster.require(cluster.isLevel && (metrics?.backfilledEntries ?? 0) > 0, within: 20_000)
-            #expect(machine.has(.snapshotInForce))
+            #expect(machine.has(.snapshotApplied))
         }
 
         func isComplete() -> Bool { machine.has(.backfillEnds) && missing == 0 }
@@ -92,7 +92,7 @@ struct BackfillTests {
         cluster.expect(lagging.isComplete(), within: 30_000)
         let after = try #require(lagging.metrics).backfilledEntries
         #expect(before > 0 && after > 0 && Int(after) < all, "\(before) + \(after) of \(all)")
-        #expect(!lagging.machine.has(.snapshotInForce))
+        #expect(!lagging.machine.has(.snapshotApplied))
         try lagging.answersAlone()
     }
 

@@ -158,7 +158,7 @@ struct LostStateTests {
             cluster.cut = []
         }
         let level = cluster.reaches(cluster.isLevel && machine.engine?.repairs.isEmpty == true, within: 30_000)
-        #expect(level && machine.has(.damagedRecords) && machine.has(.snapshotInForce) && cluster.hashesAgree)
+        #expect(level && machine.has(.damagedRecords) && machine.has(.snapshotApplied) && cluster.hashesAgree)
         // For three seconds after it last asked it is no target of a transfer.
         cluster.run(milliseconds: 4_000)
         scenario.operate(.transferLeadership(shard: ShardID(1), to: victim), shard: ShardID(1))

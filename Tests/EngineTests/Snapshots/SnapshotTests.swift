@@ -71,7 +71,7 @@ struct SnapshotTests {
         cluster.machine(dead).log = []
         cluster.start(dead)
         cluster.expect(cluster.isLevel, within: 20_000)
-        #expect(cluster.machine(dead).has(.snapshotInForce))
+        #expect(cluster.machine(dead).has(.snapshotApplied))
         #expect(cluster.machines.allSatisfy { $0.fatal == nil })
         #expect(cluster.hashesAgree)
 
@@ -109,7 +109,7 @@ struct SnapshotTests {
         cluster.wipe(dead)
         cluster.start(dead)
         try scenario.replaceReplicas(of: cluster.machine(dead))
-        #expect(cluster.machine(dead).has(.snapshotInForce))
+        #expect(cluster.machine(dead).has(.snapshotApplied))
         let leader = cluster.leader(of: ShardID(1))
         let other = try #require(cluster.machines.first { $0.node != dead && $0.node != leader }?.node)
         cluster.kill(other)
@@ -173,7 +173,7 @@ struct SnapshotTests {
         // The sender gave the first one up, and began a second one.
         let begun = cluster.machines.flatMap(\.log).filter { $0.kind == .snapshotBegins }
         #expect(begun.count >= 2 && cluster.machines.contains { $0.has(.snapshotEnded) })
-        #expect(cluster.machine(dead).log.filter { $0.kind == .snapshotInForce }.count == 1)
+        #expect(cluster.machine(dead).log.filter { $0.kind == .snapshotApplied }.count == 1)
         #expect(!cluster.machine(dead).disk.names.contains { if case .snapshotIncoming = $0 { true } else { false } })
         #expect(cluster.hashesAgree && cluster.machines.allSatisfy { $0.fatal == nil })
         for (payment, decision) in kept.suffix(5) { #expect(scenario.decide(payment)?.index == decision.index) }
@@ -203,7 +203,7 @@ struct SnapshotTests {
         machine.holdsDisk = false
         cluster.releaseDisk(machine)
         let level = cluster.reaches(cluster.isLevel, within: 20_000)
-        #expect(level && machine.has(.snapshotInForce) && cluster.hashesAgree)
+        #expect(level && machine.has(.snapshotApplied) && cluster.hashesAgree)
     }
 
     @Test("are not made from a checkpoint that is damaged", arguments: [4_100, 4_700, -1])
@@ -218,7 +218,7 @@ struct SnapshotTests {
         cluster.machine(dead).log = []
         cluster.start(dead)
         let level = cluster.reaches(cluster.isLevel, within: 30_000)
-        #expect(level && cluster.machine(dead).has(.snapshotInForce) && cluster.hashesAgree)
+        #expect(level && cluster.machine(dead).has(.snapshotApplied) && cluster.hashesAgree)
         #expect(cluster.running.contains { $0.has(.checkpointDamaged) })
         #expect(cluster.machines.allSatisfy { $0.fatal == nil })
         for (payment, decision) in kept.suffix(5) { #expect(scenario.decide(payment)?.index == decision.index) }
@@ -239,7 +239,7 @@ struct SnapshotTests {
         // The two others that are left elect one of them, which sends its own.
         let sender = try #require(cluster.machines.first { $0.has(.snapshotBegins) }?.node)
         cluster.kill(sender)
-        cluster.expect(cluster.machine(dead).has(.snapshotInForce), within: 30_000)
+        cluster.expect(cluster.machine(dead).has(.snapshotApplied), within: 30_000)
         let level = cluster.reaches(cluster.isLevel, within: 20_000)
         #expect(level && cluster.hashesAgree && cluster.machines.allSatisfy { $0.fatal == nil })
     }
