@@ -22,7 +22,7 @@ tests:
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.3+0x250}
       - {series: 'suanpan_clock_leap_seconds{node="2"}', values: 3600+0x250}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2591999+0x250}
-      - {series: 'suanpan_loop_longest_turn_seconds{node="1"}', values: 0.2+0x250}
+      - {series: 'suanpan_loop_longest_iteration_seconds{node="1"}', values: 0.2+0x250}
       - {series: 'suanpan_fault_active{node="1", kind="cut", peer="2"}', values: 1+0x250}
       - {series: 'suanpan_disk_free_bytes{node="1"}', values: 2000000000+0x250}
       - {series: 'suanpan_disk_free_bytes{node="2"}', values: 300000000000-20000000x250}
@@ -104,7 +104,7 @@ tests:
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.2+0x480}
       - {series: 'suanpan_clock_leap_seconds{node="1"}', values: 0+0x480}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2600000+0x480}
-      - {series: 'suanpan_loop_longest_turn_seconds{node="1"}', values: 0.09+0x480}
+      - {series: 'suanpan_loop_longest_iteration_seconds{node="1"}', values: 0.09+0x480}
       - {series: 'suanpan_fault_active{node="1", kind="cut", peer="2"}', values: 1+0x30 stale}
       - {series: 'suanpan_disk_free_bytes{node="1"}', values: 3000000000+0x480}
       - {series: 'suanpan_disk_free_bytes{node="2"}', values: 300000000000-1000000x480}

@@ -124,7 +124,7 @@ extension Alert {
             summary: "The certificate of node {{ $labels.node }} ends in {{ $value | humanizeDuration }}.",
             remedy: "Replace its authority, which ends too: suanpan cluster certificates --new-authority"),
         Alert(
-            name: "LongTurn", severity: .warning, condition: "suanpan_loop_longest_turn_seconds > 0.1",
+            name: "LongTurn", severity: .warning, condition: "suanpan_loop_longest_iteration_seconds > 0.1",
             summary: "Node {{ $labels.node }} has worked for {{ $value | humanizeDuration }} without a pause.",
             remedy: "Tell the developers."),
         Alert(

@@ -28,8 +28,8 @@ extension ClearingNode {
         case .clockLeap: text.add(engine.clockLeapSeconds)
         case .activeFaults: for fault in faults.kinds { text.add(1, fault.kind, fault.peer) }
         case .loopBusy: text.add(Double(turnTime.sum) / 1e9)
-        case .loopTurns: text.add(turnTime.count)
-        case .longestTurn: text.add(longestTurn.span.milliseconds / 1e3)
+        case .loopIterations: text.add(turnTime.count)
+        case .longestIteration: text.add(longestIteration.span.milliseconds / 1e3)
 
         case .connections: text.add(connections.count)
         case .connectionsOpened: text.add(counts.connectionsOpened)

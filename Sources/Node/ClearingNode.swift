@@ -34,7 +34,7 @@ public final class ClearingNode {
     var commitTime = DurationHistogram()
     /// How long shards stood still when this node became their leader.
     var pauseTime = DurationHistogram()
-    var longestTurn = LongestTurn()
+    var longestIteration = LongestTurn()
     private var turnEnded = MonotonicTime(0)
     /// True while the node itself works, and not the event loop.
     private var isInTurn = false
@@ -129,7 +129,7 @@ public final class ClearingNode {
         for span in engine.takeCommitTimes() { commitTime.add(span) }
         let end = clock.monotonic
         turnTime.add(end - start)
-        longestTurn.ended(now: end)
+        longestIteration.ended(now: end)
         turnEnded = end
         shares.endTurn()
         if !shares.nobodyWaits { scheduleNextTurn() }

@@ -12,8 +12,8 @@ extension Metric {
         case .activeFaults:
             "1 for each fault on purpose that the node has now. peer is a node, or 'clients', or empty."
         case .loopBusy: "Time the event loop spent in ends of turns."
-        case .loopTurns: "Turns of the event loop that ended with work."
-        case .longestTurn: "Processor time of the longest turn of the event loop, in the last one to two minutes."
+        case .loopIterations: "Turns of the event loop that ended with work."
+        case .longestIteration: "Processor time of the longest turn of the event loop, in the last one to two minutes."
 
         case .connections: "Connections that stand."
         case .connectionsOpened: "Connections whose TLS handshake ended well."

@@ -19,8 +19,8 @@ public enum Metric: String, CaseIterable, Sendable {
     case clockLeap = "suanpan_clock_leap_seconds"
     case activeFaults = "suanpan_fault_active"
     case loopBusy = "suanpan_loop_busy_seconds_total"
-    case loopTurns = "suanpan_loop_turns_total"
-    case longestTurn = "suanpan_loop_longest_turn_seconds"
+    case loopIterations = "suanpan_loop_iterations_total"
+    case longestIteration = "suanpan_loop_longest_iteration_seconds"
 
     // Connections
     case connections = "suanpan_connections"

@@ -10,7 +10,7 @@ import Wire
 extension TimedProcesses {
     /// Processor time that no turn of a node's event loop may exceed. The aim is 20 ms. Other machines may need twice
     /// as much time for the same work.
-    private static let longestTurn = 0.05
+    private static let longestIteration = 0.05
 
     /// The seconds of a load before an attack, and those in which it goes on. In the first second, connections are new.
     private static let (calm, attacked) = (2...6, 7...13)
@@ -54,9 +54,9 @@ extension TimedProcesses {
         #expect(attacked < 4 * calm + 10)
         #expect(try cluster.status().shards.map(\.term) == terms, "\(cluster.log(of: 1).suffix(2_000))")
         for node in 1...3 {
-            let longest = try #require(try cluster.metrics(of: node)["suanpan_loop_longest_turn_seconds"])
+            let longest = try #require(try cluster.metrics(of: node)["suanpan_loop_longest_iteration_seconds"])
             print("node \(node): longest turn", longest, "s")
-            #expect(longest < Self.longestTurn, "node \(node)")
+            #expect(longest < Self.longestIteration, "node \(node)")
         }
         try eventually("the memory goes back", seconds: 30) { try cluster.memory() < memory + 150 }
     }
