@@ -67,7 +67,7 @@ extension Dashboard {
             help: "How long it takes until a majority has an entry on disk, and the leader has applied it."),
         Panel(
             title: "Standstill when a leader changes", unit: "s",
-            series: ["longest": quantile(1, of: "suanpan_shard_pause_seconds")],
+            series: ["longest": quantile(1, of: "suanpan_failover_seconds")],
             help: "From the last message of the old leader until the new one goes on."),
         Panel(
             title: "Payments that wait",

@@ -93,7 +93,7 @@ extension ClearingNode {
         case .settledWindow: text.add(engine.windows.settled.rawValue)
 
         case .electionsWon: text.add(counts.elections)
-        case .shardPause: text.add(pauseTime)
+        case .failoverTime: text.add(pauseTime)
         case .shardLeader: each { $0.isLeader ? 1 : 0 }
         case .shardTerm: each { Int(clamping: $0.term.rawValue) }
         case .shardCommittedIndex: each { Int(clamping: $0.commit.rawValue) }

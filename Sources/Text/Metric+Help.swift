@@ -67,7 +67,7 @@ extension Metric {
         case .settledWindow: "The settlement window that was settled last; 0 = none."
 
         case .electionsWon: "Times a replica of this node became leader."
-        case .shardPause:
+        case .failoverTime:
             "How long shards stood still when this node became their leader: from the last message of the leader "
                 + "before, until this node was ready."
         case .shardLeader: "1 where this node leads the shard."

@@ -79,7 +79,7 @@ public enum Metric: String, CaseIterable, Sendable {
 
     // Shards
     case electionsWon = "suanpan_elections_won_total"
-    case shardPause = "suanpan_shard_pause_seconds"
+    case failoverTime = "suanpan_failover_seconds"
     case shardLeader = "suanpan_shard_leader"
     case shardTerm = "suanpan_shard_term"
     case shardCommittedIndex = "suanpan_shard_committed_index"
@@ -100,7 +100,7 @@ public enum Metric: String, CaseIterable, Sendable {
 
     public var kind: Kind {
         switch self {
-        case .commitTime, .writeTime, .syncTime, .shardPause: .histogram
+        case .commitTime, .writeTime, .syncTime, .failoverTime: .histogram
         default: rawValue.hasSuffix("_total") ? .counter : .gauge
         }
     }

@@ -64,7 +64,7 @@ extension RealProcesses {
         for node in try cluster.status().nodes where node.state == "running" {
             let speed = try #require(try cluster.report(of: node)?.speed)
             #expect(speed.syncs.counts.reduce(0, +) > 0 && speed.syncs.counts.count == speed.syncs.limits.count + 1)
-            pauses += try cluster.metrics(of: node.id)["suanpan_shard_pause_seconds_count"] ?? 0
+            pauses += try cluster.metrics(of: node.id)["suanpan_failover_seconds_count"] ?? 0
         }
         #expect(pauses > 0)
     }
