@@ -18,7 +18,7 @@ tests:
       - {series: 'suanpan_refusals_total{node="1", reason="overloaded"}', values: 0+1x250}
       - {series: 'suanpan_limit_fill_ratio{node="1", limit="query_ids"}', values: 0.81+0x250}
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="3"}', values: 0+0x250}
-      - {series: 'suanpan_shard_out{node="1", shard="1"}', values: 1+0x250}
+      - {series: 'suanpan_shard_not_voting{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.3+0x250}
       - {series: 'suanpan_clock_leap_seconds{node="2"}', values: 3600+0x250}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2591999+0x250}
@@ -100,7 +100,7 @@ tests:
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="3"}', values: 1+0x40 0 0 0 1+0x440}
       # Another program, whose cluster has a name.
       - {series: 'up{cluster="payments", node="3"}', values: 0+0x480}
-      - {series: 'suanpan_shard_out{node="1", shard="1"}', values: 0+0x40 1+0x30 0+0x440}
+      - {series: 'suanpan_shard_not_voting{node="1", shard="1"}', values: 0+0x40 1+0x30 0+0x440}
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.2+0x480}
       - {series: 'suanpan_clock_leap_seconds{node="1"}', values: 0+0x480}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2600000+0x480}

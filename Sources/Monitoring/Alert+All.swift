@@ -108,7 +108,7 @@ extension Alert {
             remedy: "Start it: suanpan cluster restart {{ $labels.node }}",
             remedyElsewhere: "Start it, on its machine: systemctl restart suanpan-node@{{ $labels.node }}"),
         Alert(
-            name: "ReplicaOut", severity: .warning, condition: "count by (cluster, node) (suanpan_shard_out == 1)",
+            name: "ReplicaOut", severity: .warning, condition: "count by (cluster, node) (suanpan_shard_not_voting == 1)",
             lasts: "10m",
             summary: "Node {{ $labels.node }} does not count in {{ $value }} shards. They survive fewer failures.",
             remedy: "See why, and what to do: suanpan cluster status",

@@ -27,7 +27,7 @@ extension Dashboard {
             help: "Some payees lack money. 'suanpan cluster recover --credits' shows which credits have stopped."),
         Panel(
             title: "Replicas that do not count", form: .number, alarm: .from(1),
-            series: ["": "sum(suanpan_shard_out\(here))"],
+            series: ["": "sum(suanpan_shard_not_voting\(here))"],
             help: "Their shards survive fewer failures. 'suanpan cluster status' says why they do not count."),
         Panel(
             title: "Unsettled windows", form: .number, alarm: .from(9),

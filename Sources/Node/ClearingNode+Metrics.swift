@@ -106,7 +106,7 @@ extension ClearingNode {
         case .shardAwaitedShards: each { $0.awaitedShards }
         case .shardMissingEntries: each { $0.missingEntries }
         case .shardDamagedEntries: each { $0.damagedEntries }
-        case .shardOut: each { $0.isNotVoting ? 1 : 0 }
+        case .shardNotVoting: each { $0.isNotVoting ? 1 : 0 }
         case .shardBlocked:
             for group in groups {
                 for blocker in group.blockers { text.add(1, "\(group.shard)", blocker.kind.rawValue) }

@@ -82,7 +82,7 @@ extension Metric {
         case .shardAwaitedShards: "Shards whose credits are missing, so that the next window cannot close."
         case .shardMissingEntries: "Entries of retained days that this node's log lacks: being backfilled."
         case .shardDamagedEntries: "Entries of this node's log that cannot be read back: being repaired."
-        case .shardOut: "1 where this replica does not count; /healthz says why."
+        case .shardNotVoting: "1 where this replica does not count; /healthz says why."
         case .shardBlocked: "1 for each reason why money cannot move. Only leaders have it; /status says more."
         case .shardLedgerAhead: "How far ledger time is ahead of the leader's clock, after clocks went back."
         case .shardTableFill: "How full each bounded table of the ledger is. From 1 on, it refuses more."

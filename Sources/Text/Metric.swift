@@ -92,7 +92,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case shardAwaitedShards = "suanpan_shard_awaited_shards"
     case shardMissingEntries = "suanpan_shard_missing_entries"
     case shardDamagedEntries = "suanpan_shard_damaged_entries"
-    case shardOut = "suanpan_shard_out"
+    case shardNotVoting = "suanpan_shard_not_voting"
     case shardBlocked = "suanpan_shard_blocked"
     case shardLedgerAhead = "suanpan_shard_ledger_time_ahead_seconds"
     case shardTableFill = "suanpan_shard_table_fill_ratio"
@@ -125,7 +125,7 @@ public enum Metric: String, CaseIterable, Sendable {
         case .shardTableFill: ["shard", "table"]
         case .shardLeader, .shardTerm, .shardCommittedIndex, .shardAppliedIndex, .shardQueue, .shardFollowerLag,
             .shardUnconfirmedBatches, .shardHaltedStreams, .shardClosedWindow, .shardAwaitedShards,
-            .shardMissingEntries, .shardDamagedEntries, .shardOut, .shardLedgerAhead:
+            .shardMissingEntries, .shardDamagedEntries, .shardNotVoting, .shardLedgerAhead:
             ["shard"]
         default: kind == .histogram ? ["le"] : []
         }

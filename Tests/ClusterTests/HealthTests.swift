@@ -134,8 +134,8 @@ extension LocalCluster {
             #expect(health.contains("\(name): \(why); do: "), "\(health)")
         }
         let metrics = try page("/metrics", of: node).split(separator: "\n").map(String.init)
-        let out = metrics.filter { $0.hasPrefix("suanpan_shard_out{") && $0.hasSuffix(" 1") }
-        #expect(out == shards.map { "suanpan_shard_out{shard=\"\($0)\"} 1" })
+        let out = metrics.filter { $0.hasPrefix("suanpan_shard_not_voting{") && $0.hasSuffix(" 1") }
+        #expect(out == shards.map { "suanpan_shard_not_voting{shard=\"\($0)\"} 1" })
         let status = try page("/status", of: node)
         #expect(status.contains("\"why\":\"\(why)\""), "\(status)")
     }
