@@ -6,7 +6,7 @@ tests:
   # Everything is bad from the beginning on. Each alarm waits as long as it should.
   - interval: 15s
     input_series:
-      - {series: 'suanpan_money_imbalance{node="1", currency="156"}', values: 1+0x250}
+      - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="156"}', values: 1+0x250}
       - {series: 'suanpan_state_hash_mismatches_total{node="1"}', values: 0 1+0x250}
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_open_window{node="1"}', values: 10+0x250}
@@ -20,7 +20,7 @@ tests:
       - {series: 'up{cluster="0123456789abcdef0123456789abcdef", node="3"}', values: 0+0x250}
       - {series: 'suanpan_shard_not_voting{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.3+0x250}
-      - {series: 'suanpan_clock_leap_seconds{node="2"}', values: 3600+0x250}
+      - {series: 'suanpan_clock_jump_seconds{node="2"}', values: 3600+0x250}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2591999+0x250}
       - {series: 'suanpan_loop_longest_iteration_seconds{node="1"}', values: 0.2+0x250}
       - {series: 'suanpan_fault_active{node="1", kind="cut", peer="2"}', values: 1+0x250}
@@ -82,7 +82,7 @@ tests:
   # Everything is just good enough, or bad for a moment only. Nobody is called in two hours.
   - interval: 15s
     input_series:
-      - {series: 'suanpan_money_imbalance{node="1", currency="156"}', values: 0+0x480}
+      - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="156"}', values: 0+0x480}
       - {series: 'suanpan_state_hash_mismatches_total{node="1"}', values: 3+0x480}
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 0+0x480}
       # A window is cut off and another one is settled every 50 minutes.
@@ -102,7 +102,7 @@ tests:
       - {series: 'up{cluster="payments", node="3"}', values: 0+0x480}
       - {series: 'suanpan_shard_not_voting{node="1", shard="1"}', values: 0+0x40 1+0x30 0+0x440}
       - {series: 'suanpan_clock_offset_seconds{node="1"}', values: -0.2+0x480}
-      - {series: 'suanpan_clock_leap_seconds{node="1"}', values: 0+0x480}
+      - {series: 'suanpan_clock_jump_seconds{node="1"}', values: 0+0x480}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2600000+0x480}
       - {series: 'suanpan_loop_longest_iteration_seconds{node="1"}', values: 0.09+0x480}
       - {series: 'suanpan_fault_active{node="1", kind="cut", peer="2"}', values: 1+0x30 stale}

@@ -21,7 +21,7 @@ extension Alert {
 
     private static let money = [
         Alert(
-            name: "BooksDiffer", severity: .critical, condition: "suanpan_money_imbalance != 0",
+            name: "BooksDiffer", severity: .critical, condition: "suanpan_ledger_imbalance_minor_units != 0",
             summary: "On node {{ $labels.node }}, participants may pay more or less than the books allow.",
             remedy: "Keep the data of all nodes, ask the developers, and recompute all payments: suanpan audit"),
         Alert(
@@ -115,7 +115,7 @@ extension Alert {
             remedyElsewhere: "See why, on its machine: curl 127.0.0.1:ADMIN/status (ADMIN is its adminPort)"),
         Alert(
             name: "ClockWrong", severity: .warning,
-            condition: "abs(suanpan_clock_offset_seconds) > 0.25 or suanpan_clock_leap_seconds != 0", lasts: "1m",
+            condition: "abs(suanpan_clock_offset_seconds) > 0.25 or suanpan_clock_jump_seconds != 0", lasts: "1m",
             summary: "The clock of node {{ $labels.node }} is wrong by {{ $value | humanizeDuration }}.",
             remedy: "Set the clock of its machine."),
         Alert(

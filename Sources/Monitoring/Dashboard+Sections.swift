@@ -15,7 +15,7 @@ extension Dashboard {
     private static let money = [
         Panel(
             title: "Unexplained money", form: .number, alarm: .from(1),
-            series: ["": "max(suanpan_money_imbalance\(here))"],
+            series: ["": "max(suanpan_ledger_imbalance_minor_units\(here))"],
             help: "What participants may pay more or less than the books allow, in minor units. It must be 0."),
         Panel(
             title: "Ledgers that differ", form: .number, alarm: .from(1),

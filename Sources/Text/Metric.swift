@@ -16,7 +16,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case residentBytes = "suanpan_resident_bytes"
     case certificateExpiry = "suanpan_certificate_expiry_seconds"
     case clockOffset = "suanpan_clock_offset_seconds"
-    case clockLeap = "suanpan_clock_leap_seconds"
+    case clockLeap = "suanpan_clock_jump_seconds"
     case activeFaults = "suanpan_fault_active"
     case loopBusy = "suanpan_loop_busy_seconds_total"
     case loopIterations = "suanpan_loop_iterations_total"
@@ -38,17 +38,17 @@ public enum Metric: String, CaseIterable, Sendable {
     case submittedRecords = "suanpan_submitted_records_total"
     case appliedRecords = "suanpan_applied_records_total"
     case decisions = "suanpan_decisions_total"
-    case answers = "suanpan_answers_total"
+    case answers = "suanpan_submit_statuses_total"
     case refusals = "suanpan_refusals_total"
-    case comparisons = "suanpan_comparisons_total"
+    case comparisons = "suanpan_duplicate_checks_total"
     case recordsFetched = "suanpan_records_fetched_total"
     case commitTime = "suanpan_commit_seconds"
     case creditBatchesSent = "suanpan_credit_batches_sent_total"
-    case moneyImbalance = "suanpan_money_imbalance"
+    case moneyImbalance = "suanpan_ledger_imbalance_minor_units"
 
     // Subscribers
     case subscriptions = "suanpan_subscriptions"
-    case notifications = "suanpan_told_payments_total"
+    case notifications = "suanpan_notifications_total"
     case expiredFrames = "suanpan_expired_frames_total"
 
     // The disk
@@ -67,9 +67,9 @@ public enum Metric: String, CaseIterable, Sendable {
     case snapshotsInstalled = "suanpan_snapshots_installed_total"
     case damagedRecords = "suanpan_damaged_records_total"
     case statesLost = "suanpan_states_lost_total"
-    case repairsAsked = "suanpan_repairs_asked_total"
+    case repairsAsked = "suanpan_repair_requests_total"
     case repairedEntries = "suanpan_repaired_entries_total"
-    case backfillsAsked = "suanpan_backfills_asked_total"
+    case backfillsAsked = "suanpan_backfill_requests_total"
     case backfilledEntries = "suanpan_backfilled_entries_total"
     case stateHashMismatches = "suanpan_state_hash_mismatches_total"
 
@@ -82,7 +82,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case failoverTime = "suanpan_failover_seconds"
     case shardLeader = "suanpan_shard_leader"
     case shardTerm = "suanpan_shard_term"
-    case shardCommittedIndex = "suanpan_shard_committed_index"
+    case shardCommittedIndex = "suanpan_shard_commit_index"
     case shardAppliedIndex = "suanpan_shard_applied_index"
     case shardQueue = "suanpan_shard_queue_records"
     case shardFollowerLag = "suanpan_shard_follower_lag_entries"
@@ -96,7 +96,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case shardBlocked = "suanpan_shard_blocked"
     case shardLedgerAhead = "suanpan_shard_ledger_time_ahead_seconds"
     case shardTableFill = "suanpan_shard_table_fill_ratio"
-    case shardCreditsInFlight = "suanpan_shard_credits_in_flight"
+    case shardCreditsInFlight = "suanpan_shard_credits_in_flight_minor_units"
 
     public var kind: Kind {
         switch self {

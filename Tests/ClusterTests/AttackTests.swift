@@ -246,7 +246,7 @@ extension TimedProcesses {
         for number in 1...16 { #expect(try first.isAnswered(batch(UInt64(number), amount: 1))) }
 
         func metric(_ name: String) throws -> Double { try #require(try cluster.metrics(of: 1)[name]) }
-        let before = try (metric("suanpan_comparisons_total"), metric("suanpan_read_thread_busy_seconds_total"))
+        let before = try (metric("suanpan_duplicate_checks_total"), metric("suanpan_read_thread_busy_seconds_total"))
         let began = Date()
         let probes = try (0..<4).map { _ in try attacker.connect() }
         for (place, probe) in probes.enumerated() {
@@ -257,7 +257,7 @@ extension TimedProcesses {
         print("a query beside them takes", Date().timeIntervalSince(asked), "s")
         #expect(Date().timeIntervalSince(asked) < 2)
         try eventually("all comparisons have begun") {
-            try metric("suanpan_comparisons_total") - before.0 >= 16 * 8_000
+            try metric("suanpan_duplicate_checks_total") - before.0 >= 16 * 8_000
         }
         var last = -1.0
         try eventually("the read thread rests") {
