@@ -3,7 +3,7 @@
 # alarm with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alarm may call. Then
 # this cluster and two others break, and the alarms must notice it. All of it takes about 2 minutes on two cores.
 #
-# BooksDiffer, ReplicasDiffer and LongTurn are tried only with the series: on a real cluster, only a bug in Suanpan can
+# LedgerImbalance, ReplicaStateMismatch and EventLoopStall are tried only with the series: on a real cluster, only a bug in Suanpan can
 # cause them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -126,11 +126,11 @@ mv "$work/ca.pem" "$authority.pem"
 # Now the alarms seem to be made by another version.
 sed -i "s/version!='[^']*'/version!='0.0.0'/" "$files/alerts.yml"
 kill -HUP "$prometheus"
-await_alarms Unsettled SettlementStalled TableFull CertificateEnds ClockWrong FaultLeft OtherVersion
-await_alarms DiskFull DiskFillsUp ReplicaOut
+await_alarms SettlementBacklog SettlementStalled TableFull CertificateExpiring ClockSkew FaultActive VersionMismatch
+await_alarms DiskFull DiskFillingUp ReplicaNotVoting
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
-await_alarms NoLeader NodeSilent
+await_alarms NoLeader NodeDown
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank answers.
 begin --nodes 2 --shards 2 --replicas 1
@@ -179,4 +179,4 @@ await_alarms EntriesMissing
 rm -r "$data"
 "$suanpan" node --config "$SUANPAN_DIR/node-2/node.yaml" --format --incarnation 1 >/dev/null
 "$suanpan" cluster restart 2 >/dev/null
-await_alarms CreditsStopped
+await_alarms CreditsHalted

@@ -44,13 +44,13 @@ tests:
           unless on (alertname) (ALERTS{alertstate="firing"} offset 90s)
         eval_time: 30s
         exp_samples:
-          - {labels: '{alertname="SuanpanBooksDiffer"}', value: 1}
-          - {labels: '{alertname="SuanpanReplicasDiffer"}', value: 1}
-          - {labels: '{alertname="SuanpanCreditsStopped"}', value: 1}
-          - {labels: '{alertname="SuanpanUnsettled"}', value: 1}
+          - {labels: '{alertname="SuanpanLedgerImbalance"}', value: 1}
+          - {labels: '{alertname="SuanpanReplicaStateMismatch"}', value: 1}
+          - {labels: '{alertname="SuanpanCreditsHalted"}', value: 1}
+          - {labels: '{alertname="SuanpanSettlementBacklog"}', value: 1}
           - {labels: '{alertname="SuanpanNoLeader"}', value: 2}
-          - {labels: '{alertname="SuanpanCertificateEnds"}', value: 1}
-          - {labels: '{alertname="SuanpanLongTurn"}', value: 1}
+          - {labels: '{alertname="SuanpanCertificateExpiring"}', value: 1}
+          - {labels: '{alertname="SuanpanEventLoopStall"}', value: 1}
           - {labels: '{alertname="SuanpanClockAheadOfLog"}', value: 1}
           - {labels: '{alertname="SuanpanLedgerTimeAhead"}', value: 1}
       - expr: *new
@@ -58,8 +58,8 @@ tests:
         exp_samples:
           - {labels: '{alertname="SuanpanOverloaded"}', value: 1}
           - {labels: '{alertname="SuanpanLimitFull"}', value: 1}
-          - {labels: '{alertname="SuanpanNodeSilent"}', value: 1}
-          - {labels: '{alertname="SuanpanClockWrong"}', value: 2}
+          - {labels: '{alertname="SuanpanNodeDown"}', value: 1}
+          - {labels: '{alertname="SuanpanClockSkew"}', value: 2}
           - {labels: '{alertname="SuanpanDiskFull"}', value: 1}
           - {labels: '{alertname="SuanpanDiskSlow"}', value: 1}
           - {labels: '{alertname="SuanpanTimeoutsStopped"}', value: 1}
@@ -69,14 +69,14 @@ tests:
       - expr: *new
         eval_time: 11m
         exp_samples:
-          - {labels: '{alertname="SuanpanReplicaOut"}', value: 1}
-          - {labels: '{alertname="SuanpanFaultLeft"}', value: 1}
+          - {labels: '{alertname="SuanpanReplicaNotVoting"}', value: 1}
+          - {labels: '{alertname="SuanpanFaultActive"}', value: 1}
           - {labels: '{alertname="SuanpanEntriesMissing"}', value: 1}
-          - {labels: '{alertname="SuanpanOtherVersion"}', value: 1}
+          - {labels: '{alertname="SuanpanVersionMismatch"}', value: 1}
       - expr: *new
         eval_time: 61m
         exp_samples:
-          - {labels: '{alertname="SuanpanDiskFillsUp"}', value: 1}
+          - {labels: '{alertname="SuanpanDiskFillingUp"}', value: 1}
           - {labels: '{alertname="SuanpanSettlementStalled"}', value: 1}
 
   # Everything is just good enough, or bad for a moment only. Nobody is called in two hours.

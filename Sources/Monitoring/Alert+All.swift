@@ -12,7 +12,7 @@ extension Alert {
     }
 
     private static let startSilentNodes =
-        "Start the nodes that do not answer. The alarm SuanpanNodeSilent names them, and the command for each."
+        "Start the nodes that do not answer. The alarm SuanpanNodeDown names them, and the command for each."
 
     /// - Parameter version: the version of Suanpan for which the alerts are made.
     static func all(version: String) -> [Alert] {
@@ -21,21 +21,21 @@ extension Alert {
 
     private static let money = [
         Alert(
-            name: "BooksDiffer", severity: .critical, condition: "suanpan_ledger_imbalance_minor_units != 0",
+            name: "LedgerImbalance", severity: .critical, condition: "suanpan_ledger_imbalance_minor_units != 0",
             summary: "On node {{ $labels.node }}, participants may pay more or less than the books allow.",
             remedy: "Keep the data of all nodes, ask the developers, and recompute all payments: suanpan audit"),
         Alert(
-            name: "ReplicasDiffer", severity: .critical,
+            name: "ReplicaStateMismatch", severity: .critical,
             condition: "increase(suanpan_state_hash_mismatches_total[1h]) > 0",
             summary: "Node {{ $labels.node }} and another node have different ledgers of the same shard.",
             remedy: "Keep the data of all nodes, and find out which one is wrong: suanpan audit"),
         Alert(
-            name: "CreditsStopped", severity: .critical,
+            name: "CreditsHalted", severity: .critical,
             condition: "max by (cluster, shard) (suanpan_shard_halted_streams) > 0",
             summary: "Credits between shard {{ $labels.shard }} and other shards have stopped. Some payees lack money.",
             remedy: "See which credits have stopped: suanpan cluster recover --credits"),
         Alert(
-            name: "Unsettled", severity: .warning,
+            name: "SettlementBacklog", severity: .warning,
             condition: "max by (cluster) (suanpan_open_window) - max by (cluster) (suanpan_settled_window) - 1 > 8",
             summary: "{{ $value }} settlement windows wait for their settlement.",
             remedy: "Settle them: suanpan settle"),
@@ -103,32 +103,32 @@ extension Alert {
     private static let nodes = [
         Alert(
             // The id of a cluster has 32 digits. It finds the nodes in a job of any name.
-            name: "NodeSilent", severity: .warning, condition: "up{cluster=~'[0-9a-f]{32}'} == 0", lasts: "1m",
+            name: "NodeDown", severity: .warning, condition: "up{cluster=~'[0-9a-f]{32}'} == 0", lasts: "1m",
             summary: "Node {{ $labels.node }} does not answer.",
             remedy: "Start it: suanpan cluster restart {{ $labels.node }}",
             remedyElsewhere: "Start it, on its machine: systemctl restart suanpan-node@{{ $labels.node }}"),
         Alert(
-            name: "ReplicaOut", severity: .warning, condition: "count by (cluster, node) (suanpan_shard_not_voting == 1)",
+            name: "ReplicaNotVoting", severity: .warning, condition: "count by (cluster, node) (suanpan_shard_not_voting == 1)",
             lasts: "10m",
             summary: "Node {{ $labels.node }} does not count in {{ $value }} shards. They survive fewer failures.",
             remedy: "See why, and what to do: suanpan cluster status",
             remedyElsewhere: "See why, on its machine: curl 127.0.0.1:ADMIN/status (ADMIN is its adminPort)"),
         Alert(
-            name: "ClockWrong", severity: .warning,
+            name: "ClockSkew", severity: .warning,
             condition: "abs(suanpan_clock_offset_seconds) > 0.25 or suanpan_clock_jump_seconds != 0", lasts: "1m",
             summary: "The clock of node {{ $labels.node }} is wrong by {{ $value | humanizeDuration }}.",
             remedy: "Set the clock of its machine."),
         Alert(
-            name: "CertificateEnds", severity: .warning,
+            name: "CertificateExpiring", severity: .warning,
             condition: "suanpan_certificate_expiry_seconds < 30 * 86400",
             summary: "The certificate of node {{ $labels.node }} ends in {{ $value | humanizeDuration }}.",
             remedy: "Replace its authority, which ends too: suanpan cluster certificates --new-authority"),
         Alert(
-            name: "LongTurn", severity: .warning, condition: "suanpan_loop_longest_iteration_seconds > 0.1",
+            name: "EventLoopStall", severity: .warning, condition: "suanpan_loop_longest_iteration_seconds > 0.1",
             summary: "Node {{ $labels.node }} has worked for {{ $value | humanizeDuration }} without a pause.",
             remedy: "Tell the developers."),
         Alert(
-            name: "FaultLeft", severity: .warning, condition: "count by (cluster, node) (suanpan_fault_active)",
+            name: "FaultActive", severity: .warning, condition: "count by (cluster, node) (suanpan_fault_active)",
             lasts: "10m", summary: "Node {{ $labels.node }} is still broken on purpose.",
             remedy: "End all faults: suanpan cluster heal"),
     ]
@@ -139,7 +139,7 @@ extension Alert {
             summary: "The disk of node {{ $labels.node }} has only {{ $value | humanize1024 }}B left.",
             remedy: "Free space on it. Below 1 GiB, the node takes no payments."),
         Alert(
-            name: "DiskFillsUp", severity: .warning,
+            name: "DiskFillingUp", severity: .warning,
             condition: "predict_linear(suanpan_disk_free_bytes[1d], 3 * 86400) < 2^30", lasts: "1h",
             summary: "The disk of node {{ $labels.node }} will be full within three days.",
             remedy: "Free space on it, or give the node a larger disk."),
@@ -163,7 +163,7 @@ extension Alert {
     /// During an upgrade, the nodes have two versions for some minutes, so this alarm waits for ten.
     private static func otherVersion(than version: String) -> Alert {
         Alert(
-            name: "OtherVersion", severity: .warning,
+            name: "VersionMismatch", severity: .warning,
             condition: "group by (cluster, version) (suanpan_build_info{version!='\(version)'})", lasts: "10m",
             summary: "Some nodes run Suanpan {{ $labels.version }}. These alarms are for \(version).",
             remedy: "Bring all nodes to one version, delete alerts.yml, and make it again: suanpan cluster generate alerts")

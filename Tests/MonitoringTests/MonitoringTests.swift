@@ -54,7 +54,7 @@ struct MonitoringTests {
     @Test func everyAlertIsCaused() throws {
         let lines = try text("scripts/monitoring-test.sh").matches(of: /\nawait_alarms ([A-Za-z ]+)/)
         let caused = lines.flatMap { $0.1.split(separator: " ").map(String.init) }
-        #expect((caused + ["BooksDiffer", "LongTurn", "ReplicasDiffer"]).sorted() == Self.names.sorted())
+        #expect((caused + ["LedgerImbalance", "EventLoopStall", "ReplicaStateMismatch"]).sorted() == Self.names.sorted())
     }
 
     /// The metrics of another version may have other names.
