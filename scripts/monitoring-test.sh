@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and tries every
-# alarm with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alarm may call. Then
-# this cluster and two others break, and the alarms must notice it. All of it takes about 2 minutes on two cores.
+# alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert may call. Then
+# this cluster and two others break, and the alerts must notice it. All of it takes about 2 minutes on two cores.
 #
 # LedgerImbalance, ReplicaStateMismatch and EventLoopStall are tried only with the series: on a real cluster, only a bug in Suanpan can
 # cause them.
@@ -88,14 +88,14 @@ await() {
     shift
     until "$@"; do
         kill -0 "$prometheus" 2>/dev/null || fail "Prometheus has ended. See $work/prometheus.log"
-        [ $SECONDS -lt $end ] || fail "not within 60 s: $what. The alarms now:"$'\n'"$(ask ALERTS)"
+        [ $SECONDS -lt $end ] || fail "not within 60 s: $what. The alerts now:"$'\n'"$(ask ALERTS)"
         sleep 0.5
     done
     echo "noticed: $what"
 }
 
-# Usage: await_alarms NAMES. Before its time is over, an alarm is pending.
-await_alarms() {
+# Usage: await_alerts NAMES. Before its time is over, an alert is pending.
+await_alerts() {
     local name
     for name in "$@"; do await "$name" finds "ALERTS{alertname='Suanpan$name'}"; done
 }
@@ -108,12 +108,12 @@ grep -o '"expr": "[^"]*"' "$files/grafana.json" | cut -d '"' -f 4 | while read -
     ask "${expression//\$__rate_interval/1m}" >/dev/null || fail "the dashboard asks what Prometheus cannot answer"
 done
 
-# The healthy cluster. An alarm may be pending for a moment, for example while a shard changes its leader. Two may stay
+# The healthy cluster. An alert may be pending for a moment, for example while a shard changes its leader. Two may stay
 # pending: the log of a new cluster grows, and other programs may keep this machine's disk busy.
 "$suanpan" load --rate 200 --duration 15s >"$work/load.log" 2>&1 || fail "the small load failed. See $work/load.log"
 called=$(ask "last_over_time(ALERTS{alertstate='firing'}[10m])")
-[ -z "$called" ] || fail "alarms call although the cluster is healthy:"$'\n'"$called"
-await "no alarm" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillsUp|Slow)'})"
+[ -z "$called" ] || fail "alerts call although the cluster is healthy:"$'\n'"$called"
+await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillsUp|Slow)'})"
 
 for _ in {1..58}; do "$suanpan" window cut-off >/dev/null; done
 # No certificate is valid for longer than its authority. This one now ends in 20 days.
@@ -123,31 +123,31 @@ mv "$work/ca.pem" "$authority.pem"
 "$suanpan" cluster certificates --renew node-3 >/dev/null
 "$suanpan" cluster clock 1 --ahead 1h >/dev/null
 "$suanpan" cluster disk 2 --full >/dev/null
-# Now the alarms seem to be made by another version.
+# Now the alerts seem to be made by another version.
 sed -i "s/version!='[^']*'/version!='0.0.0'/" "$files/alerts.yml"
 kill -HUP "$prometheus"
-await_alarms SettlementBacklog SettlementStalled TableFull CertificateExpiring ClockSkew FaultActive VersionMismatch
-await_alarms DiskFull DiskFillingUp ReplicaNotVoting
+await_alerts SettlementBacklog SettlementStalled TableFull CertificateExpiring ClockSkew FaultActive VersionMismatch
+await_alerts DiskFull DiskFillingUp ReplicaNotVoting
 # Two of three cities.
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
-await_alarms NoLeader NodeDown
+await_alerts NoLeader NodeDown
 
 # Node 1 has the directory and shard 2, and node 2 has shard 1. No bank answers.
 begin --nodes 2 --shards 2 --replicas 1
 "$suanpan" cluster partition 1 >/dev/null
 "$suanpan" load --rate 100 --duration 1s >>"$work/load.log" 2>&1 || true
 "$suanpan" window cut-off >/dev/null
-await_alarms CreditsDelayed WindowNotClosing
+await_alerts CreditsDelayed WindowNotClosing
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster clock all --ahead 5m >/dev/null
 "$suanpan" pay --debtor 17 --instructing 1 --creditor 2 --amount 1 --ask --answer-time 5s >/dev/null 2>&1 || true
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster disk all --full >/dev/null
-await_alarms LedgerTimeAhead TimeoutsStopped
+await_alerts LedgerTimeAhead TimeoutsStopped
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster clock all --ahead 240h >/dev/null
 "$suanpan" cluster restart 1,2 >/dev/null
-await_alarms ClockAheadOfLog
+await_alerts ClockAheadOfLog
 
 # In the last cluster, each shard has only one replica, so nobody can help it. Node 1 has the directory and shard 2,
 # and node 2 has shard 1. With so few open files, each node has room for 59 clients.
@@ -156,12 +156,12 @@ begin --nodes 2 --shards 2 --replicas 1
 data=$SUANPAN_DIR/node-2/data
 "$suanpan" cluster disk all --slow 200ms >/dev/null
 send --rate 100
-await_alarms DiskSlow
+await_alerts DiskSlow
 "$suanpan" cluster heal >/dev/null
 
 # 100 connections to each node.
 send --max --batch 8000 --per-shard 4 --connections 200
-await_alarms Overloaded LimitFull
+await_alerts Overloaded LimitFull
 has_checkpoint() { compgen -G "$data/checkpoint-*.state" >/dev/null; }
 await "a checkpoint of node 2" has_checkpoint
 await "the second log file of node 2" [ -e "$data/segment-0000000002.log" ]
@@ -171,7 +171,7 @@ end_last_load
 "$suanpan" cluster kill 2 >/dev/null
 rm "$data/segment-0000000001.log"
 "$suanpan" cluster restart 2 >/dev/null
-await_alarms EntriesMissing
+await_alerts EntriesMissing
 
 # Node 2 comes back with an empty disk under its old number. So shard 1 begins anew, and shard 2 remembers credits that
 # shard 1 does not know.
@@ -179,4 +179,4 @@ await_alarms EntriesMissing
 rm -r "$data"
 "$suanpan" node --config "$SUANPAN_DIR/node-2/node.yaml" --format --incarnation 1 >/dev/null
 "$suanpan" cluster restart 2 >/dev/null
-await_alarms CreditsHalted
+await_alerts CreditsHalted

@@ -1,9 +1,9 @@
-# When do the alarms call somebody? scripts/monitoring-test.sh lets promtool find out with these series. They have a
+# When do the alerts call somebody? scripts/monitoring-test.sh lets promtool find out with these series. They have a
 # value for each 15 seconds: 0+1x250 is 0, followed by 250 values that are each larger by 1.
 rule_files: [../.build/monitoring/files/alerts.yml]
 evaluation_interval: 15s
 tests:
-  # Everything is bad from the beginning on. Each alarm waits as long as it should.
+  # Everything is bad from the beginning on. Each alert waits as long as it should.
   - interval: 15s
     input_series:
       - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="156"}', values: 1+0x250}
@@ -38,7 +38,7 @@ tests:
       - {series: 'suanpan_shard_ledger_time_ahead_seconds{node="1", shard="1"}', values: 2.5+0x250}
       - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="refunds"}', values: 0.9+0x250}
     promql_expr_test:
-      # The alarms that call now, and did not call 90 seconds ago.
+      # The alerts that call now, and did not call 90 seconds ago.
       - expr: &new >-
           count by (alertname) (ALERTS{alertstate="firing"})
           unless on (alertname) (ALERTS{alertstate="firing"} offset 90s)

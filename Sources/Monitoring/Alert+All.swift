@@ -12,7 +12,7 @@ extension Alert {
     }
 
     private static let startSilentNodes =
-        "Start the nodes that do not answer. The alarm SuanpanNodeDown names them, and the command for each."
+        "Start the nodes that do not answer. The alert SuanpanNodeDown names them, and the command for each."
 
     /// - Parameter version: the version of Suanpan for which the alerts are made.
     static func all(version: String) -> [Alert] {
@@ -159,13 +159,13 @@ extension Alert {
             remedyElsewhere: startSilentNodes),
     ]
 
-    /// Nodes of another version may have other metrics. Then some alarms would never come, and nobody would know.
-    /// During an upgrade, the nodes have two versions for some minutes, so this alarm waits for ten.
+    /// Nodes of another version may have other metrics. Then some alerts would never come, and nobody would know.
+    /// During an upgrade, the nodes have two versions for some minutes, so this alert waits for ten.
     private static func otherVersion(than version: String) -> Alert {
         Alert(
             name: "VersionMismatch", severity: .warning,
             condition: "group by (cluster, version) (suanpan_build_info{version!='\(version)'})", lasts: "10m",
-            summary: "Some nodes run Suanpan {{ $labels.version }}. These alarms are for \(version).",
+            summary: "Some nodes run Suanpan {{ $labels.version }}. These alerts are for \(version).",
             remedy: "Bring all nodes to one version, delete alerts.yml, and make it again: suanpan cluster generate alerts")
     }
 }

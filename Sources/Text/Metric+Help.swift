@@ -37,7 +37,7 @@ extension Metric {
         case .creditBatchesSent: "Credit batches sent, repeats included."
         case .moneyImbalance:
             "Minor units by which participants may pay more or less than their limits, deposits, positions and "
-                + "reservations allow. Each shard compares its own books only. Not 0 is an alarm."
+                + "reservations allow. Each shard compares its own books only. Not 0 is an alert."
 
         case .subscriptions: "Subscriptions that stand, each to one shard."
         case .notifications: "Payments told to subscribers, once for each."
@@ -61,7 +61,7 @@ extension Metric {
         case .repairedEntries: "Damaged entries written again from a peer."
         case .backfillsAsked: "Times a peer was asked for old entries."
         case .backfilledEntries: "Old entries fetched from a peer after a snapshot."
-        case .stateHashMismatches: "Checkpoints whose state differed from another node's; each is an alarm."
+        case .stateHashMismatches: "Checkpoints whose state differed from another node's; each is an alert."
 
         case .openWindow: "The open settlement window."
         case .settledWindow: "The settlement window that was settled last; 0 = none."
@@ -77,7 +77,7 @@ extension Metric {
         case .shardQueue: "Records taken and not yet applied."
         case .shardFollowerLag: "Entries that the slowest follower lacks."
         case .shardUnconfirmedBatches: "Closed credit batches without a confirmation."
-        case .shardHaltedStreams: "Credit streams that halted; each is an alarm."
+        case .shardHaltedStreams: "Credit streams that halted; each is an alert."
         case .shardClosedWindow: "The last settlement window that the shard has closed; 0 = none."
         case .shardAwaitedShards: "Shards whose credits are missing, so that the next window cannot close."
         case .shardMissingEntries: "Entries of retained days that this node's log lacks: being backfilled."
