@@ -86,6 +86,10 @@ public enum Limits {
     /// Bytes of a merchant's name and of its city, in UTF-8.
     public static let merchantName = 60
     public static let merchantCity = 30
+    /// Unicode scalars of a participant's name.
+    public static let profileName = 140
+    /// How many different BICs and member ids one participant may have in its lifetime. The directory keeps them all.
+    public static let profileIdentifiers = 16
     /// Accounts on one node. Every shard has an account of every participant, so this limits participants × shards of a
     /// node. An account takes about 210 bytes, so all accounts of a node take up to 1.4 GB.
     public static let maximumAccounts = 6_400_000

@@ -56,6 +56,8 @@
         case stopTimeouts
         /// A node that starts believes a clock that is days ahead of its log.
         case trustClockAtStart
+        /// A BIC or a member id that a profile has dropped is free for another participant.
+        case reuseIdentifiers
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

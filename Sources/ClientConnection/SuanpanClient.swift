@@ -200,17 +200,17 @@ public final class SuanpanClient: Sendable {
     /// Sends changes to the directory, in order. Each failure has the position of its change in `changes`.
     public func change(_ changes: [DirectoryChange]) throws -> DirectoryChangeReply {
         var all = DirectoryChangeReply(version: .zero)
-        for start in stride(from: 0, to: changes.count, by: DirectoryChangeRequest.changesAtOnce) {
-            let part = changes[start..<min(start + DirectoryChangeRequest.changesAtOnce, changes.count)]
-            let reply: DirectoryChangeReply = try call(
-                DirectoryChangeRequest(changes: Array(part)), to: .leader(.directory))
+        var start = 0
+        for request in DirectoryChangeRequest.requests(for: changes) {
+            defer { start += request.changes.count }
+            let reply: DirectoryChangeReply = try call(request, to: .leader(.directory))
             all.version = reply.version
             all.failures += reply.failures.map { .init(change: $0.change + start, error: $0.error) }
         }
         return all
     }
 
-    /// Returns all participants, all permissions or all merchants.
+    /// Returns all items of one subject.
     public func list(_ subject: DirectoryListRequest.Subject) throws -> [DirectoryChange] {
         var items: [DirectoryChange] = []
         var cursor: UInt64 = 0
@@ -221,6 +221,11 @@ public final class SuanpanClient: Sendable {
             cursor = reply.next
         } while cursor != 0
         return items
+    }
+
+    /// All profiles, in ascending order of their participants.
+    public func profiles() throws -> [ParticipantProfile] {
+        try list(.profiles).compactMap { if case .profile(let one) = $0 { one } else { nil } }
     }
 
     /// All merchants, in ascending order of their ids.

@@ -13,6 +13,8 @@ public enum DirectoryChange: Hashable, Sendable {
     case merchant(Merchant)
     /// Declares the default of a participant (`true`), or ends it.
     case defaulted(ParticipantID, Bool)
+    /// Adds a participant's profile, or replaces it. The shards do not know profiles.
+    case profile(ParticipantProfile)
 }
 
 /// Why the directory refused a change. The directory then refuses the whole request.
@@ -41,6 +43,14 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     case invalidMerchant = 12
     case unknownAcquirer = 13
     case tooManyMerchants = 14
+    /// See `ParticipantProfile.error`.
+    case invalidProfile = 15
+    /// The participant of a profile is not in the directory.
+    case unknownParticipant = 16
+    /// Another participant with the same currency has the BIC or the member id, or had it.
+    case identifierTaken = 17
+    /// See `Limits.profileIdentifiers`.
+    case tooManyIdentifiers = 18
 
     /// What is wrong and what to do, as a text for people.
     public var message: String {
@@ -67,6 +77,13 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
                 + "bytes and a city of up to \(Limits.merchantCity) bytes, in UTF-8 and without control characters"
         case .unknownAcquirer: "the acquirer is not in the directory; add it first"
         case .tooManyMerchants: "the directory holds \(Limits.maximumMerchants) merchants at most"
+        case .invalidProfile: "the profile is invalid: " + ProfileError.allCases.map(\.message).joined(separator: "; ")
+        case .unknownParticipant: "the participant is not in the directory; add it first"
+        case .identifierTaken:
+            "the BIC or member id belongs, or once belonged, to another participant with this currency, and never "
+                + "moves; correct it, or leave it out"
+        case .tooManyIdentifiers:
+            "the participant has had \(Limits.profileIdentifiers) different BICs and member ids; use one of them"
         }
     }
 }
@@ -75,11 +92,29 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
 public struct DirectoryChangeRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.directoryChange
     public static let maximumChanges = 2_000
-    /// So many changes of any sort fit into one entry. Merchants with long names need the most room.
+    /// So many changes fit into one entry, unless they are profiles with long names.
     public static let changesAtOnce = 1_000
 
     public var changes: [DirectoryChange]
     public init(changes: [DirectoryChange]) { self.changes = changes }
+
+    /// Splits changes into as few requests as possible, each of which fits into one entry.
+    public static func requests(for changes: [DirectoryChange]) -> [DirectoryChangeRequest] {
+        var requests: [DirectoryChangeRequest] = []
+        var room = 0
+        for change in changes {
+            var writer = WireWriter(reserving: 128)
+            change.encode(into: &writer)
+            if writer.bytes.count > room || requests.last?.changes.count == changesAtOnce {
+                requests.append(.blank)
+                // The rest is for the section's header and the number of changes.
+                room = Limits.maximumSectionBytes - 64
+            }
+            requests[requests.count - 1].changes.append(change)
+            room -= writer.bytes.count
+        }
+        return requests
+    }
 
     public static let blank = DirectoryChangeRequest(changes: [])
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
@@ -124,19 +159,22 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
     }
 }
 
-/// Asks for one page of the directory. Everybody may ask for merchants: a wallet shows their names to the payer.
+/// Asks for one page of the directory. Everybody may list merchants and profiles: a wallet shows their names.
 public struct DirectoryListRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.directoryList
     public static let maximumItems = 4_096
+    /// A page has at most so many profiles. With the longest names, more would not fit into a frame.
+    public static let maximumProfiles = 1_024
 
     public enum Subject: UInt8, Sendable, CaseIterable {
         case participants = 1
         case permissions = 2
         case merchants = 3
+        case profiles = 4
     }
 
     public var subject: Subject
-    /// The value of `next` from the page before; 0 = the first page. For merchants it is the id of the last one, so it
+    /// The value of `next` from the page before; 0 = the first page. For merchants and profiles it is the id of the last one, so it
     /// can also be any other id.
     public var cursor: UInt64
     public var maximumItems: Int
@@ -156,7 +194,7 @@ public struct DirectoryListRequest: ClientMessage, Hashable {
     }
 }
 
-/// One page of the directory. Participants and merchants come in order of id, permissions by instructing participant,
+/// One page of the directory. Participants, merchants and profiles come in order of id, permissions by instructing participant,
 /// then debtors.
 public struct DirectoryListReply: ClientMessage, Hashable {
     public static let frameType = FrameType.directoryListReply

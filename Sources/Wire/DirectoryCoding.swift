@@ -68,6 +68,19 @@ extension Merchant: WireStruct {
     }
 }
 
+/// A profile has 4 bytes, then name, BIC, clearing system and member id as texts.
+extension ParticipantProfile: WireStruct {
+    public static let blank = ParticipantProfile(participant: .none, name: "")
+
+    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+        try coder.field(&participant)
+        try coder.field(&name)
+        try coder.field(&bic)
+        try coder.field(&clearingSystem)
+        try coder.field(&memberID)
+    }
+}
+
 /// A calendar has 12 bytes.
 extension ClearingCalendar: WireStruct {
     public static let blank = ClearingCalendar()
@@ -104,7 +117,7 @@ extension ClusterSecret: WireStruct {
     }
 }
 
-/// A tag (1 participant, 2 permission, 3 orders about business days, 4 merchant, 5 default), and then the item.
+/// A tag (1 participant, 2 permission, 3 orders about business days, 4 merchant, 5 default, 6 profile), and then the item.
 extension DirectoryChange: WireValue {
     public func encode(into writer: inout WireWriter) {
         switch self {
@@ -124,6 +137,9 @@ extension DirectoryChange: WireValue {
             writer.u8(5)
             writer.id(participant)
             writer.u8(isInDefault ? 1 : 0)
+        case .profile(let profile):
+            writer.u8(6)
+            profile.encode(into: &writer)
         }
     }
 
@@ -138,6 +154,7 @@ extension DirectoryChange: WireValue {
             let (participant, flag): (ParticipantID, UInt8) = (try reader.id(), try reader.u8())
             guard flag <= 1 else { throw .invalid(field: "participant default", value: UInt64(flag)) }
             self = .defaulted(participant, flag == 1)
+        case 6: self = .profile(try ParticipantProfile(decoding: &reader))
         default: throw .invalid(field: "directory item", value: UInt64(tag))
         }
     }

@@ -5,16 +5,17 @@ import Wire
 
 @Suite("Merchants")
 struct MerchantTests {
-    @Test("are shown to every participant, and the rest of the directory is not")
+    @Test("and profiles are shown to every participant, and the rest of the directory is not")
     func everybodyMayAsk() throws {
         let scenario = try Scenario()
         let cluster = scenario.cluster
-        scenario.change([.merchant(merchant(5_001))])
+        let profile = ParticipantProfile(participant: ParticipantID(1), name: "Lotus Pay");
+        scenario.change([.merchant(merchant(5_001)), .profile(profile)])
         cluster.run(milliseconds: 200)
         let wallet = TestClient([.participant(ParticipantID(2))])
         cluster.connect(wallet, to: try #require(cluster.leader(of: .directory)))
         let subjects: [(request: UInt64, subject: DirectoryListRequest.Subject)] = [
-            (1, .merchants), (2, .participants), (3, .permissions),
+            (1, .merchants), (2, .participants), (3, .permissions), (4, .profiles),
         ]
         for (request, subject) in subjects {
             var writer = WireWriter()
@@ -24,6 +25,7 @@ struct MerchantTests {
         cluster.run(milliseconds: 200)
         let reply: DirectoryListReply? = wallet.reply(to: 1)
         #expect(reply?.items == [.merchant(merchant(5_001))])
+        #expect((wallet.reply(to: 4) as DirectoryListReply?)?.items == [.profile(profile)]);
         #expect(wallet.refusals[2]?.code == .unauthorised && wallet.refusals[3]?.code == .unauthorised)
     }
 }

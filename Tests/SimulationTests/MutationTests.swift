@@ -45,6 +45,7 @@ struct MutationTests {
         KnownBug(mutation: "importEndsDefault", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "stopTimeouts", seed: 8, foundBy: ["TimeoutsRun", "Liveness"]),
         KnownBug(mutation: "trustClockAtStart", seed: 22, foundBy: ["DaysKeepTime"]),
+        KnownBug(mutation: "reuseIdentifiers", seed: 1, foundBy: ["IdentifiersStay"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

@@ -1,13 +1,14 @@
 import ClearingModel
 
-/// One change of the directory: a participant, a permission, a merchant, a default, or the orders about business
-/// days.
+/// One change of the directory: a participant, a permission, a merchant, a default, a profile, or the calendar
+/// overrides.
 enum DirectoryItem: Hashable {
     case participant(Participant)
     case permission(Permission)
     case calendar(CalendarOverrides)
     case merchant(Merchant)
     case defaulted(ParticipantID, Bool)
+    case profile(ParticipantProfile)
 
     /// Identifies the record that a change replaces.
     enum Key: Hashable {
@@ -15,6 +16,7 @@ enum DirectoryItem: Hashable {
         case permission(instructing: ParticipantID, debtors: Permission.Debtors)
         case calendar
         case merchant(MerchantID)
+        case profile(ParticipantID)
     }
 
     var key: Key {
@@ -24,6 +26,7 @@ enum DirectoryItem: Hashable {
         case .defaulted(let id, _): .participant(id)
         case .calendar: .calendar
         case .merchant(let one): .merchant(one.id)
+        case .profile(let one): .profile(one.participant)
         }
     }
 }
@@ -87,8 +90,15 @@ extension ByteReader {
             status: status, name: try text("a merchant's name"), city: try text("a merchant's city"))
     }
 
+    /// Reads 4 bytes and four texts.
+    mutating func profile() throws(DecodeError) -> ParticipantProfile {
+        ParticipantProfile(
+            participant: ParticipantID(try take("a profile")), name: try text("a profile's name"),
+            bic: try text("a BIC"), clearingSystem: try text("a clearing system"), memberID: try text("a member id"))
+    }
+
     /// Reads a length of 16 bits, and then a text in UTF-8.
-    private mutating func text(_ what: StaticString) throws(DecodeError) -> String {
+    mutating func text(_ what: StaticString) throws(DecodeError) -> String {
         let length: UInt16 = try take(what)
         return String(decoding: try take(Int(length), what), as: UTF8.self)
     }
@@ -134,6 +144,7 @@ extension ByteReader {
         case 3: return .calendar(try calendarOverrides())
         case 4: return .merchant(try merchant())
         case 5: return .defaulted(ParticipantID(try take("a default")), try flag("a default"))
+        case 6: return .profile(try profile())
         default: throw DecodeError("a directory change with tag \(tag)")
         }
     }

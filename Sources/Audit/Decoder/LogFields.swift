@@ -1,6 +1,7 @@
 import ClearingModel
 
-// The fixed structures in a node's data directory. They are decoded from the description in docs/reference/log.md alone.
+// The fixed structures in a node's data directory. They are decoded from the description in docs/reference/log.md
+// alone.
 
 /// A place in a node's log: segment number × 2³² + offset.
 struct LogPosition: Comparable, CustomStringConvertible {
@@ -81,7 +82,7 @@ struct SegmentFooter {
     }
 }
 
-/// The first 192 bytes of every batch.
+/// The first 192 bytes of every write batch.
 struct WriteBatchHeader {
     static let size = 192
     static let alignment = 4_096
@@ -98,7 +99,8 @@ struct WriteBatchHeader {
     var generation: UInt64 { number >> 40 }
 
     /// `nil` unless the header is valid at this place in every respect.
-    init?(_ bytes: UnsafeRawBufferPointer, at place: LogPosition, cluster: ClusterID, replica: ReplicaID, fileSize: Int) {
+    init?(_ bytes: UnsafeRawBufferPointer, at place: LogPosition, cluster: ClusterID, replica: ReplicaID, fileSize: Int)
+    {
         guard bytes.count >= Self.size, bytes.little(0, UInt32.self) == 0x4752_5053, bytes.little(4, UInt16.self) == 1,
             bytes.little(32, UInt64.self) == place.raw, bytes.cluster(8) == cluster, bytes.replica(24) == replica,
             bytes.little(188, UInt32.self) == bytes.slice(0, 188).crc()
@@ -165,7 +167,7 @@ public struct WrittenRecord: Sendable {
     var hasVoters: Bool { kind == .logStart || ((kind == .entry || kind == .repair) && detail == Self.membership) }
 }
 
-/// The members of a batch.
+/// The members of a Raft group.
 struct Voters: Equatable {
     var voters: [ReplicaID]
     var learners: [ReplicaID]

@@ -24,9 +24,9 @@ public final class LogFollower {
     private let shardCount: Int
     private var logs: [ReplicaLog]
     private var votesChanged = false
-    /// Batches that are written and not synced yet, oldest first.
+    /// Write batches that are written and not synced yet, oldest first.
     private var pending: [Batch] = []
-    /// For each segment, in ascending order, the end of the last batch that was seen to become durable.
+    /// For each segment, in ascending order, the end of the last write batch that was seen to become durable.
     private var durableEnds: [LogPosition] = []
     private var reader: NodeReader?
     /// Whether nothing was written since all files were read.
@@ -50,8 +50,8 @@ public final class LogFollower {
     /// Data was written to a segment. Calls `body` with each record and its payload. The payload is valid only inside
     /// `body`.
     ///
-    /// - Returns: what is wrong with the write; `nil` if it is correct. Writes that are not batches (headers and tables
-    ///   of segments) are ignored.
+    /// - Returns: what is wrong with the write; `nil` if it is correct. Writes that are not write batches (headers and
+    ///   tables of segments) are ignored.
     public func wrote(
         segment: UInt64, offset: UInt64, _ parts: [UnsafeRawBufferPointer],
         _ body: (WrittenRecord, UnsafeRawBufferPointer) -> Void
@@ -62,7 +62,8 @@ public final class LogFollower {
             return "a write at \(place) overwrites what is durable up to \(end.offset)"
         }
         guard let head = parts.first, head.count >= WriteBatchHeader.size,
-            let header = WriteBatchHeader(head, at: place, cluster: cluster, replica: replica, fileSize: Int(UInt32.max)),
+            let header = WriteBatchHeader(
+                head, at: place, cluster: cluster, replica: replica, fileSize: Int(UInt32.max)),
             WriteBatchHeader.size + header.records * WrittenRecord.size <= head.count
         else { return nil }
         var batch = Batch(place: place, end: LogPosition(segment: segment, offset: place.offset + header.length))
@@ -75,22 +76,24 @@ public final class LogFollower {
                 var record = WrittenRecord(
                     head.slice(WriteBatchHeader.size + slot * WrittenRecord.size, WrittenRecord.size)),
                 Int(record.shard.rawValue) <= shardCount, record.batch == header.number
-            else { return "record \(slot) of the batch at \(place) is not valid" }
+            else { return "record \(slot) of the write batch at \(place) is not valid" }
             var payload = UnsafeRawBufferPointer(start: nil, count: 0)
             if record.length > 0 {
                 guard part < parts.count, record.offset - Int(offset) == partOffset, record.length == parts[part].count
-                else { return "the payload of record \(slot) of the batch at \(place) is not where it should be" }
+                else { return "the payload of record \(slot) of the write batch at \(place) is not where it should be" }
                 payload = parts[part]
                 partOffset += record.length
                 part += 1
             }
             record.isGood = payload.crc() == record.checksum
-            if !record.isGood { fault = "the payload of record \(slot) of the batch at \(place) has another checksum" }
+            if !record.isGood {
+                fault = "the payload of record \(slot) of the write batch at \(place) has another checksum"
+            }
             batch.records.append((record, record.hasVoters ? Voters(payload) : nil))
             body(record, payload)
         }
         if let end = durableEnds.last, place < end {
-            fault = "the batch at \(place) overwrites what is durable up to \(end)"
+            fault = "the write batch at \(place) overwrites what is durable up to \(end)"
         }
         while let last = pending.last, last.place >= place { pending.removeLast() }
         pending.append(batch)

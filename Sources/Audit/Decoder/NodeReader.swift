@@ -164,7 +164,7 @@ final class NodeReader {
     private func check(header number: UInt64, _ replica: ReplicaID) {
         guard let header = header(ofSegment: number) else {
             return findings.note(
-                "node \(node): the header of \(path(ofSegment: number)) is damaged; its batches are read anyway")
+                "node \(node): the header of \(path(ofSegment: number)) is damaged; its write batches are read anyway")
         }
         if header.cluster != cluster || header.replica != replica || header.number != number {
             findings.note(
@@ -176,7 +176,8 @@ final class NodeReader {
     private func read(isActive: Bool, next: UInt64?) {
         guard var walk else { return }
         let (start, resumedAfter) = (walk.position, walk.lastBatch)
-        var bounds = SegmentWalk.Bounds(limit: walk.file.size, synced: LogPosition(UInt64.max), generations: generations)
+        var bounds = SegmentWalk.Bounds(
+            limit: walk.file.size, synced: LogPosition(UInt64.max), generations: generations)
         let footer = isActive ? nil : footer(of: walk)
         if isActive {
             sweep(walk, &bounds)
@@ -201,14 +202,15 @@ final class NodeReader {
         self.walk = walk
     }
 
-    /// Reads all batch headers of the active segment. Finds the highest synced address in them, and where each process
-    /// started.
+    /// Reads all write batch headers of the active segment. Finds the highest synced address in them, and where each
+    /// process started.
     private func sweep(_ walk: SegmentWalk, _ bounds: inout SegmentWalk.Bounds) {
         let window = FileWindow(walk.file, buffer)
         var headers: [WriteBatchHeader] = []
         var offset = FileHeader.size
         while offset < window.fileSize {
-            // Not inside a batch: clients choose many bytes of their payments, and some may look like a batch header.
+            // Not inside a write batch: clients choose many bytes of their payments, and some may look like a write
+            // batch header.
             let header = walk.header(window, offset)
             if let header { headers.append(header) }
             offset += header?.length ?? WriteBatchHeader.alignment
@@ -224,7 +226,8 @@ final class NodeReader {
             SegmentFooter($0, cluster: cluster, number: walk.number)
         }
         if let footer, footer.end <= size, footer.records <= size / WrittenRecord.size { return footer }
-        findings.note("node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its batches were scanned")
+        findings.note(
+            "node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its write batches were scanned")
         return nil
     }
 
@@ -234,8 +237,8 @@ final class NodeReader {
         return walk.header(FileWindow(file, buffer), FileHeader.size)?.synced
     }
 
-    /// Compares the table of a sealed segment with its batches. If the batches are damaged, the records come from the
-    /// table.
+    /// Compares the table of a sealed segment with its write batches. If the write batches are damaged, the records
+    /// come from the table.
     private func compare(
         _ footer: SegmentFooter, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord]
     ) {
@@ -245,13 +248,13 @@ final class NodeReader {
             table.withUnsafeBytes({ $0.crc() }) == footer.tableCRC
         else {
             return findings.note(
-                "node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its batches were scanned")
+                "node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its write batches were scanned")
         }
         guard walk.isDamaged else {
             if !footer.isIncomplete, footer.records != walk.recordCount || footer.tableCRC != walk.tableCRC {
                 findings.problem(
-                    "node \(node): the table of \(path(ofSegment: walk.number)) does not match its batches "
-                        + "(\(footer.records) records, batches have \(walk.recordCount)): rejoin the node")
+                    "node \(node): the table of \(path(ofSegment: walk.number)) does not match its write batches "
+                        + "(\(footer.records) records, write batches have \(walk.recordCount)): rejoin the node")
             }
             return
         }

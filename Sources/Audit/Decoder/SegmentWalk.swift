@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Reads a file in large pieces, so that small batches need no system call of their own.
+/// Reads a file in large pieces, so that small write batches need no system call of their own.
 final class FileWindow {
     private let file: DataFile
     private let buffer: ScratchBuffer
@@ -33,8 +33,8 @@ final class FileWindow {
     }
 }
 
-/// Reads the batches of one segment in order, without the segment's table (docs/reference/log.md, "Scanning a segment without its
-/// table").
+/// Reads the write batches of one segment in order, without the segment's table (docs/reference/log.md, "Scanning a
+/// segment without its table").
 ///
 /// It keeps its position and continues there when the file has grown.
 struct SegmentWalk {
@@ -52,12 +52,12 @@ struct SegmentWalk {
 
     /// Facts about the whole log that are needed to read one segment.
     struct Bounds {
-        /// No batch continues after this offset.
+        /// No write batch continues after this offset.
         var limit: Int
         /// Everything before this place was durable.
         var synced: LogPosition
-        /// For each process, where it started to write. Batches of earlier processes from that place on are no longer
-        /// valid.
+        /// For each process, where it started to write. Write batches of earlier processes from that place on are no
+        /// longer valid.
         var generations: [UInt64: LogPosition]
 
         func isVoid(_ header: WriteBatchHeader) -> Bool {
@@ -67,7 +67,7 @@ struct SegmentWalk {
 
     private func place(_ offset: Int) -> LogPosition { LogPosition(segment: number, offset: offset) }
 
-    /// The header of the batch at an offset; `nil` if there is none.
+    /// The header of the write batch at an offset; `nil` if there is none.
     func header(_ window: FileWindow, _ offset: Int) -> WriteBatchHeader? {
         window.bytes(offset, WriteBatchHeader.size).flatMap {
             WriteBatchHeader($0, at: place(offset), cluster: cluster, replica: replica, fileSize: window.fileSize)
@@ -82,10 +82,11 @@ struct SegmentWalk {
         return header
     }
 
-    /// Reads on to the end of the log, and past damaged batches. `damage` gets the offset of each damage, and the record
-    /// if only its payload is damaged. Returns the number of bytes that were read.
+    /// Reads on to the end of the log, and past damaged write batches. `damage` gets the offset of each damage, and the
+    /// record if only its payload is damaged. Returns the number of bytes that were read.
     mutating func advance(
-        _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord], generations: inout [UInt64: LogPosition],
+        _ bounds: Bounds, buffer: ScratchBuffer, records: inout [WrittenRecord],
+        generations: inout [UInt64: LogPosition],
         damage: (Int, String, WrittenRecord?) -> Void
     ) -> Int {
         let window = FileWindow(file, buffer)
@@ -102,7 +103,7 @@ struct SegmentWalk {
                 lastBatch = header.number
                 continue
             }
-            // This batch was never known to be durable, so it is a torn tail. The log ends before it.
+            // This write batch was never known to be durable, so it is a torn tail. The log ends before it.
             guard place(position) < bounds.synced else { break }
             isDamaged = true
             salvage(window, &records)
@@ -112,14 +113,14 @@ struct SegmentWalk {
             } while position + WriteBatchHeader.alignment <= limit && next(window, bounds) == nil
             damage(
                 start,
-                "no valid batch header here; \(records.count - known) records saved, \(position - start) bytes skipped",
+                "no valid write batch header here; \(records.count - known) records saved, \(position - start) bytes skipped",
                 nil)
         }
         return window.bytesRead
     }
 
-    /// Reads the records of a batch. Returns `false` if it is a torn batch at the end of the log. Its records do not
-    /// count.
+    /// Reads the records of a write batch. Returns `false` if it is a torn write batch at the end of the log. Its
+    /// records do not count.
     private mutating func take(
         _ header: WriteBatchHeader, _ window: FileWindow, isDurable: Bool, _ records: inout [WrittenRecord],
         _ damage: (Int, String, WrittenRecord?) -> Void
@@ -127,7 +128,7 @@ struct SegmentWalk {
         guard let bytes = window.bytes(position, header.length) else {
             if isDurable {
                 isDamaged = true
-                damage(position, "only a part of this batch can be read", nil)
+                damage(position, "only a part of this write batch can be read", nil)
             }
             return isDurable
         }
@@ -164,11 +165,14 @@ struct SegmentWalk {
         return batch.slice(start, record.length).crc() == record.checksum
     }
 
-    /// Reads the records of a batch whose header is damaged. They are always at the same distance from the header.
+    /// Reads the records of a write batch whose header is damaged. They are always at the same distance from the
+    /// header.
     private mutating func salvage(_ window: FileWindow, _ records: inout [WrittenRecord]) {
         var batch: UInt64 = 0
         for slot in 0..<WriteBatchHeader.maximumRecords {
-            guard let raw = window.bytes(position + WriteBatchHeader.size + slot * WrittenRecord.size, WrittenRecord.size),
+            guard
+                let raw = window.bytes(
+                    position + WriteBatchHeader.size + slot * WrittenRecord.size, WrittenRecord.size),
                 var record = WrittenRecord(raw), record.batch > lastBatch, batch == 0 || record.batch == batch
             else { break }
             batch = record.batch

@@ -11,7 +11,8 @@ struct ExchangeCheck {
         guard replay.shards.allSatisfy({ $0.isComplete && $0.index >= $0.log.through }) else { return }
         for model in replay.shards.compactMap(\.model) {
             for sourceLeg in model.sourceLegs {
-                let isProvider = model.accounts[model.row(sourceLeg.creditor)].kind == ParticipantKind.fxProvider.rawValue
+                let isProvider =
+                    model.accounts[model.row(sourceLeg.creditor)].kind == ParticipantKind.fxProvider.rawValue
                 // Later, nobody knows any more what was given back.
                 let isRecent = Int(sourceLeg.id.day.rawValue) + Limits.refundDays > Int(model.newestDay)
                 if isProvider, isRecent { check(sourceLeg) }
@@ -21,7 +22,8 @@ struct ExchangeCheck {
 
     private func check(_ sourceLeg: Instruction) {
         guard let destinationLeg = sourceLeg.destinationLeg(in: 0),
-            let debt = ExchangeDebt(sourceLeg: sourceLeg, paid: rest(of: sourceLeg), delivered: rest(of: destinationLeg))
+            let debt = ExchangeDebt(
+                sourceLeg: sourceLeg, paid: rest(of: sourceLeg), delivered: rest(of: destinationLeg))
         else { return }
         findings.note("\(debt), after an exchange with the price \(sourceLeg.id)")
     }

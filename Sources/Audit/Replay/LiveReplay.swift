@@ -28,7 +28,9 @@ public struct ReplayedPosition: Hashable, Sendable {
     /// Money of payments that wait for an answer.
     public var reserved: Int128
 
-    public init(netDebitCap: UInt64, prefunded: Int128, settled: Int128, net: Int128, available: Int128, reserved: Int128) {
+    public init(
+        netDebitCap: UInt64, prefunded: Int128, settled: Int128, net: Int128, available: Int128, reserved: Int128
+    ) {
         self.netDebitCap = netDebitCap
         self.prefunded = prefunded
         self.settled = settled
@@ -189,7 +191,8 @@ public final class LiveReplay {
     public func position(of participant: ParticipantID, in shard: ShardID) -> ReplayedPosition? {
         account(participant, shard).map {
             ReplayedPosition(
-                netDebitCap: $0.netDebitCap, prefunded: $0.prefunded, settled: $0.settled, net: $0.net, available: $0.available,
+                netDebitCap: $0.netDebitCap, prefunded: $0.prefunded, settled: $0.settled, net: $0.net,
+                available: $0.available,
                 reserved: $0.reserved)
         }
     }

@@ -16,6 +16,10 @@ final class DirectoryModel {
     private var permissionCount = 0
     /// Merchants have no versions, and are on no page.
     private var merchants: Set<MerchantID> = []
+    /// Every BIC and member id that a profile ever had, with the currency, and its participant. Profiles have no
+    /// versions either.
+    private var owners: [String: ParticipantID] = [:]
+    private var identifierCounts: [ParticipantID: Int] = [:]
     /// The calendars with the versions from which they are in force. The calendars before a restored state are unknown.
     private var calendars: [(since: UInt64, calendar: ClearingCalendar)]
     private var calendar: ClearingCalendar { calendars.last!.calendar }
@@ -81,12 +85,22 @@ final class DirectoryModel {
         var pending: [DirectoryItem.Key: DirectoryItem] = [:]
         var (participants, permissions) = (participantCount, permissionCount)
         var known = merchants
+        var (owners, counts) = (owners, identifierCounts)
         for item in items {
             guard isAllowed(item, pending, at: time) else { return }
             if case .calendar = item { continue }
             if case .merchant(let one) = item {
                 known.insert(one.id)
                 guard known.count <= Limits.maximumMerchants else { return }
+                continue
+            }
+            if case .profile(let one) = item {
+                let id = one.participant
+                for identifier in Self.identifiers(of: one) {
+                    let owner = owners.updateValue(id, forKey: "\(identifier) \(participant(id, pending)!.currency)")
+                    if owner == nil { counts[id, default: 0] += 1 }
+                    guard owner ?? id == id, counts[id, default: 0] <= 16 else { return }
+                }
                 continue
             }
             if case .defaulted = item { continue }
@@ -96,8 +110,10 @@ final class DirectoryModel {
             guard participants <= maximumParticipants, permissions <= Limits.maximumPermissions else { return }
         }
         (participantCount, permissionCount, merchants) = (participants, permissions, known)
+        (self.owners, identifierCounts) = (owners, counts)
         for item in items {
             if case .merchant = item { continue }
+            if case .profile = item { continue }
             version += 1
             if case .calendar(let overrides) = item {
                 var next = calendar
@@ -156,7 +172,27 @@ final class DirectoryModel {
         case .merchant(let one):
             return one.id != .zero && one.category <= 9_999 && Self.isLine(one.name, atMost: 60)
                 && Self.isLine(one.city, atMost: 30) && participant(one.acquirer, pending) != nil
+        case .profile(let one): return Self.isValid(one) && participant(one.participant, pending) != nil
         }
+    }
+
+    private static func isValid(_ profile: ParticipantProfile) -> Bool {
+        // The shape of a code has A for each capital letter, 9 for each digit, and ? for any other byte.
+        func shape(_ code: String) -> [Character] {
+            code.utf8.map { (65...90).contains($0) ? "A" : (48...57).contains($0) ? "9" : "?" }
+        }
+        let (bic, system, member) = (shape(profile.bic), shape(profile.clearingSystem), shape(profile.memberID))
+        let name = profile.name.unicodeScalars.map(\.value)
+        return isLine(profile.name, atMost: 560) && name.count <= 140
+            && !name.contains { (0x2028...0x202E).contains($0) || (0x2066...0x2069).contains($0) }
+            && !(bic + system + member).contains("?")
+            && (bic.isEmpty || [8, 11].contains(bic.count) && bic[4...5] == ["A", "A"])
+            && system.isEmpty == member.isEmpty && system.count <= 5 && member.count <= 35
+    }
+
+    private static func identifiers(of profile: ParticipantProfile) -> [String] {
+        [String((profile.bic + "XXX").prefix(11)), profile.clearingSystem + ":" + profile.memberID]
+            .filter { $0 != "XXX" && $0 != ":" }
     }
 
     /// Whether a text has 1 to so many bytes, none of them wrong, and no control characters.
@@ -223,6 +259,13 @@ final class DirectoryModel {
         for _ in 0..<(try reader.count("merchants", atMost: Limits.maximumMerchants)) {
             merchants.insert(try reader.merchant().id)
         }
+        var identifiers: [(participant: ParticipantID, identifier: String)] = []
+        for _ in 0..<(try reader.count("profiles", atMost: Limits.maximumParticipants)) {
+            let id = try reader.profile().participant
+            for _ in 0..<(try reader.count("identifiers", atMost: 16)) {
+                identifiers.append((id, try reader.text("an identifier")))
+            }
+        }
         try reader.end("a directory's state")
         changes = restored
         (version, restoredVersion) = (newest, newest)
@@ -231,6 +274,12 @@ final class DirectoryModel {
         for (version, item) in restored.sorted(by: { $0.key < $1.key }) {
             current[item.key] = version
             if case .participant = item { participantCount += 1 } else { permissionCount += 1 }
+        }
+        (owners, identifierCounts) = ([:], [:])
+        for (id, identifier) in identifiers {
+            guard let owner = participant(id, [:]) else { throw DecodeError("a profile of unknown participant \(id)") }
+            owners["\(identifier) \(owner.currency)"] = id
+            identifierCounts[id, default: 0] += 1
         }
     }
 }

@@ -1,6 +1,7 @@
 import ClearingModel
 
-/// How much was refunded of each payment, as the shard of those who refund it knows (docs/reference/entries.md, "Refunds").
+/// How much was refunded of each payment, as the shard of those who refund it knows (docs/reference/entries.md,
+/// "Refunds").
 struct RefundBook {
     struct Key: Hashable, Comparable {
         var payment: IDWords

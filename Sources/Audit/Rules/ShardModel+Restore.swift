@@ -1,7 +1,7 @@
 import ClearingModel
 
-// If the oldest entries are deleted, the replay starts from the state of a checkpoint (docs/reference/entries.md, "State"). The
-// audit cannot check what happened before, and the report says so.
+// If the oldest entries are deleted, the replay starts from the state of a checkpoint (docs/reference/entries.md,
+// "State"). The audit cannot check what happened before, and the report says so.
 
 extension ByteReader {
     mutating func window() throws(DecodeError) -> WindowID { WindowID(try take("a window")) }

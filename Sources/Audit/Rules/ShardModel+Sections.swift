@@ -57,7 +57,7 @@ extension ShardModel {
             case .participant(let one): if upsert(one) { added = true }
             case .permission(let one): upsert(one)
             // Every page contains the whole calendar, and none contains a merchant. A default is in its participant.
-            case .calendar, .merchant, .defaulted: break
+            case .calendar, .merchant, .defaulted, .profile: break
             }
         }
         if added { placeCells() }

@@ -1,7 +1,7 @@
 import ClearingModel
 
-/// The model of one clearing shard. It was written from the description in docs/reference/entries.md, "Applying an entry of a
-/// clearing shard".
+/// The model of one clearing shard. It was written from the description in docs/reference/entries.md, "Applying an
+/// entry of a clearing shard".
 ///
 /// It applies one record after the other, in log order, in one thread. It shares no code with the ledger of the nodes.
 /// It also has no data that only makes a restart faster: no digests and no partitions.

@@ -9,7 +9,7 @@ public struct EntryHeader: Hashable, Sendable {
     public static let size = 64
     /// The version of the formats of entries, states and index parts. Whoever changes it also changes
     /// `NodeLog.formatVersion`, so that a node does not start on an old disk.
-    public static let schema: UInt16 = 6
+    public static let schema: UInt16 = 7
 
     /// This flag is set if the entry closes the open credit batches after its records.
     public static let flushFlag: UInt32 = 1

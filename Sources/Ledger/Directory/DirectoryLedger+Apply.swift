@@ -63,6 +63,9 @@ extension DirectoryLedger {
         for change in changes {
             if case .merchant(let merchant) = change {
                 changedMerchants.append(merchant)
+            } else if case .profile(let profile) = change {
+                let id = profile.participant
+                profiles.store(ProfileRow(profile, after: profiles[id]), currency: participant(id)!.record.currency)
             } else {
                 version = version.next
                 store(resolved(change), version)
@@ -107,7 +110,7 @@ extension DirectoryLedger {
             history.append(Change(version: version, isPermission: true, position: position))
         // Every page of changes contains the calendar, so the history does not need it.
         case .calendar(let overrides): calendar.overrides = overrides
-        case .merchant, .defaulted: preconditionFailure("this change is no record with a version")
+        case .merchant, .defaulted, .profile: preconditionFailure("this change is no record with a version")
         }
     }
 
@@ -134,6 +137,7 @@ extension DirectoryLedger {
         /// Only new ones.
         var permissions: Set<PermissionKey> = []
         var merchants: Set<MerchantID> = []
+        var profiles = ProfileTable()
     }
 
     private func error(in change: DirectoryChange, _ new: inout Additions) -> DirectoryError? {
@@ -155,7 +159,27 @@ extension DirectoryLedger {
             if let error = error(in: merchant, new) { return error }
             if !merchants.contains(merchant.id) { new.merchants.insert(merchant.id) }
         case .defaulted(let id, _): if known(id, new) == nil { return .unknownDebtor }
+        case .profile(let profile): return add(profile, to: &new)
         }
+        return nil
+    }
+
+    private func add(_ profile: ParticipantProfile, to new: inout Additions) -> DirectoryError? {
+        let id = profile.participant
+        guard profile.error == nil else { return .invalidProfile }
+        guard let currency = known(id, new)?.currency else { return .unknownParticipant }
+        for identifier in profile.identifiers {
+            let key = IdentifierKey(identifier: identifier, currency: currency)
+            guard let owner = new.profiles.owners[key] ?? profiles.owners[key], owner != id else { continue }
+            #if SUANPAN_MUTATIONS
+                let isDropped = profiles[owner]?.profile.identifiers.contains(identifier) == false
+                if Mutation.active == .reuseIdentifiers, isDropped { continue }
+            #endif
+            return .identifierTaken
+        }
+        let row = ProfileRow(profile, after: new.profiles[id] ?? profiles[id])
+        guard row.identifiers.count <= Limits.profileIdentifiers else { return .tooManyIdentifiers }
+        new.profiles.store(row, currency: currency)
         return nil
     }
 

@@ -63,6 +63,7 @@ extension DirectoryLedger {
             Versioned(version: change.version, record: record).encode(into: &writer)
         }
         merchants.encode(into: &writer)
+        encodeProfiles(into: &writer)
         return Slab(writer.bytes)
     }
 
@@ -94,6 +95,7 @@ extension DirectoryLedger {
             book = try WindowBook(decoding: &reader)
             try restoreRecords(&reader)
             merchants = try MerchantTable(decoding: &reader)
+            try restoreProfiles(&reader)
             try reader.expectEnd()
         } catch { throw .malformed(error) }
     }
@@ -111,7 +113,7 @@ extension DirectoryLedger {
             last = version
             switch change.record {
             case .participant, .permission: store(change.record, version)
-            case .calendar, .merchant, .defaulted: throw .invalid(field: "directory record", value: version.rawValue)
+            default: throw .invalid(field: "directory record", value: version.rawValue)
             }
         }
     }

@@ -2,11 +2,11 @@ import ClearingModel
 import Wire
 
 /// The ledger of group 0, the directory: participants and permissions with their last versions, the calendar, the
-/// settlement windows, and the merchants.
+/// settlement windows, the merchants and the profiles.
 ///
 /// A command is one `directoryChange` section. If one of its changes has a fault, nothing of the command is applied.
 /// Otherwise each change gets the next version. So a shard can ask for all changes after the version that it knows.
-/// Merchants take no versions, because shards never ask for them.
+/// Merchants and profiles take no versions, because shards never ask for them.
 public final class DirectoryLedger {
     public let cluster: ClusterID
     public let hashKey: SipHash
@@ -38,6 +38,7 @@ public final class DirectoryLedger {
     /// Changes in order of version. If a record has changed again since, the earlier change is skipped.
     var history: [Change] = []
     var merchants = MerchantTable()
+    var profiles = ProfileTable()
 
     struct Change {
         var version: DirectoryVersion
@@ -86,6 +87,7 @@ public final class DirectoryLedger {
         switch request.subject {
         case .participants: return page(participantList) { .participant($0) }
         case .permissions: return page(permissionList) { .permission($0) }
+        case .profiles: return listProfiles(request)
         case .merchants:
             let found = merchants.page(after: MerchantID(request.cursor), atMost: request.maximumItems)
             let next = found.endIndex < merchants.rows.endIndex ? found.last : nil

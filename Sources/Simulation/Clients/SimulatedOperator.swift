@@ -97,6 +97,17 @@ struct SimulatedOperator {
                 status: random.pick(MerchantStatus.allCases), name: "Shop \(number)", city: "杭州"))
     }
 
+    /// A profile for one of a few participants. Its identifiers come from a small set, so they are often taken.
+    mutating func profile() -> DirectoryChange {
+        let id = ParticipantID(UInt32(random.within(5...8)))
+        let bic = random.oneIn(4) ? "" : "BNK\(random.below(8))CNBJ\(random.pick(["", "XXX"]))"
+        let member = random.oneIn(2) ? "" : "0\(random.below(8))"
+        return .profile(
+            ParticipantProfile(
+                participant: id, name: "银行 \(id)", bic: bic, clearingSystem: member.isEmpty ? "" : "CNAPS",
+                memberID: member))
+    }
+
     /// One change during operation: a bank gives another permission; a merchant changes; or a participant gets another
     /// limit, is suspended, or becomes active again.
     mutating func change() -> DirectoryChange {
@@ -161,6 +172,11 @@ extension World {
         if simulatedOperator.isChanging, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(10) {
             simulatedOperator.changes.append(simulatedOperator.change())
         }
+        if simulatedOperator.isChanging, parameters.hasProfiles, simulatedOperator.changes.isEmpty,
+            simulatedOperator.random.oneIn(3)
+        {
+            simulatedOperator.changes.append(simulatedOperator.profile())
+        }
         if simulatedOperator.isRestoring, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(5) {
             simulatedOperator.changes.append(.participant(simulatedOperator.anyone()))
         }
@@ -216,11 +232,18 @@ extension World {
         if case .reply(.directoryChangeReply, let body) = call.result,
             let reply = body.withUnsafeBytes({ try? DirectoryChangeReply.decode($0) })
         {
-            if !reply.failures.isEmpty {
+            if reply.failures.contains(where: { $0.error != .identifierTaken }) {
                 fail("DirectoryTakesChanges", "the directory accepts every valid change", "\(reply.failures)")
             }
             simulatedOperator.version = max(simulatedOperator.version, reply.version)
-            simulatedOperator.changes.removeFirst(count)
+            // A failure refuses the whole request. The other changes are sent again.
+            for failure in reply.failures.reversed() { simulatedOperator.changes.remove(at: failure.change) }
+            if reply.failures.isEmpty {
+                for case .profile(let profile) in simulatedOperator.changes.prefix(count) {
+                    checker.acknowledged(profile, currency: parameters.currency(of: profile.participant))
+                }
+                simulatedOperator.changes.removeFirst(count)
+            }
             if simulatedOperator.changes.isEmpty { simulatedOperator.isLoaded = true }
         }
         simulatedOperator.changesUnderWay = nil

@@ -75,6 +75,7 @@ public final class Checker {
     var paidOnce = PaidOnce()
     var onlyPartiesLearn = OnlyPartiesLearn()
     var rightsAtAcceptance = RightsAtAcceptance()
+    var identifiersStay = IdentifiersStay()
 
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
@@ -108,7 +109,7 @@ public final class Checker {
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce, onlyPartiesLearn, rightsAtAcceptance,
-            timeoutsRun,
+            timeoutsRun, identifiersStay,
         ]
         return Coverage(rows: invariants.map { $0.coverage })
     }

@@ -47,6 +47,8 @@ public struct WorldParameters: Sendable {
     public var banks = 0
     /// Whether a participant tries to freeze the money of banks, and to learn the outcomes of others.
     public var hasHostile = false
+    /// Whether operators change profiles, and try to move BICs and member ids between participants.
+    public var hasProfiles = false
     /// While this many bytes wait for a subscriber, it gets nothing more.
     var feedWindow = 4_096
     /// Number of old records that a node looks at for subscribers in a tick.
@@ -124,6 +126,7 @@ public struct WorldParameters: Sendable {
         it.hasTwoCurrencies = random.oneIn(5)
         it.restartsCredits = random.oneIn(4) && it.shards > 1
         it.hasHostile = random.oneIn(2)
+        it.hasProfiles = random.oneIn(3)
         var clockRandom = SeededRandom(seed: seed ^ 0xC10C_BAC4)
         if clockRandom.oneIn(3) { it.faultKinds.append(.clocksBack) }
         if clockRandom.oneIn(6) { it.faultKinds.append(.clocksWrongAtStart) }
@@ -171,6 +174,7 @@ public struct WorldParameters: Sendable {
         if banks > 0 { parts.append(banks == 1 ? "a bank" : "\(banks) banks") }
         if hasHostile { parts.append("a hostile participant") }
         if hasSettlement { parts.append(schedule > 0 ? "cut-offs every \(schedule) s" : "cut-offs by hand") }
+        if hasProfiles { parts.append("profiles") }
         if isPrefunded { parts.append("prefunded") }
         if hasTwoCurrencies { parts.append("two currencies") }
         if restartsCredits { parts.append("restarts of credits") }
