@@ -16,8 +16,8 @@ extension Launcher {
     /// A leader without a majority gives up within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
     /// has a majority, and the ended node is not part of it.
     public func awaitQuorum(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
-        let timeout = Deadline(seconds: min(10, deadline.seconds))
-        progress("looking whether every shard decides without node \(node); this takes up to \(timeout.seconds) s")
+        let maximumWait = Deadline(seconds: min(10, deadline.seconds))
+        progress("looking whether every shard decides without node \(node); this takes up to \(maximumWait.seconds) s")
         let topology = try directory.topology()
         var since: [ShardID: (term: UInt64, at: UInt64)] = [:]
         while true {
@@ -36,7 +36,7 @@ extension Launcher {
             }
             if waiting.isEmpty { return }
             if shouldStop() { throw .interrupted }
-            if timeout.hasPassed {
+            if maximumWait.hasPassed {
                 let down = status.nodes.filter { $0.state != .running && $0.id != node.rawValue }
                     .map { "node \($0.id) is \($0.state.rawValue)" }
                 throw .failed(
@@ -163,7 +163,7 @@ extension Launcher {
                     waiting.removeAll { $0.rawValue == shard.id }
                 }
             }
-            if waiting.isEmpty, try catchUp.look(directory) != nil { return }
+            if waiting.isEmpty, try catchUp.poll(directory) != nil { return }
             let missing = ShardList((waiting.isEmpty ? shards : waiting).map(\.rawValue)).named
             try keepWaiting(
                 milliseconds: 200, deadline,

@@ -60,21 +60,21 @@ extension LoadEngine {
             if banksAuthorise, completion.result.isReserved || openPayments.end(completion.id) == nil { continue }
             ended(completion.id, completion.result, shard, intended: intended, elapsed)
         }
-        for (identity, news) in output.feeds { hear(news, identity: Int(identity), elapsed) }
+        for (identity, event) in output.feeds { receive(event, identity: Int(identity), elapsed) }
     }
 
-    private func hear(_ news: FeedEvent, identity: Int, _ elapsed: UInt64) {
-        switch news {
+    private func receive(_ event: FeedEvent, identity: Int, _ elapsed: UInt64) {
+        switch event {
         case .refused(let refusal):
             if case .ended = phase { return }
             let reason = "\(refusal.code.name): \(refusal.message)"
-            end(.failure(LoadError.invalid("the load cannot hear what banks have answered: \(reason)")))
+            end(.failure(LoadError.invalid("the load cannot receive what banks have answered: \(reason)")))
         case .received(let part):
             if !silentFeeds.isEmpty { silentFeeds.remove(feed(of: identity, part.shard)) }
             // A line with the act `payment` tells the same as the reply: nobody was asked, or the payment was rejected.
             for line in part.lines where line.payment.act != .payment {
                 if line.payment.act == .accept || line.payment.act == .reject { bankResponses += 1 }
-                if configuration.signing != nil { generator.newPayers?.heard(line, &statistics.counts.signing) }
+                if configuration.signing != nil { generator.newPayers?.notified(line, &statistics.counts.signing) }
                 var isOwn = false
                 while let intended = openPayments.end(line.payment.id) {
                     ended(line.payment.id, .decided(line.decision), part.shard, intended: intended, elapsed)

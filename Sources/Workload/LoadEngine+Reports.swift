@@ -6,7 +6,7 @@ import NIOCore
 /// What a running load tells, and its end.
 extension LoadEngine {
     /// Tells once why the load waits, if it has waited for half a second.
-    func tell(_ reason: @autoclosure () -> String, ifLonger since: MonotonicTime, _ now: MonotonicTime) {
+    func reportWait(_ reason: @autoclosure () -> String, ifLonger since: MonotonicTime, _ now: MonotonicTime) {
         guard !isWaitReported, now - since > .milliseconds(500) else { return }
         isWaitReported = true
         configuration.live(reason())

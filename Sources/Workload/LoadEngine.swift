@@ -133,7 +133,7 @@ final class LoadEngine: ClientDriverOwner {
             } else if now - since > Self.maximumWait {
                 end(.failure(LoadError.notConnected(driver.errors)))
             } else {
-                tell("connecting: after 3 s, the load begins without nodes that do not answer", ifLonger: since, now)
+                reportWait("connecting: after 3 s, the load begins without nodes that do not answer", ifLonger: since, now)
             }
         case .running:
             stopIfRequested(now)
@@ -146,7 +146,7 @@ final class LoadEngine: ClientDriverOwner {
         case .draining(let since):
             let seconds = Int(configuration.timeoutSeconds.rounded(.up))
             let open = outstanding + queriesInFlight
-            tell("waiting up to \(seconds) s for \(open) more answers; Ctrl-C ends the wait", ifLonger: since, now)
+            reportWait("waiting up to \(seconds) s for \(open) more answers; Ctrl-C ends the wait", ifLonger: since, now)
             if now >= nextReport { report(now) }
             if open == 0 || stopIfRequested(now) { finish(now) }
         case .ended: break

@@ -21,7 +21,7 @@ private final class NameTable: Sendable {
     /// How often somebody has asked for a name.
     func count(_ name: String) -> Int { state.withLock { state in state.asked.count { $0 == name } } }
 
-    func ask(_ name: String) -> HostNames.SubmitStatus {
+    func ask(_ name: String) -> HostNames.Answer {
         state.withLock { $0.asked.append(name) }
         while true {
             if let known = state.withLock({ $0.addresses[name] }) {
