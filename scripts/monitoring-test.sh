@@ -54,7 +54,7 @@ trap 'exit 130' INT TERM
 begin() {
     end_all
     rm -rf "$files" "$work/data"
-    "$suanpan" cluster up "$@" --unasked --allow-faults --detach >/dev/null
+    "$suanpan" cluster up "$@" --no-authorisation --allow-faults --detach >/dev/null
     for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
     # Prometheus looks every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"

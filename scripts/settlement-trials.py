@@ -207,7 +207,7 @@ def main():
     try:
         # Four nodes with three replicas: so a shard can stop while the directory goes on.
         suanpan(
-            "cluster", "up", "--detach", "--unasked", "--nodes", "4", "--shards", "6", "--replicas", "3",
+            "cluster", "up", "--detach", "--no-authorisation", "--nodes", "4", "--shards", "6", "--replicas", "3",
             "--participants", str(PARTICIPANTS))
         settlement, books = Settlement(), Books()
         for number in range(1, options.count + 1):

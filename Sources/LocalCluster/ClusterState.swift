@@ -86,7 +86,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
     public var importedVersion: UInt64?
     /// The revision of `central-bank.json` that was written last; `nil` = none.
     var centralBankRevision: Int?
-    /// `nil` for a cluster without simulated banks (`--unasked`).
+    /// `nil` for a cluster without simulated banks (`--no-authorisation`).
     public var banks: Banks?
     /// The command that has made the cluster, or has claimed it in order to start it. `nil` after another command has
     /// told the whole cluster to stop, or has started it without a claim.

@@ -14,7 +14,7 @@ struct BankCommand: ParsableCommand {
             answers are no. A line for each second shows the questions, the answers, the answers that came too late, \
             and the payments whose outcome is not known yet. A second in which nothing happens has no line.
 
-            'suanpan cluster up' starts such banks by itself, unless the cluster was made with --unasked. To answer in \
+            'suanpan cluster up' starts such banks by itself, unless the cluster was made with --no-authorisation. To answer in \
             another way, first end them with 'suanpan cluster kill banks'. All of them keep the same agreements, which \
             'suanpan agreement show' lists.
 

@@ -67,7 +67,7 @@ extension RealProcesses {
         let cluster = try LocalCluster()
         defer { cluster.end() }
         let first = try cluster.upInForeground(
-            ["cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "30", "--unasked"])
+            ["cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "30", "--no-authorisation"])
         let restart = try cluster.holding("faults.lock") {
             let restart = try cluster.start("cluster", "restart", "all")
             try restart.awaitOpening("faults.lock")

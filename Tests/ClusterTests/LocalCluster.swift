@@ -121,7 +121,7 @@ final class LocalCluster {
     ) throws -> LocalCluster {
         let numbers =
             ["--nodes", "\(nodes)", "--shards", "\(shards)", "--participants", "30"]
-            + (banksAuthorise ? [] : ["--unasked"])
+            + (banksAuthorise ? [] : ["--no-authorisation"])
         var attempts = 3
         while true {
             let cluster = try LocalCluster(diskMegabytes: diskMegabytes, ownNetwork: ownNetwork)

@@ -121,7 +121,7 @@ extension RealProcesses {
         let cluster = try LocalCluster()
         defer { cluster.end() }
         let up = try cluster.start(
-            "cluster", "up", "--nodes", "3", "--shards", "2", "--participants", "30", "--unasked", "--json")
+            "cluster", "up", "--nodes", "3", "--shards", "2", "--participants", "30", "--no-authorisation", "--json")
         try eventually("the cluster", seconds: 30) {
             guard up.isRunning else { throw Failure("\(try up.wait())") }
             return up.out.contains("\"shards\"")
