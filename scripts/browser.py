@@ -213,7 +213,7 @@ def first_paint(browser, address):
 def test(browser, address):
     # It depends on how busy the machine is, so it is only told.
     paint = min(first_paint(browser, address) for _ in range(3))
-    browser.see("#health", "every replica counts")
+    browser.see("#health", "replicas in sync")
     for node in range(1, 7):
         browser.see(f'#map [data-target="{node}"]')
     for shard in range(1, 13):
@@ -232,7 +232,7 @@ def test(browser, address):
     browser.see("#story", "accepted")
 
     browser.enter('[data-heal="all"]')
-    browser.see("#health", "every replica counts", 30)
+    browser.see("#health", "replicas in sync", 30)
 
     own = (address.split("#")[0], "about:", "data:", "blob:")
     foreign = [request for request in browser.requests if not request.startswith(own)]
@@ -246,7 +246,7 @@ def test(browser, address):
 
 def take_picture(browser, address, width, file):
     browser.open(address)
-    browser.see("#health", "every replica counts")
+    browser.see("#health", "replicas in sync")
     wait("half a minute in the charts", lambda: browser.run("() => performance.now() > 30_000"), 40)
     kill(browser, wait("a leader of shard 1", lambda: leader(browser)))
     browser.see("#health", "got another leader")

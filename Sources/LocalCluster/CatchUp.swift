@@ -2,15 +2,15 @@ import ClearingModel
 import Wire
 
 /// Finds out whether a restarted node has caught up. The node has caught up when it has applied all entries that its
-/// shards had committed when it first answered.
+/// shards had committed when it first responded.
 public struct CatchUp {
     public let node: NodeID
     private var goal: [UInt16: UInt64] = [:]
 
     public init(node: NodeID) { self.node = node }
 
-    /// Asks the node once. Returns the number of its shards if it has caught up with all of them, otherwise `nil`.
-    public mutating func look(_ directory: Workspace) throws(LaunchError) -> Int? {
+    /// Polls the node once. Returns the number of its shards if it has caught up with all of them, otherwise `nil`.
+    public mutating func poll(_ directory: Workspace) throws(LaunchError) -> Int? {
         let state = try directory.state()
         guard let entry = state.node(node), let report = NodeStatus.ask(entry) else { return nil }
         if goal.isEmpty {

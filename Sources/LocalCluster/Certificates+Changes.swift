@@ -5,7 +5,7 @@ import Text
 import Wire
 
 /// Lists certificates, and replaces them. These functions only read and write files: the nodes know nothing of a change
-/// before they read their files again.
+/// until they reload their files.
 extension Certificates {
     /// A file with a certificate, and what is in it.
     public struct Entry: Hashable, Sendable {
@@ -46,7 +46,7 @@ extension Certificates {
     }
 
     /// Why the other nodes refuse a node's certificate, and the command that makes a new one. `nil` = they accept it.
-    func fault(of node: NodeID) -> NodeStatus.NotVoting? {
+    func refusal(of node: NodeID) -> NodeStatus.NotVoting? {
         let name = Self.name(of: node)
         guard let trust = try? Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()),
             let stored = try? trust.look(at: FileStore.bytes(certificate(name))), stored.standing != .valid
@@ -73,7 +73,7 @@ extension Certificates {
                 let meant = Spelling(name).closest(of: similar) { $0.name }
                 throw .usage(
                     "there is no certificate '\(name)'"
-                        + (meant.map { ". Did you mean '\($0.name)'?" } ?? ": '\(listing)' lists all"))
+                        + (meant.map { ": did you mean '\($0.name)'?" } ?? ": '\(listing)' lists all"))
             }
             chosen.append(entry)
         }
@@ -105,7 +105,7 @@ extension Certificates {
 
 // MARK: - Former certificates
 
-/// A certificate stays valid when another one takes its place. Somebody may have stolen its key, so it must still be
+/// A certificate stays valid when another one replaces it. Somebody may have stolen its key, so it must still be
 /// possible to revoke it. `former-NAME` keeps it, without its key.
 extension Certificates {
     private func formerFile(_ name: String) -> String { "\(directory)/former-\(name)" }
@@ -116,7 +116,7 @@ extension Certificates {
         return try FileStore.exists(file) ? FileStore.bytes(file) : []
     }
 
-    /// Call this before a new certificate takes the place of the present one.
+    /// Call this before a new certificate replaces the current one.
     func keepFormer(_ name: String) throws(LaunchError) {
         guard FileStore.exists(certificate(name)) else { return }
         let all = try former(name) + FileStore.bytes(certificate(name))
@@ -140,12 +140,12 @@ extension Certificates {
 
 // MARK: - A new authority
 
-/// A step on the way to a new certificate authority. After each step, all nodes read their files again. So at no moment
-/// a node refuses the certificate of another one.
+/// A step of rotating the certificate authority. After each step, all nodes reload their files. So no node ever refuses
+/// a peer's certificate.
 enum AuthorityStep: String, Codable, Hashable, Sendable {
     /// `ca.pem` gets the new authority beside the old one, so that everybody accepts the certificates of both.
     case add
-    /// The new authority issues all certificates anew.
+    /// The new authority reissues all certificates.
     case issue
     /// The old authority leaves `ca.pem`. Nobody accepts its certificates any more.
     case remove
@@ -195,7 +195,7 @@ extension Certificates {
         entries.count { $0.name == "ca" } > 1 && !FileStore.exists(key(Self.newKey))
     }
 
-    /// The certificates that are accepted now, or would be if their time was not over. A revoked certificate is renewed
+    /// The certificates that are accepted now, or would be if they had not expired. A revoked certificate is renewed
     /// only if somebody names it.
     func renewable(_ entries: [Entry]) -> [Entry] {
         entries.filter { entry in

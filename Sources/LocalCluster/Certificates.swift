@@ -63,7 +63,7 @@ public struct Certificates: Hashable, Sendable {
         try credentials(issue(participants.map { .participant($0) }, by: issuer(), cluster: cluster))
     }
 
-    /// A certificate together with what its holder must know of the others.
+    /// A certificate together with the trust anchors and revocation lists that its holder needs.
     private func credentials(_ issued: IssuedCertificate) throws(LaunchError) -> TLSCredentials {
         // The lists come last: `ca.pem` never lacks the authority of a list that is read after it.
         TLSCredentials(
@@ -87,7 +87,7 @@ extension Certificates {
     func issuer() throws(LaunchError) -> CertificateAuthority {
         guard FileStore.exists(key("ca")) else {
             throw .configuration(
-                "\(key("ca")) is missing, and without it nobody can issue or revoke certificates. Use the directory in "
+                "\(key("ca")) is missing, and without it nobody can issue or revoke certificates. Use the workspace in "
                     + "which the cluster was made, or bring the file back. If it is lost for good, "
                     + "'\(replacement)' makes another authority")
         }
@@ -119,7 +119,7 @@ extension Certificates {
     ) throws(LaunchError) -> IssuedCertificate {
         guard issuer.end > Self.now else {
             throw .configuration(
-                "the certificate authority ended on \(issuer.end.date), so nobody accepts its certificates: "
+                "the certificate authority expired on \(issuer.end.date), so nobody accepts its certificates: "
                     + "'\(replacement)' makes another one")
         }
         do {

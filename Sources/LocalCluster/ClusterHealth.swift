@@ -5,9 +5,9 @@ import Wire
 /// Whether a cluster can lose another node, and what to do if not.
 public struct ClusterHealth: Hashable, Sendable {
     public enum Level: String, Sendable {
-        /// Every replica counts, and money moves.
+        /// Every replica is in sync, and money moves.
         case healthy
-        /// Every shard clears payments, but some have fewer replicas than they should, or some money cannot move.
+        /// Every shard clears payments, but some are under-replicated, or some money cannot move.
         case degraded
         /// The payments of some shards wait.
         case down
@@ -15,7 +15,7 @@ public struct ClusterHealth: Hashable, Sendable {
 
     public let level: Level
     /// What is wrong, and what to do. A text that begins with a space explains the one before. The commands do not name
-    /// the cluster's directory yet: `Workspace.words` adds it.
+    /// the workspace yet: `Workspace.words` adds it.
     public let reasons: [String]
 
     /// The level and its reasons, each with what to do. Lines fit 80 columns, unless a command alone is longer.
@@ -29,8 +29,8 @@ public struct ClusterHealth: Hashable, Sendable {
 }
 
 extension Workspace {
-    /// The words of a text. A whole command is one word: no line break tears it, so that it can be pasted. It ends at a
-    /// semicolon, or at the end of the text, and gets the flag that finds the cluster.
+    /// The words of a text. A whole command is one word: no line break splits it, so that it can be pasted. It ends at
+    /// a semicolon, or at the end of the text, and gets the flag that finds the cluster.
     ///
     /// - Parameter flag: `nil` = `self.flag`.
     public func words(_ text: String, flag: String? = nil) -> [String] {
@@ -49,30 +49,30 @@ extension Workspace {
 }
 
 extension ClusterStatus {
-    /// The shards in which a node has a replica that does not count.
+    /// The shards in which a node has a replica that is not voting.
     private func lost(_ node: Node) -> [UInt16] {
         if node.state == .running { return node.notVoting.map(\.shard) }
         return groups.filter { $0.replicas.contains(node.id) }.map(\.id)
     }
 
-    /// Whether a node counts in all its shards, and has caught up with them.
+    /// Whether a node votes in all its shards, and has caught up with them.
     func isInSync(_ node: Node) -> Bool { lost(node).isEmpty && !isBehind(node) }
 
     /// The nodes whose certificates the others accept. Only they can follow the advice that is usual for their state.
     private var accepted: [Node] { nodes.filter { $0.certificate == nil } }
 
-    /// The shards in which some replica does not count.
-    var weakened: Set<UInt16> { Set(nodes.flatMap { lost($0) }) }
+    /// The shards in which some replica is not voting.
+    var underReplicated: Set<UInt16> { Set(nodes.flatMap { lost($0) }) }
 
     public var health: ClusterHealth {
         let health = healthWithoutFaults
         guard let faults else { return health }
         let what = faults.count == 1 ? faults[0] : "\(faults.count) faults"
         return ClusterHealth(
-            level: health.level, reasons: health.reasons + ["broken on purpose, \(what): suanpan cluster heal"])
+            level: health.level, reasons: health.reasons + ["fault injection, \(what): suanpan cluster heal"])
     }
 
-    /// Whether the cluster is healthy, apart from blockers that leave its shards at work. A wait for the nodes must not
+    /// Whether the cluster is healthy, apart from blockers that do not stop its shards. A wait for the nodes must not
     /// wait for those too: a full table or a ledger time that is ahead may last for hours.
     public var isOperational: Bool {
         var status = self
@@ -85,36 +85,39 @@ extension ClusterStatus {
 
     private var healthWithoutFaults: ClusterHealth {
         if nodes.allSatisfy({ $0.state == .stopped }) {
-            return ClusterHealth(level: .down, reasons: ["no node runs: suanpan cluster up"])
+            return ClusterHealth(level: .down, reasons: ["no node is running: suanpan cluster up"])
         }
-        func isAway(_ node: Node, _ state: NodeState) -> Bool {
+        func isDown(_ node: Node, _ state: NodeState) -> Bool {
             node.state == state && node.disk == nil && !lost(node).isEmpty
         }
         var reasons = certificateReasons
-        reasons += line(("is stopped", "are stopped"), "restart") { isAway($0, .stopped) }
-        reasons += line(("is paused", "are paused"), "unpause") { isAway($0, .paused) }
-        reasons += line(("does not answer", "do not answer"), "restart") { isAway($0, .silent) }
-        reasons += line(("is starting", "are starting")) { isAway($0, .starting) }
+        reasons += line(("is stopped", "are stopped"), "restart") { isDown($0, .stopped) }
+        reasons += line(("is paused", "are paused"), "unpause") { isDown($0, .paused) }
+        reasons += line(("is unresponsive", "are unresponsive"), "restart") { isDown($0, .unresponsive) }
+        reasons += line(("is starting", "are starting")) { isDown($0, .starting) }
         reasons += diskReasons
         reasons += dayReasons
-        reasons += outReasons
-        reasons += line(("still catches up", "still catch up")) { $0.notVoting.isEmpty && isBehind($0) }
+        reasons += notVotingReasons
+        reasons += line(("is catching up", "are catching up")) { $0.notVoting.isEmpty && isBehind($0) }
         reasons += creditReasons
         reasons += blockerReasons
         let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }
         if !waiting.isEmpty {
-            if reasons.isEmpty { reasons = ["the nodes elect a leader: wait"] }
+            if reasons.isEmpty { reasons = ["leader election in progress: wait"] }
             reasons.insert("\(waiting.named) cannot clear payments", at: 0)
         }
-        if reasons.isEmpty { return ClusterHealth(level: .healthy, reasons: ["every replica counts"]) }
+        if reasons.isEmpty {
+            let replicas = groups.map(\.replicas.count).reduce(0, +)
+            return ClusterHealth(level: .healthy, reasons: ["\(replicas) of \(replicas) replicas in sync"])
+        }
         return ClusterHealth(level: waiting.isEmpty && withoutDay.isEmpty ? .degraded : .down, reasons: reasons)
     }
 
-    /// Why shards have no open business day. The first one opens when the directory has answered.
+    /// Why shards have no open business day. The first one opens when the shard has heard from the directory.
     var dayReasons: [String] {
         let isNew = { (group: Group) in group.directoryVersion == 0 }
         let causes = [
-            (withoutDay.filter(isNew), "the directory has not answered"),
+            (withoutDay.filter(isNew), "the directory has not responded"),
             (withoutDay.filter { !isNew($0) }, "compare the clocks of the nodes"),
         ]
         return causes.filter { !$0.0.isEmpty }.map { groups, cause in
@@ -133,17 +136,17 @@ extension ClusterStatus {
 
     /// One line for each kind of blocker.
     private var blockerReasons: [String] {
-        // If one shard stands still, all others wait for its credits. That says nothing new.
+        // If one shard is unavailable, all others wait for its credits. That says nothing new.
         let hasCause = !leaderless.isEmpty || !blockedShards.isEmpty || stoppedCredits != nil
         let consequences: [Blocker.Kind] = hasCause ? [.creditsDelayed, .windowNotClosing] : []
         return (blockers ?? []).filter { !consequences.contains($0.reason.kind) }.map { blocked in
-            let place = blocked.shards.isEmpty ? "" : "in \(ShardList(blocked.shards).named), "
-            return "\(place)\(blocked.reason.why): \(blocked.reason.advice)"
+            let prefix = blocked.shards.isEmpty ? "" : "in \(ShardList(blocked.shards).named), "
+            return "\(prefix)\(blocked.reason.why): \(blocked.reason.advice)"
         }
     }
 
-    /// One line for all nodes with the same problem: who, and the command that helps. Without a command, it passes by
-    /// itself.
+    /// One line for all nodes with the same problem: the nodes, and the command that fixes it. Without a command, it
+    /// resolves by itself.
     private func line(
         _ verb: (one: String, many: String), _ command: String? = nil, where hasProblem: (Node) -> Bool
     ) -> [String] {
@@ -153,19 +156,19 @@ extension ClusterStatus {
         return ["\(ids.named) \(ids.count == 1 ? verb.one : verb.many): \(advice)"]
     }
 
-    /// One line for each node that the others refuse.
+    /// One line for each node that its peers refuse.
     private var certificateReasons: [String] {
         nodes.compactMap { node in
-            node.certificate.map { "the others refuse node \(node.id), because \($0.why): \($0.advice)" }
+            node.certificate.map { "peers refuse node \(node.id), because \($0.why): \($0.advice)" }
         }
     }
 
     /// One line for each node that cannot start with its disk.
     private var diskReasons: [String] {
-        let useless = Set(nodes.filter { $0.disk != nil }.map(\.id))
-        // A node can rejoin only if the others have a majority.
+        let diskless = Set(nodes.filter { $0.disk != nil }.map(\.id))
+        // A node can rejoin only if the others have a quorum.
         let needsRecovery = leaderless.contains { group in
-            group.replicas.count { useless.contains($0) } > group.replicas.count / 2
+            group.replicas.count { diskless.contains($0) } > group.replicas.count / 2
         }
         return accepted.compactMap { node in
             guard let disk = node.disk, !lost(node).isEmpty else { return nil }
@@ -174,16 +177,17 @@ extension ClusterStatus {
         }
     }
 
-    /// Two lines for each reason why replicas of running nodes do not count: where, and what to do.
-    private var outReasons: [String] {
-        let outs = accepted.flatMap { node in node.notVoting.map { (node: node.id, shard: $0.shard, reason: $0.reason) } }
+    /// Two lines for each reason why replicas of running nodes are not voting: where, and what to do.
+    private var notVotingReasons: [String] {
+        let outs = accepted.flatMap { node in node.notVoting.map { (node: node.id, shard: $0.shard, reason: $0.reason) }
+        }
         let same = Dictionary(grouping: outs) { $0.reason }.values
             .sorted { ($0[0].node, $0[0].shard) < ($1[0].node, $1[0].shard) }
         return same.flatMap { outs -> [String] in
             let ids = Set(outs.map { $0.node }).sorted().map { NodeID($0) }
             let reason = outs[0].reason
             return [
-                "\(ids.named) \(ids.count == 1 ? "does" : "do") not count in "
+                "\(ids.named) \(ids.count == 1 ? "is" : "are") not voting in "
                     + ShardList(Array(Set(outs.map { $0.shard }))).named,
                 "  \(reason.why): \(reason.advice)",
             ]
@@ -196,26 +200,26 @@ extension ClusterStatus {
         return warning(until: "a node is back") { !gone.contains($0) && !gone.contains($1) }
     }
 
-    /// - Parameter reaches: whether two nodes hear each other. A node that is gone does not even hear itself.
+    /// - Parameter reaches: whether two nodes reach each other. A node that is gone does not even reach itself.
     func warning(until end: String, _ reaches: (UInt32, UInt32) -> Bool) -> String? {
-        let shards = majoritiesLost(reaches)
+        let shards = quorumsLost(reaches)
         guard !shards.isEmpty else { return nil }
-        return "\(ShardList(shards).named) will have no majority: payments wait until \(end)"
+        return "\(ShardList(shards).named) will have no quorum: payments wait until \(end)"
     }
 
-    private func majoritiesLost(_ reaches: (UInt32, UInt32) -> Bool) -> [UInt16] {
+    private func quorumsLost(_ reaches: (UInt32, UInt32) -> Bool) -> [UInt16] {
         groups.filter { group in
             !candidates(for: group) { _, _ in true }.isEmpty && candidates(for: group, reaches).isEmpty
         }.map(\.id)
     }
 
-    /// The nodes that can lead a group: those that hear a majority of its replicas.
+    /// The nodes that can lead a group: those that reach a quorum of its replicas.
     func candidates(for group: Group, _ reaches: (UInt32, UInt32) -> Bool) -> [UInt32] {
-        let counting = nodes.filter { node in
+        let voters = nodes.filter { node in
             guard group.replicas.contains(node.id) else { return false }
             return !lost(node).contains(group.id)
                 || node.notVoting.contains { $0.shard == group.id && $0.reason.stores }
         }.map(\.id)
-        return counting.filter { leader in counting.count { reaches(leader, $0) } > group.replicas.count / 2 }
+        return voters.filter { leader in voters.count { reaches(leader, $0) } > group.replicas.count / 2 }
     }
 }

@@ -112,7 +112,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
         let how = ChildProcess.reap(pid)?.description ?? "ended"
         guard case .node(let node) = self else { return .failed("\(self) \(how): see \(log(in: directory))") }
         if let entry = (try? directory.state())?.node(node), let error = directory.mustRejoin(entry) { return error }
-        if let fault = directory.certificates.fault(of: node) {
+        if let fault = directory.certificates.refusal(of: node) {
             return .configuration(
                 "node \(node) cannot start, because \(fault.why): '\(fault.advice)\(directory.flag)' makes a new one. "
                     + "Then start the node again")

@@ -1,9 +1,9 @@
 import Text
 
-/// What `cluster status --watch` shows: the health, the nodes, and how many shards are fine. It fits a terminal with 80
-/// columns and 24 rows, however large the cluster is.
+/// What `cluster status --watch` shows: the health, the nodes, and how many shards are in sync. It fits a terminal with
+/// 80 columns and 24 rows, however large the cluster is.
 public struct ClusterScreen {
-    /// The cursor stands in the last row.
+    /// The cursor is in the last row.
     private static let rows = 23
     private static let nodeRows = 12
 
@@ -27,8 +27,8 @@ public struct ClusterScreen {
     private static func nodes(_ status: ClusterStatus, rates: [UInt32: UInt64]) -> [String] {
         var nodes = status.nodes
         if nodes.count > nodeRows {
-            let isFine = { (node: ClusterStatus.Node) in node.state == .running && node.notVoting.isEmpty }
-            nodes = Array((nodes.filter { !isFine($0) } + nodes.filter(isFine)).prefix(nodeRows))
+            let isHealthy = { (node: ClusterStatus.Node) in node.state == .running && node.notVoting.isEmpty }
+            nodes = Array((nodes.filter { !isHealthy($0) } + nodes.filter(isHealthy)).prefix(nodeRows))
         }
         func text(_ number: UInt64?) -> String { number.map { "\($0)" } ?? "-" }
         var rows = nodes.map { node -> [String] in
@@ -42,7 +42,7 @@ public struct ClusterScreen {
         }
         let sum = rates.isEmpty ? nil : rates.values.reduce(0, +)
         if rows.count > 1 { rows.append(["all", "\(status.nodes.count) nodes", "", text(sum), "", "", ""]) }
-        let header = ["node", "site", "state", "payments/s", "lag", "free GiB", "leads"]
+        let header = ["node", "site", "state", "TPS", "lag", "free GiB", "leads"]
         return lines(Table(header, rows: rows, right: [0, 3, 4, 5]))
     }
 

@@ -1,7 +1,7 @@
 import Text
 
 extension ClusterStatus {
-    /// The health in words, the nodes, the shards, and the banks. They fit 80 columns.
+    /// The health, the nodes, the shards, and the banks. They fit 80 columns.
     ///
     /// - Parameter everyShard: whether each shard has a row. Otherwise one row names all shards in the same state, so
     ///   that the health does not scroll away.
@@ -26,22 +26,24 @@ extension ClusterStatus {
                 group.replicas.map(String.init).joined(separator: " "), String(group.directoryVersion),
             ]
         }
-        return Table(["shard", "leader", "term", "commit", "applied", "replicas", "version"], rows: rows, right: [1])
+        return Table(["shard", "leader", "term", "commit", "applied", "replicas", "directory"], rows: rows, right: [1])
     }
 
-    /// One row for all shards in the same state, one for the banks, and one for fixed shares of the processors.
+    /// One row for all shards in the same state, one for the banks, and one for the CPU limit.
     func states(in directory: Workspace, withShards: Bool = true) -> Table {
         let banks = banks.map { [["banks", $0.text(in: directory)]] } ?? []
-        let processors = processors.map { [["processors", $0.text]] } ?? []
-        return Table(rows: (withShards ? shardStates : []) + banks + processors)
+        let cpuLimit = cpuLimit.map { [["CPU limit", $0.text]] } ?? []
+        return Table(rows: (withShards ? shardStates : []) + banks + cpuLimit)
     }
 
     private var shardStates: [[String]] {
         let waiting = Set(leaderless.map(\.id))
         let blocked = Set((blockers ?? []).flatMap(\.shards))
-        let weakened = weakened.subtracting(waiting)
-        let fine = Set(groups.map(\.id)).subtracting(waiting).subtracting(weakened).subtracting(blocked)
-        let states = [("no leader", waiting), ("see above", blocked), ("fewer replicas", weakened), ("fine", fine)]
+        let underReplicated = underReplicated.subtracting(waiting)
+        let inSync = Set(groups.map(\.id)).subtracting(waiting).subtracting(underReplicated).subtracting(blocked)
+        let states = [
+            ("no leader", waiting), ("blocked", blocked), ("under-replicated", underReplicated), ("in sync", inSync),
+        ]
         return states.filter { !$0.1.isEmpty }.map { [$0.0, ShardList(Array($0.1)).named] }
     }
 
@@ -53,12 +55,12 @@ extension ClusterStatus.Banks {
     fileprivate func text(in directory: Workspace) -> String {
         if pid == nil { return "stopped: suanpan cluster restart banks\(directory.flag)" }
         guard let answering else { return "starting" }
-        return answering == 0 ? "wait for participants" : "\(answering) participants answer questions"
+        return answering == 0 ? "waiting for participants" : "authorising for \(answering) participants"
     }
 }
 
-extension ClusterStatus.Processors {
-    fileprivate var text: String { "\(cpus) for each node, throttled for \(Fixed(throttledSeconds, 1)) s" }
+extension ClusterStatus.CPULimit {
+    fileprivate var text: String { "\(cpus) cores per node, throttled for \(Fixed(throttledSeconds, 1)) s" }
 }
 
 extension String {

@@ -2,15 +2,15 @@ import ClearingModel
 import Foundation
 import Wire
 
-/// The state of the whole cluster at one moment, from the answers of its nodes. Scripts may rely on the fields of
+/// The state of the whole cluster at one moment, from the reports of its nodes. Scripts may rely on the fields of
 /// `json`.
 public struct ClusterStatus: Codable, Hashable, Sendable {
     public enum NodeState: String, Codable, Sendable {
         case running
         /// The node reads its disk, or a command restarts it.
         case starting
-        /// The process is alive, but its admin port does not answer.
-        case silent
+        /// The process is alive, but its admin port does not respond.
+        case unresponsive
         case paused
         case stopped
     }
@@ -23,24 +23,24 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         public var dataCentre: String
         public var address: String
         public var admin: String
-        /// The shards in which this node does not count, and why. Empty for a node that does not answer: it counts in
-        /// no shard.
+        /// The shards in which this node is not voting, and why. Empty for a node that does not respond: it votes in no
+        /// shard.
         public var notVoting: [NotVoting]
-        /// Payments that this node has accepted since it started. `nil` for a node that does not answer.
+        /// Payments that this node has accepted since it started. `nil` for a node that does not respond.
         @OrNull public var accepted: UInt64?
-        /// How many entries the node's slowest replica lacks, as the leaders know it; `nil` = some leader does not know
-        /// it.
+        /// Replication lag in entries of the node's slowest replica, as the leaders know it; `nil` = some leader does
+        /// not know it.
         @OrNull public var lag: UInt64?
         @OrNull public var freeBytes: UInt64?
         /// Why a stopped node cannot start with what is on its disk, and the command that brings it back. `nil` = it
         /// can start.
         @OrNull public var disk: NodeStatus.NotVoting?
-        /// What faults for tests have done; `nil` if the node takes none.
+        /// The effects of injected faults; `nil` if the node does not allow fault injection.
         public var faults: NodeFaultReport?
-        /// `nil` for a node that does not answer.
+        /// `nil` for a node that does not respond.
         public var speed: NodeStatus.Speed?
         /// Why the other nodes refuse this node's certificate, and the command that makes a new one. `nil` = they
-        /// accept it, or the node counts in all its shards.
+        /// accept it, or the node is in sync in all its shards.
         public var certificate: NodeStatus.NotVoting?
     }
 
@@ -51,7 +51,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
 
     public struct Group: Codable, Hashable, Sendable {
         public var id: UInt16
-        /// `nil` if no node that answers leads the group.
+        /// `nil` if no node that responds leads the group.
         @OrNull public var leader: UInt32?
         public var term: UInt64
         public var commit: UInt64
@@ -65,11 +65,11 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// The first and the last open business day, as the leader knows them. `nil` = no day is open, or the group is
         /// the directory.
         public var openDays: [String]?
-        /// How long the shard stood still when it got its present leader; `nil` = not known.
+        /// The failover time of the shard's last change of leader; `nil` = not known.
         public var failoverMs: Double?
     }
 
-    /// One kind of blocker, with the words of the first shard that has it.
+    /// One kind of blocker, with the message of the first shard that has it.
     public struct Blocked: Codable, Hashable, Sendable {
         /// Empty if it concerns no single shard.
         public var shards: [UInt16]
@@ -85,19 +85,19 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public struct Banks: Codable, Hashable, Sendable {
         /// `nil` if it has ended.
         @OrNull public var pid: Int32?
-        /// How many participants it answers for: 0 if it has ended, and `nil` if it has just started.
+        /// How many participants it authorises payments for: 0 if it has ended, and `nil` if it has just started.
         @OrNull public var answering: Int?
     }
 
-    /// The fixed share of the processors that each node has (`cluster up --cpus`).
-    public struct Processors: Codable, Hashable, Sendable {
-        /// How many processors a node may use.
+    /// The CPU limit of each node (`cluster up --cpus`).
+    public struct CPULimit: Codable, Hashable, Sendable {
+        /// How many cores a node may use.
         public var cpus: Double
-        /// How long nodes had work and had used up their share, summed over all nodes and processors.
+        /// How long nodes were throttled, summed over all nodes and cores.
         public var throttledSeconds: Double
     }
 
-    /// A new process may take this many seconds until it answers.
+    /// A new process may take this many seconds until it responds.
     private static let timeout: UInt64 = 10
 
     public var nodes: [Node]
@@ -106,19 +106,19 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     public var directory: Group
     /// `nil` if the cluster has no simulated banks, or if no node runs.
     public var banks: Banks?
-    /// `nil` if the nodes have no fixed shares.
-    public var processors: Processors?
-    /// What is broken on purpose, one text for each fault. `nil` = nothing.
+    /// `nil` if the nodes have no CPU limit.
+    public var cpuLimit: CPULimit?
+    /// The injected faults, one text for each. `nil` = none.
     public var faults: [String]?
     /// Credits between shards that have stopped, one text for each stream. `nil` = none. Without them, no settlement
     /// window closes.
     public var stoppedCredits: [String]?
     /// What else keeps money from moving. `nil` = nothing.
     public var blockers: [Blocked]?
-    /// The last settled window; `nil` = no node answers.
+    /// The last settled window; `nil` = no node responds.
     public var settledWindow: UInt32?
 
-    /// Asks every node whose process is alive. Does not look at the disks: `Workspace.status` does.
+    /// Queries every node whose process is alive. Does not inspect the disks: `Workspace.status` does.
     public static func take(state: ClusterState, topology: ClusterTopology) -> ClusterStatus {
         var reports: [NodeStatus] = []
         var nodes = state.nodes.map { node -> Node in
@@ -134,20 +134,22 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
                 } else if state.isRestarting(node) || report != nil {
                     .starting
                 } else if let process {
-                    process.age < timeout ? .starting : .silent
+                    process.age < timeout ? .starting : .unresponsive
                 } else {
                     .stopped
                 }
             return Node(
                 id: node.id, pid: process?.pid, state: nodeState, city: node.city, dataCentre: node.dataCentre,
                 address: "\(node.address):\(node.port)", admin: "http://127.0.0.1:\(node.admin)",
-                notVoting: report?.shards.compactMap { shard in shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) } } ?? [],
+                notVoting: report?.shards.compactMap { shard in
+                    shard.notVoting.map { NotVoting(shard: shard.id, reason: $0) }
+                } ?? [],
                 accepted: report?.accepted, lag: nil, freeBytes: report?.freeBytes, disk: nil, faults: report?.faults,
                 speed: report?.speed)
         }
         let groups = topology.placements.map { group($0, reports: reports) }
         let lags = lags(groups, reports: reports)
-        for place in nodes.indices { nodes[place].lag = lags[nodes[place].id] }
+        for index in nodes.indices { nodes[index].lag = lags[nodes[index].id] }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
         if let banks = state.banks, nodes.contains(where: { $0.state != .stopped }) {
             let process = banks.isRunning ? banks.process : nil
@@ -162,18 +164,18 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
     }
 
     private static func blockers(_ groups: [Group], reports: [NodeStatus]) -> [Blocked] {
-        let told = groups.flatMap { group -> [(shard: UInt16, blocker: Blocker)] in
+        let reported = groups.flatMap { group -> [(shard: UInt16, blocker: Blocker)] in
             let view = reports.first { $0.node == group.leader }?.shards.first { $0.id == group.id }
             return (view?.blockers ?? []).map { (group.id, $0) }
         }
         var found = Blocker.Kind.allCases.compactMap { kind -> Blocked? in
-            let same = told.filter { $0.blocker.kind == kind }
+            let same = reported.filter { $0.blocker.kind == kind }
             return same.first.map { Blocked(shards: same.map(\.shard), $0.blocker) }
         }
         let jumped = reports.filter { $0.clockLeapSeconds != 0 }
         if let first = jumped.first {
             let nodes = jumped.map { NodeID($0.node) }
-            let why = "the clock of \(nodes.named) has jumped by \(first.clockLeapSeconds) s, and is not followed"
+            let why = "the clock of \(nodes.named) has jumped by \(first.clockLeapSeconds) s, and the jump is ignored"
             let advice =
                 "if the new time is wrong, set the clock; if it is right: suanpan cluster restart \(nodes.target)"
             found.append(Blocked(Blocker(.clockJumpIgnored, why, do: advice)))
@@ -198,8 +200,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
             openDays: leader?.shard.openDays, failoverMs: leader?.shard.failoverMs)
     }
 
-    /// For each node, how many entries its slowest replica lacks. Only leaders know it. A new leader does not know it
-    /// before the replica has answered. And what a leader knows of a node that has heard of no leader is about the
+    /// For each node, the lag of its slowest replica in entries. Only leaders know it. A new leader does not know it
+    /// before the replica has responded. And what a leader knows of a node that knows no leader is about the
     /// node's previous process.
     private static func lags(_ groups: [Group], reports: [NodeStatus]) -> [UInt32: UInt64] {
         var leaders: [UInt16: UInt32] = [:]
@@ -221,8 +223,8 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         return lags.filter { !unknown.contains($0.key) }
     }
 
-    /// Whether a node runs, but a replica on it lacks more entries than its leader sends at a time. If the other nodes
-    /// stopped now, payments would wait for it.
+    /// Whether a node runs, but a replica on it lags by more entries than its leader sends at a time. If the other
+    /// nodes stopped now, payments would wait for it.
     public func isBehind(_ node: Node) -> Bool {
         let hasReplica = groups.contains { $0.leader != nil && $0.replicas.contains(node.id) }
         guard node.state == .running, hasReplica else { return false }

@@ -1,9 +1,9 @@
 import ClearingModel
 import Text
 
-/// What `cluster create` tells about a topology before anybody uses it.
+/// What `cluster create` reports about a topology before it is used.
 extension ClusterTopology {
-    /// The numbers, and where each node stands.
+    /// The numbers, and each node's site and address.
     public var summary: String {
         let numbers = [
             ["nodes", "\(nodes.count)"], ["data centres", "\(Set(sites.values).count)"],
@@ -13,7 +13,7 @@ extension ClusterTopology {
         return Table(rows: numbers).text + "\n" + Table(["node", "city", "data centre", "address"], rows: places).text
     }
 
-    /// Tells if payments stop when one data centre fails, although there are several nodes. Otherwise `nil`.
+    /// A warning if payments stop when one data centre fails, although there are several nodes. Otherwise `nil`.
     public var warning: String? {
         let remedy = "Three data centres survive the loss of one"
         let sites = sites
@@ -21,14 +21,15 @@ extension ClusterTopology {
         guard Set(sites.values).count > 1 else {
             return "\(nodes.count) nodes in one data centre: if it fails, all payments wait until it is back. \(remedy)"
         }
-        // With one replica, every failure stops shards, wherever the nodes stand.
+        // With one replica, every failure stops shards, wherever the nodes are.
         guard replicas > 1 else { return nil }
         let crowded = placements.dropFirst().filter { placement in
             let places = placement.nodes.map { sites[$0] }
             return places.contains { place in places.filter { $0 == place }.count > replicas / 2 }
         }
         guard !crowded.isEmpty else { return nil }
-        return "\(crowded.count) of \(shardCount) shards have most of their replicas in one data centre: if it fails, "
+        return
+            "\(crowded.count) of \(shardCount) shards have a quorum of their replicas in one data centre: if it fails, "
             + "their payments wait until it is back. \(remedy)"
     }
 

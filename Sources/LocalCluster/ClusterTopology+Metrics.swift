@@ -26,7 +26,7 @@ extension ClusterTopology {
         isOneMachine ? nil : "\(node.hasName ? "0.0.0.0" : node.host):\(metricsPort(of: node))"
     }
 
-    /// Usually 7421. If that is a port of the cluster, or if another node stands on the same machine, a later one.
+    /// Usually 7421. If that is a port of the cluster, or if another node runs on the same machine, a later one.
     private func metricsPort(of node: TopologyNode) -> UInt16 {
         let taken = Set(nodes.flatMap { [$0.port, $0.adminPort] })
         let before = nodes.prefix { $0.id != node.id }.count { $0.address == node.address }
@@ -35,6 +35,6 @@ extension ClusterTopology {
 }
 
 extension TopologyNode {
-    /// The address as it stands before a port.
+    /// The address as it is written before a port.
     fileprivate var host: String { address.contains(":") ? "[\(address)]" : address }
 }

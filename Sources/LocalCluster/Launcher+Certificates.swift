@@ -144,7 +144,7 @@ extension Launcher {
         let stopped = state.nodes.filter { !$0.isRunning }.map(\.nodeID)
         if !stopped.isEmpty { progress("not running: \(stopped.named). Every node reads the files when it starts") }
         // They refuse to load such a certificate.
-        let refused = state.nodes.map(\.nodeID).filter { directory.certificates.fault(of: $0) != nil }
+        let refused = state.nodes.map(\.nodeID).filter { directory.certificates.refusal(of: $0) != nil }
         if !refused.isEmpty { progress("\(refused.named): nobody accepts the certificate, so the old files stay") }
         var waiting = state.running.filter { !refused.contains($0.nodeID) }
         var reloads: [NodeID: Int] = [:]

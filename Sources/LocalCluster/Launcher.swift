@@ -124,6 +124,8 @@ public struct Launcher {
         try forgetFaults(onlyOwn: true)
         try endBanksWithoutNodes()
         let state = try directory.state()
+        // A console outlives nodes that were killed, and still has its port.
+        endConsole(of: state)
         let stopped = state.nodes.filter { !$0.isRunning }
         try checkPorts(of: stopped)
         try checkSpace(for: stopped)

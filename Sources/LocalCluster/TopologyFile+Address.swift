@@ -1,7 +1,7 @@
 import Glibc
 import Settings
 
-/// Reads where a node is.
+/// Reads a node's address.
 extension TopologyFile {
     /// An IP address or a host name.
     static func address(_ value: YAMLValue) throws(ConfigurationError) -> String {
@@ -24,14 +24,14 @@ extension TopologyFile {
     private static func faultOfName(_ text: String) -> String? {
         if let strange = text.firstMatch(of: #/[^A-Za-z0-9.-]/#) { return "it has '\(strange.output)'" }
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-        if parts.contains(where: \.isEmpty) { return "there is nothing before or behind a dot" }
+        if parts.contains(where: \.isEmpty) { return "it has an empty label" }
         if parts.contains(where: { $0.hasPrefix("-") || $0.hasSuffix("-") }) {
-            return "a part of it begins or ends with '-'"
+            return "a label begins or ends with '-'"
         }
         if text.count > 253 || parts.contains(where: { $0.count > 63 }) {
             return "a name has at most 253 characters, and 63 between two dots"
         }
         // A mistyped IPv4 address must not be looked up as a name.
-        return parts.last!.allSatisfy(\.isNumber) ? "its last part is a number" : nil
+        return parts.last!.allSatisfy(\.isNumber) ? "its last label is a number" : nil
     }
 }

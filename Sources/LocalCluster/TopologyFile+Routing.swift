@@ -2,7 +2,7 @@ import ClearingModel
 import Settings
 import Text
 
-/// Reads where the replicas and the participants belong, which the launcher usually writes. Writes topology files.
+/// Reads the placement of replicas and participants, which the launcher usually writes. Writes topology files.
 extension TopologyFile {
     static func placements(_ value: YAMLValue, plan: TopologyPlan) throws(ConfigurationError) -> [Placement] {
         let list = try value.list("placements")
@@ -19,7 +19,7 @@ extension TopologyFile {
             let shard = try shardValue.number("shard", in: 0...UInt16(plan.shards))
             guard Int(shard) == index else {
                 throw shardValue.error(
-                    "shard \(shard) stands where shard \(index) belongs", "list them in order from 0")
+                    "shard \(shard) is listed where shard \(index) belongs", "list them in order from 0")
             }
             let nodesValue = try block.required("nodes")
             var nodes: [PlannedNode] = []
@@ -68,7 +68,7 @@ extension TopologyFile {
         let words = try value.text("slots").split(whereSeparator: { $0 == " " || $0 == "\n" })
         guard words.count == SlotMap.slotCount else {
             throw value.error(
-                "\(words.count) slots instead of \(SlotMap.slotCount)", "leave 'slots' out to have them dealt evenly")
+                "\(words.count) slots instead of \(SlotMap.slotCount)", "leave 'slots' out to have them spread evenly")
         }
         var slots: [ShardID] = []
         for (index, word) in words.enumerated() {
@@ -97,7 +97,7 @@ extension TopologyFile {
             \(Self.text(topology.nodes))
             """
         if !topology.distances.isEmpty {
-            text += "# How long a message takes from one city to another, and as long back.\nlatency:\n"
+            text += "# Simulated one-way latency between cities, the same in both directions.\nlatency:\n"
         }
         for distance in topology.distances {
             let cities = "\(quoted(distance.from)), \(quoted(distance.to))"
@@ -108,7 +108,7 @@ extension TopologyFile {
             let nodes = placement.nodes.map(\.description).joined(separator: ", ")
             text += "  - {shard: \(placement.shard.rawValue), nodes: [\(nodes)]}\n"
         }
-        text += "# Participants with a shard of their own choice: the largest, kept apart.\npins:"
+        text += "# Participants pinned to a shard: the largest, kept apart.\npins:"
         text += topology.slots.pins.isEmpty ? " []\n" : "\n"
         for pin in topology.slots.pins { text += "  - {participant: \(pin.participant), shard: \(pin.shard)}\n" }
         text += "# Shard of each of the \(SlotMap.slotCount) slots.\nslots: |\n"

@@ -65,7 +65,7 @@ public enum TopologyFile {
         }
         guard replicaCount <= nodes.count else {
             throw replicas.error(
-                "\(replicaCount) replicas do not fit on \(nodes.count) nodes", "add nodes or ask for fewer replicas")
+                "\(replicaCount) replicas do not fit on \(nodes.count) nodes", "add nodes or choose fewer replicas")
         }
         var plan = TopologyPlan(shards: shardCount, replicas: replicaCount, nodes: nodes)
         if let value = top["cluster"] {
@@ -96,7 +96,7 @@ public enum TopologyFile {
             let idValue = try block.required("id")
             let id = NodeID(try idValue.number("id", in: 1...UInt32.max))
             guard !nodes.contains(where: { $0.id == id }) else {
-                throw idValue.error("two nodes have id \(id)", "number them apart")
+                throw idValue.error("two nodes have id \(id)", "give each its own id")
             }
             var node = PlannedNode(
                 id: id, city: try block.required("city").text("city"),
@@ -141,13 +141,13 @@ public enum TopologyFile {
             let (from, to) = (try ends[0].text("city"), try ends[1].text("city"))
             for (end, city) in [(ends[0], from), (ends[1], to)] where !cities.contains(city) {
                 throw end.error(
-                    "no node stands in '\(city)'", "the nodes stand in \(cities.joined(separator: ", "))")
+                    "no node is in '\(city)'", "the nodes are in \(cities.joined(separator: ", "))")
             }
             guard from != to else {
                 throw ends[1].error("'\(to)' appears twice", "name two cities; within a city nothing is delayed")
             }
             guard !distances.contains(where: { $0.isBetween(from, to) }) else {
-                throw between.error("\(from) and \(to) stand together twice", "keep one of the two lines")
+                throw between.error("\(from) and \(to) are paired twice", "keep one of the two lines")
             }
             let milliseconds = try block.required("milliseconds").number("milliseconds", in: Limits.cityDistance)
             distances.append(CityDistance(from: from, to: to, milliseconds: milliseconds))

@@ -3,7 +3,7 @@ import Faults
 
 extension TopologyPlan {
     /// The shape of a new cluster, as the user gives it in flags: `cluster up --nodes 6 --shards 12 --replicas 3
-    /// --sites 3x2`. Nodes with consecutive numbers stand in the same data centre.
+    /// --sites 3x2`. Nodes with consecutive numbers are in the same data centre.
     ///
     /// - Parameter sites: the number of cities, and the number of data centres in each city. With `nil`, one city for
     ///   each node, but at most three. From six nodes on, each city then has two data centres.
@@ -35,7 +35,7 @@ extension TopologyPlan {
         }
         guard replicas <= nodes else {
             throw FlagError(
-                "--replicas \(replicas) do not fit on --nodes \(nodes): add nodes or ask for fewer replicas")
+                "--replicas \(replicas) do not fit on --nodes \(nodes): add nodes or choose fewer replicas")
         }
         let planned = grid.places(nodes: nodes).enumerated().map { index, place in
             PlannedNode(id: NodeID(UInt32(index + 1)), city: place.city, dataCentre: place.dataCentre)

@@ -2,33 +2,32 @@ import ClearingModel
 import Wire
 
 extension Workspace {
-    /// Asks every node. Looks at the disks of the nodes that do not run, and at the certificates of those that do not
-    /// count.
+    /// Queries every node. Inspects the disks of stopped nodes, and the certificates of nodes that are not in sync.
     public func status(_ topology: ClusterTopology) throws(LaunchError) -> ClusterStatus {
         let known = try state()
         var status = ClusterStatus.take(state: known, topology: topology)
-        for (place, node) in known.nodes.enumerated() where status.nodes[place].state == .stopped {
-            status.nodes[place].disk = diskFault(of: node)
+        for (index, node) in known.nodes.enumerated() where status.nodes[index].state == .stopped {
+            status.nodes[index].disk = diskProblem(of: node)
         }
-        for (place, node) in known.nodes.enumerated() where !status.isInSync(status.nodes[place]) {
-            status.nodes[place].certificate = certificates.fault(of: node.nodeID)
+        for (index, node) in known.nodes.enumerated() where !status.isInSync(status.nodes[index]) {
+            status.nodes[index].certificate = certificates.refusal(of: node.nodeID)
         }
         if let settled = status.settledWindow, let refusal = settlementRefusal(after: settled) {
             status.blockers = (status.blockers ?? []) + [ClusterStatus.Blocked(refusal)]
         }
         let faults = try activeFaults().map(\.text)
         if !faults.isEmpty { status.faults = faults }
-        if let shares = CPULimits(known) {
-            status.processors = ClusterStatus.Processors(cpus: shares.cpus, throttledSeconds: shares.throttledSeconds)
+        if let limits = CPULimits(known) {
+            status.cpuLimit = ClusterStatus.CPULimit(cpus: limits.cpus, throttledSeconds: limits.throttledSeconds)
         }
         return status
     }
 
-    /// Throws an error with the end of its log if a node has ended, and nobody wanted that.
+    /// Throws an error with the end of its log if a node has exited unexpectedly.
     ///
     /// - Parameters:
-    ///   - stopped: nodes that were ended on purpose.
-    ///   - work: what the node should have lived through, for the error.
+    ///   - stopped: nodes that were stopped deliberately.
+    ///   - work: what the node should have survived, for the error.
     public func requireNodes(except stopped: [NodeID] = [], during work: String) throws(LaunchError) {
         for node in try state().nodes where !stopped.contains(node.nodeID) {
             guard let process = node.process, !process.isAlive else { continue }
@@ -39,7 +38,7 @@ extension Workspace {
     }
 
     /// Why a node cannot start with what is on its disk, and the command that brings it back. `nil` = it can start.
-    private func diskFault(of node: ClusterState.Node) -> NodeStatus.NotVoting? {
+    private func diskProblem(of node: ClusterState.Node) -> NodeStatus.NotVoting? {
         if node.rejoin == nil, hasIdentity(node.nodeID) { return nil }
         let isReturning = isReturning(node)
         let why =
@@ -61,6 +60,6 @@ extension Workspace {
 
     /// The error for a node that cannot start with what is on its disk. `nil` = it can start.
     func mustRejoin(_ node: ClusterState.Node) -> LaunchError? {
-        diskFault(of: node).map { LaunchError.mustRejoin(node.nodeID, why: $0.why, command: $0.advice + flag) }
+        diskProblem(of: node).map { LaunchError.mustRejoin(node.nodeID, why: $0.why, command: $0.advice + flag) }
     }
 }

@@ -31,15 +31,15 @@ extension BenchRun {
         while process.isAlive {}
         // The killed node may have decided payments until this moment. Decisions after it come from the new leaders.
         let death = Clocks.wall()
-        var heard: [UInt16: MonotonicTime] = [:]
+        var recorded: [UInt16: MonotonicTime] = [:]
         try wait(seconds: 10, load, except: victim) {
-            let acceptances = self.shared.acceptances.heard(since: MonotonicTime(killed))
-            for shard in led { heard[shard] = acceptances.first(of: ShardID(shard), decidedAfter: death) }
-            return heard.count == led.count
+            let acceptances = self.shared.acceptances.recorded(since: MonotonicTime(killed))
+            for shard in led { recorded[shard] = acceptances.first(of: ShardID(shard), decidedAfter: death) }
+            return recorded.count == led.count
         }
         try bringBack(victim, load)
         let failovers = led.map { shard in
-            let at = heard[shard]?.rawValue
+            let at = recorded[shard]?.rawValue
             return FailoverFigures.ShardFailover(
                 kill: number, node: victim.rawValue, shard: shard,
                 milliseconds: at.map { Double($0 - min(killed, $0)) / 1e6 })
@@ -55,7 +55,7 @@ extension BenchRun {
         try cluster.launcher.startNode(node, foreground: true)
         meter.begin(Self.name(node), ProcessUse())
         var catchUp = CatchUp(node: node)
-        let isBack = try wait(seconds: 60, every: 50, load) { try catchUp.look(self.cluster.directory) != nil }
+        let isBack = try wait(seconds: 60, every: 50, load) { try catchUp.poll(self.cluster.directory) != nil }
         guard isBack else { throw LaunchError.failed("node \(node) has not caught up within 60 s") }
     }
 

@@ -3,47 +3,46 @@ import ClearingModel
 import CommandSupport
 import LocalCluster
 import Text
-import Workload
 
 struct ClusterStatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "The health in words, the nodes, and the state of the shards.",
+        commandName: "status", abstract: "Show the health of the cluster, its nodes and its shards.",
         discussion: """
-            --watch shows how many payments each node accepts a second, and the free space on its disk. 'lag' is the \
-            number of log entries that its slowest replica lacks.
+            --watch shows each node's throughput (TPS) and free disk space. 'lag' is the replication lag of its \
+            slowest replica, in log entries.
 
-            Exit codes: 0 every replica counts and money moves, 4 some replicas do not count, or some money cannot \
-            move, 5 some shards cannot clear payments.
+            Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is not voting, or some \
+            money cannot move), 5 down (some shards cannot clear payments).
+
+            Example:
+              suanpan cluster status --shards
             """)
 
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
-    @Flag(help: "A row for each shard: its leader, its log, and its version of the directory.") var shards = false
-    @Flag(help: "Again every second until Ctrl-C.") var watch = false
+    @Flag(help: "List each shard's leader, term, indexes and directory version.") var shards = false
+    @Flag(help: "Refresh every second until Ctrl-C.") var watch = false
     @Option(help: "Wait until the cluster is healthy, but not longer than this, for example 60s.")
-    var wait: String?
+    var wait: DurationOption?
 
-    /// Words that tell of a problem.
+    /// Words that indicate a problem.
     private static let colours: [String: Colour] = [
-        "degraded": .yellow, "down": .red, "none": .red, "silent": .red, "stopped": .red,
+        "degraded": .yellow, "down": .red, "none": .red, "unresponsive": .red, "stopped": .red,
     ]
 
     func run() throws {
-        guard let timeout = wait.map(LoadPlan.seconds) ?? 0 else {
-            throw FlagError("--wait '\(wait ?? "")': give a time, as in 500ms, 30s, 5m or 1h")
-        }
         if watch, wait != nil { throw FlagError("give --watch or --wait, not both") }
         let directory = location.directory
         let topology = try directory.topology()
         try directory.requireNodesHere()
         if watch { try showUntilInterrupted(topology) }
-        let deadline = Deadline(seconds: Int(timeout.rounded(.up)))
+        let deadline = Deadline(seconds: wait?.wholeSeconds ?? 0)
         var status = try directory.status(topology)
-        var told = ""
+        var reported = ""
         while status.health.level != .healthy, !deadline.hasPassed {
             let reason = status.health.text(in: directory)
-            if reason != told { Terminal.note("waiting, but at most \(deadline.seconds) s:\n\(reason)") }
-            told = reason
+            if reason != reported { Terminal.note("waiting, but at most \(deadline.seconds) s:\n\(reason)") }
+            reported = reason
             Deadline.pause(milliseconds: 200)
             status = try directory.status(topology)
         }

@@ -68,7 +68,7 @@ final class DemoLoad {
             if failover.killed == nil, elapsed >= seconds / 3 { try failover.kill() }
             if failover.restarted == nil, elapsed >= seconds * 2 / 3 { try failover.restart() }
             try report()
-            try failover.look()
+            try failover.poll()
             Deadline.pause(milliseconds: failover.isUrgent ? 5 : 50)
         }
     }
@@ -149,10 +149,10 @@ final class DemoFailover {
     }
 
     /// Looks at the nodes once, if the demo waits for something.
-    func look() throws {
+    func poll() throws {
         if isFollowing, let told = subscribers.told {
             isFollowing = false
-            Terminal.out("    heard of that payment: \(told)")
+            Terminal.out("    recorded of that payment: \(told)")
         }
         guard let killed, isUrgent else { return }
         let state = try cluster.directory.state()
@@ -170,7 +170,7 @@ final class DemoFailover {
                 let text = takeovers.map { "\(Self.name($0.shard)) by node \($0.leader!) (\(Int($0.milliseconds)) ms)" }
                 Terminal.out("    seen to be taken over: \(text.joined(separator: ", "))")
             }
-        } else if let restarted, let shards = try catchUp?.look(cluster.directory) {
+        } else if let restarted, let shards = try catchUp?.poll(cluster.directory) {
             catchUp = nil
             let milliseconds = (Deadline.now() - restarted) / 1_000_000
             Terminal.out(
@@ -183,7 +183,7 @@ final class DemoFailover {
         guard let restarted else { return }
         let preferred = cluster.topology.placements.filter { $0.preferredLeader == victim }.map(\.shard.rawValue)
         let back = try Deadline(seconds: 12).await(every: 100) { () -> UInt64? in
-            if catchUp != nil { try look() }
+            if catchUp != nil { try poll() }
             let groups = try cluster.status().groups
             let all = preferred.allSatisfy { shard in groups.first { $0.id == shard }?.leader == victim.rawValue }
             return all ? Deadline.now() : nil
@@ -201,9 +201,9 @@ final class DemoFailover {
     /// accepted afterwards.
     var failovers: [(shard: UInt16, milliseconds: Double)] {
         guard let killed else { return [] }
-        let heard = acceptances.heard(since: MonotonicTime(killed))
+        let recorded = acceptances.recorded(since: MonotonicTime(killed))
         return takeovers.compactMap { one in
-            heard.first(of: ShardID(one.shard), decidedAfter: death)
+            recorded.first(of: ShardID(one.shard), decidedAfter: death)
                 .map { (one.shard, Double($0.rawValue - min(killed, $0.rawValue)) / 1e6) }
         }
     }

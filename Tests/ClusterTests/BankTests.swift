@@ -127,7 +127,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, banksAuthorise: true)
         defer { cluster.end() }
         let status = try cluster.run("cluster", "status")
-        #expect(status.out.contains("\nbanks  30 participants answer questions\n"), "\(status)")
+        #expect(status.out.contains("  authorising for 30 participants\n"), "\(status)")
         // Up to 200.00, no bank has to be asked.
         let permissions = try cluster.run("participants", "list", "--permissions", "--csv")
         #expect(permissions.out.contains(",20000,0,1000000000000,active\n"), "\(permissions)")
@@ -141,7 +141,7 @@ extension RealProcesses {
         let silent = try cluster.run("load", "--rate", "100", "--duration", "3s")
         #expect(silent.error.contains("no bank answers"), "\(silent)")
         let stopped = try cluster.run("cluster", "status", "--wait", "20s")
-        #expect(stopped.code == 0 && stopped.out.contains("\nbanks  stopped: "), "\(stopped)")
+        #expect(stopped.code == 0 && stopped.out.contains(/\nbanks +stopped: /), "\(stopped)")
         try cluster.mustRun(["cluster", "restart", "banks"])
         #expect(try cluster.status().banks?.answering == 30)
     }

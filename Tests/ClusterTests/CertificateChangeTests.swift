@@ -150,7 +150,7 @@ extension RealProcesses {
             let refused = try cluster.run(["cluster", "certificates"] + flags)
             #expect(refused.code == code && refused.error.contains(text) && refused.out.isEmpty, "\(refused)")
         }
-        try expect(["--renew", "particpant-7"], 64, "no certificate 'particpant-7'. Did you mean 'participant-7'?")
+        try expect(["--renew", "particpant-7"], 64, "no certificate 'particpant-7': did you mean 'participant-7'?")
         try expect(["--renew", "ca"], 64, "--new-authority replaces it")
         try expect(["--revoke"], 64, "--revoke needs names")
         try expect(["node-1"], 64, "Add --renew or --revoke")

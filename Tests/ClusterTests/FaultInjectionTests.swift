@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import Wire
 
-/// What is broken on purpose, and that nothing of it stays behind.
+/// What is fault injection, and that nothing of it stays behind.
 extension RealProcesses {
     @Test func aNodeThatIsCutOffLosesItsShardsAlsoAfterARestart() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--allow-faults")
@@ -26,7 +26,7 @@ extension RealProcesses {
         try eventually("the new process has the fault too") { try report()?.revision ?? 0 > 0 }
         #expect(try cluster.awaitLeader(of: 1) != victim)
         let status = try cluster.run("cluster", "status")
-        #expect(status.out.contains("broken on purpose, cut between"), "\(status)")
+        #expect(status.out.contains("fault injection, cut between"), "\(status)")
 
         let heal = try cluster.mustRun(["cluster", "heal"])
         #expect(heal.out.contains("ended: cut between"), "\(heal)")

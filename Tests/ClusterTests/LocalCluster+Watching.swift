@@ -44,7 +44,7 @@ struct ClusterStatus: Decodable {
         var answering: Int?
     }
 
-    struct Processors: Decodable {
+    struct CPULimit: Decodable {
         var cpus: Double
         var throttledSeconds: Double
     }
@@ -52,7 +52,7 @@ struct ClusterStatus: Decodable {
     var nodes: [Node]
     var shards: [Shard]
     var banks: Banks?
-    var processors: Processors?
+    var cpuLimit: CPULimit?
 }
 
 extension LocalCluster {
@@ -65,7 +65,7 @@ extension LocalCluster {
 
     private func statusNow() throws -> ClusterStatus {
         let outcome = try run("cluster", "status", "--json")
-        // 4 and 5 tell that some replicas do not count.
+        // 4 and 5 mean degraded and down.
         guard [0, 4, 5].contains(outcome.code) else { throw Failure("\(outcome)") }
         return try JSONDecoder().decode(ClusterStatus.self, from: Data(outcome.out.utf8))
     }

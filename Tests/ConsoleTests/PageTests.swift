@@ -67,7 +67,7 @@ struct PageTests {
         let sections = sections(try look(nodes: count, shards: shards))
         for (name, html) in sections { #expect(PageTags(html).problems == [], "\(name)") }
         #expect(nodes(sections).count == count)
-        #expect(sections["health"]?.contains("every replica counts") == true)
+        #expect(sections["health"]?.contains("replicas in sync") == true)
         #expect(sections["faults"] == "")
     }
 

@@ -64,19 +64,19 @@ struct CPUCgroupsTests {
     }
 
     @Test func theQuotaOfAPeriod() throws {
-        let quota = try CPUQuota(cpus: 0.4, processors: 2)
+        let quota = try CPUQuota(cpus: 0.4, cores: 2)
         func limits(_ membership: String, _ mount: String) -> [String]? {
             CPUCgroups(memberships: membership, mounts: "33 32 0:30 / /groups rw - \(mount)")?.limits(quota)
                 .map { "\($0.file) = \($0.text)" }
         }
         #expect(limits("1:cpu:/", "cgroup cgroup rw,cpu") == ["cpu.cfs_period_us = 5000", "cpu.cfs_quota_us = 2000"])
         #expect(limits("0::/", "cgroup2 cgroup2 rw") == ["cpu.max = 2000 5000"])
-        #expect(try CPUQuota(cpus: 2, processors: 2).microseconds == 10_000)
+        #expect(try CPUQuota(cpus: 2, cores: 2).microseconds == 10_000)
     }
 
     @Test func aShareThatCannotBe() {
         for cpus in [0, -0.5, 0.19, 2.01, Double.infinity, Double.nan] {
-            let error = #expect(throws: LaunchError.self) { try CPUQuota(cpus: cpus, processors: 2) }
+            let error = #expect(throws: LaunchError.self) { try CPUQuota(cpus: cpus, cores: 2) }
             #expect(error?.exitCode == 64 && error?.description.contains("--cpus \(cpus): give 0.2 to 2,") == true)
         }
     }

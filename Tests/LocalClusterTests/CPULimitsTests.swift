@@ -47,7 +47,7 @@ struct CPULimitsTests {
         return try #require(FileStore.read("/proc/\(process.pid)/cgroup"))
     }
 
-    @Test(.enabled(if: (try? CPULimits.check(cpus: 0.5)) != nil, "only root can limit processors"))
+    @Test(.enabled(if: (try? CPULimits.check(cpus: 0.5)) != nil, "only root can limit the CPU"))
     func aNodeIsInItsGroupFromItsFirstMoment() throws {
         let launcher = try cluster()
         let id = try directory.state().cluster
@@ -58,7 +58,7 @@ struct CPULimitsTests {
         #expect(try !start(launcher).contains(group))
         try launcher.limitCPU(cpus: 0.5)
         #expect(try groups().contains(group), "a running node moves")
-        #expect(try directory.status(directory.topology()).processors?.cpus == 0.5)
+        #expect(try directory.status(directory.topology()).cpuLimit?.cpus == 0.5)
         _ = try launcher.kill([one])
         #expect(try start(launcher).contains(group))
 

@@ -12,15 +12,15 @@ struct ClusterHealthTests {
         return status
     }
 
-    @Test func nothingToTell() throws {
+    @Test func aHealthyCluster() throws {
         let health = try ClusterStatus.sample().health
-        #expect(health.level == .healthy && health.text(in: here) == "healthy: every replica counts\n")
+        #expect(health.level == .healthy && health.text(in: here) == "healthy: 12 of 12 replicas in sync\n")
     }
 
-    @Test func everyReplicaThatDoesNotCountIsNamed() throws {
+    @Test func everyReplicaThatIsNotVotingIsNamed() throws {
         let health = try full([0, 1, 3]).health
         let text = """
-            degraded: node 2 does not count in the directory and shards 1 3
+            degraded: node 2 is not voting in the directory and shards 1 3
               its disk is full: free space on node 2
 
             """
@@ -30,7 +30,7 @@ struct ClusterHealthTests {
     @Test func shardsWithoutLeaderComeFirst() throws {
         var status = try ClusterStatus.sample()
         for node in [2, 3] { status.stop(node) }
-        for place in status.shards.indices { status.shards[place].leader = nil }
+        for index in status.shards.indices { status.shards[index].leader = nil }
         let text = """
             down: shards 1-3 cannot clear payments
             nodes 2, 3 are stopped: suanpan cluster restart 2,3
@@ -43,9 +43,9 @@ struct ClusterHealthTests {
     func noBusinessDay() throws {
         var status = try ClusterStatus.sample()
         status.shards[0].openDays = nil
-        for place in 1...2 { (status.shards[place].openDays, status.shards[place].directoryVersion) = (nil, 0) }
+        for index in 1...2 { (status.shards[index].openDays, status.shards[index].directoryVersion) = (nil, 0) }
         let text = """
-            down: no business day is open in shards 2 3: the directory has not answered
+            down: no business day is open in shards 2 3: the directory has not responded
             no business day is open in shard 1: compare the clocks of the nodes
 
             """
@@ -56,7 +56,8 @@ struct ClusterHealthTests {
         var status = try ClusterStatus.sample()
         for node in [2, 3] {
             status.stop(node)
-            status.nodes[node - 1].disk = NodeStatus.NotVoting("its disk was lost", do: "suanpan cluster rejoin \(node)")
+            status.nodes[node - 1].disk = NodeStatus.NotVoting(
+                "its disk was lost", do: "suanpan cluster rejoin \(node)")
         }
         let rejoin = """
             degraded: node 2 is stopped, and its disk was lost: suanpan cluster rejoin 2
@@ -65,7 +66,7 @@ struct ClusterHealthTests {
             """
         // The shards were recovered already. Before that, nodes cannot rejoin.
         #expect(status.health.text(in: here) == rejoin)
-        for place in status.shards.indices { status.shards[place].leader = nil }
+        for index in status.shards.indices { status.shards[index].leader = nil }
         let recover = """
             down: shards 1-3 cannot clear payments
             node 2 is stopped, and its disk was lost: suanpan cluster recover
@@ -85,20 +86,20 @@ struct ClusterHealthTests {
                 "its certificate is revoked", do: "suanpan cluster certificates --renew node-\(node)")
         }
         let text = """
-            degraded: the others refuse node 2, because its certificate is revoked:
+            degraded: peers refuse node 2, because its certificate is revoked:
                 suanpan cluster certificates --renew node-2
-            the others refuse node 3, because its certificate is revoked:
+            peers refuse node 3, because its certificate is revoked:
                 suanpan cluster certificates --renew node-3
 
             """
         #expect(status.health.level == .degraded && status.health.text(in: here) == text)
     }
 
-    @Test("a node that is not back yet is no reserve", arguments: [nil, 65, 682] as [UInt64?])
+    @Test("a node that is not back yet adds no redundancy", arguments: [nil, 65, 682] as [UInt64?])
     func aNodeThatCatchesUp(lag: UInt64?) throws {
         var status = try ClusterStatus.sample()
         status.nodes[1].lag = lag
-        #expect(status.health.text(in: here) == "degraded: node 2 still catches up: wait\n")
+        #expect(status.health.text(in: here) == "degraded: node 2 is catching up: wait\n")
         status.nodes[1].state = .starting
         #expect(status.health.text(in: here) == "degraded: node 2 is starting: wait\n")
     }
@@ -137,18 +138,19 @@ struct ClusterHealthTests {
         var status = try ClusterStatus.sample()
         status.shards[1].leader = nil
         #expect(
-            status.health.text(in: here) == "down: shard 2 cannot clear payments\nthe nodes elect a leader: wait\n")
+            status.health.text(in: here) == "down: shard 2 cannot clear payments\nleader election in progress: wait\n")
     }
 
     @Test func aClusterThatWasStopped() throws {
         var status = try ClusterStatus.sample()
         for node in 1...3 { status.stop(node) }
-        #expect(status.health.text(in: here) == "down: no node runs: suanpan cluster up\n")
+        #expect(status.health.text(in: here) == "down: no node is running: suanpan cluster up\n")
         let elsewhere = Workspace(path: "/srv/my pay")
-        #expect(status.health.text(in: elsewhere) == "down: no node runs: suanpan cluster up --dir \"/srv/my pay\"\n")
+        #expect(
+            status.health.text(in: elsewhere) == "down: no node is running: suanpan cluster up --dir \"/srv/my pay\"\n")
     }
 
-    @Test("a command gets the cluster's directory, and is never broken into two lines")
+    @Test("a command gets the workspace, and is never broken into two lines")
     func commands() throws {
         var status = try ClusterStatus.sample()
         status.nodes[0].state = .paused
@@ -158,7 +160,7 @@ struct ClusterHealthTests {
         let text = """
             degraded: node 1 is paused:
                 suanpan cluster unpause 1 --dir /srv/payments/clusters/beijing-1
-            node 2 does not count in shard 1
+            node 2 is not voting in shard 1
               its log contradicts what was committed:
                 suanpan audit --dir /srv/payments/clusters/beijing-1; then
                 suanpan cluster rejoin 2 --wipe --dir /srv/payments/clusters/beijing-1
@@ -167,13 +169,13 @@ struct ClusterHealthTests {
         #expect(status.health.text(in: Workspace(path: "/srv/payments/clusters/beijing-1")) == text)
     }
 
-    @Test func aWarningBeforeTheLastMajorityGoes() throws {
+    @Test func aWarningBeforeTheLastQuorumGoes() throws {
         #expect(try ClusterStatus.sample().warning(without: [NodeID(1)]) == nil)
         let warning = try full([1, 3]).warning(without: [NodeID(1)])
-        #expect(warning?.hasPrefix("shards 1 3 will have no majority") == true, "\(warning ?? "")")
+        #expect(warning?.hasPrefix("shards 1 3 will have no quorum") == true, "\(warning ?? "")")
         // A full disk still takes what the leader sends.
         #expect(try full([1, 3], stores: true).warning(without: [NodeID(1)]) == nil)
-        // What has no majority anyway is not lost by this.
+        // What has no quorum anyway is not lost by this.
         var status = try ClusterStatus.sample()
         for node in [2, 3] { status.stop(node) }
         #expect(status.warning(without: [NodeID(1)]) == nil)

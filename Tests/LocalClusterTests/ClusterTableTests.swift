@@ -9,7 +9,7 @@ struct ClusterTableTests {
     private func expectToFit(_ text: String, rows: Int = .max, sourceLocation: SourceLocation = #_sourceLocation) {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
         #expect(lines.allSatisfy { $0.count <= 80 }, "\(text)", sourceLocation: sourceLocation)
-        // The last line is empty: there the cursor stands.
+        // The last line is empty: the cursor is there.
         #expect(lines.count <= rows, "\(text)", sourceLocation: sourceLocation)
     }
 
@@ -36,15 +36,15 @@ struct ClusterTableTests {
 
             """
         let states = """
-            no leader       shard 2
-            fewer replicas  the directory and shard 1
+            no leader         shard 2
+            under-replicated  the directory and shard 1
 
             """
         let rows = """
-            shard      leader  term  commit  applied  replicas  version
-            directory       1     1       1        1  1 2 3           1
-            1               2     1       1        1  2 3 1           1
-            2            none     1       1        1  3 1 2           1
+            shard      leader  term  commit  applied  replicas  directory
+            directory       1     1       1        1  1 2 3             1
+            1               2     1       1        1  2 3 1             1
+            2            none     1       1        1  3 1 2             1
 
             """
         let directory = Workspace(path: "/srv/pay")
@@ -53,25 +53,25 @@ struct ClusterTableTests {
     }
 
     @Test(arguments: [
-        (#"{"pid":1,"answering":3000}"#, "3000 participants answer questions"),
-        (#"{"pid":1,"answering":null}"#, "starting"), (#"{"pid":1,"answering":0}"#, "wait for participants"),
+        (#"{"pid":1,"answering":3000}"#, "authorising for 3000 participants"),
+        (#"{"pid":1,"answering":null}"#, "starting"), (#"{"pid":1,"answering":0}"#, "waiting for participants"),
         (#"{"pid":null,"answering":0}"#, "stopped: suanpan cluster restart banks --dir /srv/pay"),
     ])
     func theBanksHaveARow(banks: String, text: String) throws {
         var status = try ClusterStatus.sample(shards: 2)
         status.banks = try JSONDecoder().decode(ClusterStatus.Banks.self, from: Data(banks.utf8))
         let directory = Workspace(path: "/srv/pay")
-        #expect(status.table(in: directory).hasSuffix("\nfine   the directory and shards 1 2\nbanks  \(text)\n"))
+        #expect(status.table(in: directory).hasSuffix("\nin sync  the directory and shards 1 2\nbanks    \(text)\n"))
         #expect(status.table(in: directory, everyShard: true).hasSuffix("\nbanks  \(text)\n"))
         var screen = ClusterScreen()
-        #expect(screen.text(status, at: 1, in: directory).hasSuffix("\nbanks  \(text)\n"))
+        #expect(screen.text(status, at: 1, in: directory).hasSuffix("\nbanks    \(text)\n"))
     }
 
-    @Test func fixedSharesOfTheProcessorsHaveARow() throws {
+    @Test func theCPULimitHasARow() throws {
         var status = try ClusterStatus.sample(shards: 2)
-        let processors = #"{"cpus":0.4,"throttledSeconds":2.54}"#
-        status.processors = try JSONDecoder().decode(ClusterStatus.Processors.self, from: Data(processors.utf8))
-        #expect(status.table(in: here).hasSuffix("\nprocessors  0.4 for each node, throttled for 2.5 s\n"))
+        let limit = #"{"cpus":0.4,"throttledSeconds":2.54}"#
+        status.cpuLimit = try JSONDecoder().decode(ClusterStatus.CPULimit.self, from: Data(limit.utf8))
+        #expect(status.table(in: here).hasSuffix("\nCPU limit  0.4 cores per node, throttled for 2.5 s\n"))
     }
 
     @Test func longNamesAreCut() throws {
@@ -85,7 +85,7 @@ struct ClusterTableTests {
         #expect(status.table(in: here).contains("Llanfairpwl…  Llanfairpwl…"))
     }
 
-    @Test func theScreenShowsWhatHappenedSinceTheLastLook() throws {
+    @Test func theScreenShowsWhatHappenedSinceTheLastPoll() throws {
         var status = try ClusterStatus.sample(shards: 12)
         var screen = ClusterScreen()
         _ = screen.text(status, at: 1_000_000_000, in: here)
@@ -94,15 +94,15 @@ struct ClusterTableTests {
         status.nodes[1].lag = 2
         status.nodes[2].accepted = 26_892
         let text = """
-            healthy: every replica counts
+            healthy: 39 of 39 replicas in sync
 
-            node  site        state    payments/s  lag  free GiB  leads
-               1  Beijing-A   running       12000    0     100.0  directory 3 6 9 12
-               2  Shanghai-A  running       11000    2     100.0  1 4 7 10
-               3  Shenzhen-A  running       13446    0     100.0  2 5 8 11
-             all  3 nodes                   36446
+            node  site        state      TPS  lag  free GiB  leads
+               1  Beijing-A   running  12000    0     100.0  directory 3 6 9 12
+               2  Shanghai-A  running  11000    2     100.0  1 4 7 10
+               3  Shenzhen-A  running  13446    0     100.0  2 5 8 11
+             all  3 nodes              36446
 
-            fine  the directory and shards 1-12
+            in sync  the directory and shards 1-12
 
             """
         let second = screen.text(status, at: 3_000_000_000, in: here)
@@ -110,7 +110,7 @@ struct ClusterTableTests {
         // A node that was started again counts from 0.
         status.nodes[0].accepted = 500
         let third = screen.text(status, at: 4_000_000_000, in: here)
-        #expect(third.contains("running         500 "), "\(third)")
+        #expect(third.contains("running  500 "), "\(third)")
     }
 
     @Test func aLargeClusterFitsTheScreen() throws {
@@ -133,27 +133,27 @@ struct ClusterTableTests {
         let text = """
             down: the directory and 43 shards cannot clear payments
             nodes 2, 3 are stopped: suanpan cluster restart 2,3
-            nodes 1, 4 do not count in the directory and 43 shards
+            nodes 1, 4 are not voting in the directory and 43 shards
               it hears no leader: start the other nodes, or mend the network
 
-            node  site        state    payments/s      lag  free GiB  leads
-               1  Beijing-A   running           -        0     100.0  -
-               2  Shanghai-A  stopped           -  1250000         -  -
-               3  Shenzhen-A  stopped           -  1250000         -  -
-               4  Beijing-A   running           -        0     100.0  44 shards
-               5  Shanghai-A  running           -        0     100.0  22 shards
-               6  Shenzhen-A  running           -        0     100.0  21 shards
-               7  Beijing-A   running           -        0     100.0  21 shards
-               8  Shanghai-A  running           -        0     100.0  21 shards
-               9  Shenzhen-A  running           -        0     100.0  21 shards
-              10  Beijing-A   running           -        0     100.0  21 shards
-              11  Shanghai-A  running           -        0     100.0  21 shards
-              12  Shenzhen-A  running           -        0     100.0  21 shards
-             all  12 nodes                      -
+            node  site        state    TPS      lag  free GiB  leads
+               1  Beijing-A   running    -        0     100.0  -
+               2  Shanghai-A  stopped    -  1250000         -  -
+               3  Shenzhen-A  stopped    -  1250000         -  -
+               4  Beijing-A   running    -        0     100.0  44 shards
+               5  Shanghai-A  running    -        0     100.0  22 shards
+               6  Shenzhen-A  running    -        0     100.0  21 shards
+               7  Beijing-A   running    -        0     100.0  21 shards
+               8  Shanghai-A  running    -        0     100.0  21 shards
+               9  Shenzhen-A  running    -        0     100.0  21 shards
+              10  Beijing-A   running    -        0     100.0  21 shards
+              11  Shanghai-A  running    -        0     100.0  21 shards
+              12  Shenzhen-A  running    -        0     100.0  21 shards
+             all  12 nodes               -
 
-            no leader       the directory and 43 shards
-            fewer replicas  43 shards
-            fine            170 shards
+            no leader         the directory and 43 shards
+            under-replicated  43 shards
+            in sync           170 shards
 
             """
         var screen = ClusterScreen()

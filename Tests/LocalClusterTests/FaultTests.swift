@@ -95,7 +95,7 @@ struct FaultTests {
         let warnings = faults.map { status.warning(of: $0) }
         #expect(warnings[0] == nil && warnings[1] == nil)
         for warning in warnings[2...] {
-            #expect(warning?.contains("will have no majority: payments wait until the fault is over") == true)
+            #expect(warning?.contains("will have no quorum: payments wait until the fault is over") == true)
         }
     }
 
@@ -125,7 +125,7 @@ struct FaultTests {
         status.nodes[1].state = .paused
         let text = """
             degraded: node 2 is paused: suanpan cluster unpause 2
-            broken on purpose, freeze of node 2: suanpan cluster heal
+            fault injection, freeze of node 2: suanpan cluster heal
 
             """
         #expect(status.health.text(in: Workspace()) == text)

@@ -35,7 +35,7 @@ extension ClusterStatus {
         nodes[node - 1].freeBytes = nil
     }
 
-    /// A running node does not count in some shards.
+    /// A running node is not voting in some shards.
     mutating func putOut(_ node: Int, of shards: [Int], why: String, advice: String, stores: Bool = false) throws {
         let outs = shards.map {
             #"{"shard":\#($0),"reason":{"why":"\#(why)","advice":"\#(advice)","stores":\#(stores)}}"#

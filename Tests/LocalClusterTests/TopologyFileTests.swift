@@ -80,7 +80,7 @@ struct TopologyFileTests {
         #expect(distance(1, 3) == 20 && distance(3, 1) == 20)
         #expect(distance(2, 3) == 0 && distance(1, 1) == 0)
         let again = complaint(Self.three + latency + "  - {between: [Shanghai, Beijing], milliseconds: 9}\n")
-        #expect(again?.problem == "Shanghai and Beijing stand together twice")
+        #expect(again?.problem == "Shanghai and Beijing are paired twice")
         #expect(again?.line == 11 && again?.column == 15)
     }
 
@@ -108,7 +108,7 @@ struct TopologyFileTests {
             return try Launcher.Request(plan: plan, participants: 0).topology().warning
         }
         #expect(try warning(3, 3, "1x1")?.hasPrefix("3 nodes in one data centre: ") == true)
-        #expect(try warning(4, 3, "2x1")?.hasPrefix("4 of 4 shards have most of their replicas in one") == true)
+        #expect(try warning(4, 3, "2x1")?.hasPrefix("4 of 4 shards have a quorum of their replicas in one") == true)
         // The launcher's own plans are quiet.
         for nodes in 3...9 { #expect(try warning(nodes, 3) == nil, "\(nodes) nodes") }
         #expect(try warning(5, 5) == nil)
@@ -189,9 +189,9 @@ struct TopologyFileTests {
         ("id: 3,", "id: 2,", 7, 10, "two nodes have id 2"),
         ("id: 3,", "id: 3, address: node_3,", 7, 22, "'node_3' is neither an IP address nor a host name: it has '_'"),
         ("id: 3,", "id: 3, address: \"node3:7401\",", 7, 22, "it has ':'"),
-        ("id: 3,", "id: 3, address: 10.77.0.300,", 7, 22, "its last part is a number"),
-        ("id: 3,", "id: 3, address: node3.,", 7, 22, "there is nothing before or behind a dot"),
-        ("id: 3,", "id: 3, address: node3-.example,", 7, 22, "a part of it begins or ends with '-'"),
+        ("id: 3,", "id: 3, address: 10.77.0.300,", 7, 22, "its last label is a number"),
+        ("id: 3,", "id: 3, address: node3.,", 7, 22, "it has an empty label"),
+        ("id: 3,", "id: 3, address: node3-.example,", 7, 22, "a label begins or ends with '-'"),
         ("id: 3,", "id: 3, address: \(String(repeating: "a", count: 64)),", 7, 22, "and 63 between two dots"),
         ("replicas: 3", "replicas: 3\ncluster: 12", 4, 10, "32 hexadecimal"),
         ("replicas: 3", "replicas: 3\nretainedDays: 0", 4, 15, "retainedDays is '0'"),
@@ -209,7 +209,7 @@ struct TopologyFileTests {
     }
 
     @Test(arguments: [
-        ("[Beijing, Wuhan], milliseconds: 5", 31, "no node stands in 'Wuhan'"),
+        ("[Beijing, Wuhan], milliseconds: 5", 31, "no node is in 'Wuhan'"),
         ("[Beijing, Beijing], milliseconds: 5", 31, "'Beijing' appears twice"),
         ("[Beijing], milliseconds: 5", 21, "'between' does not name two cities"),
         ("[Beijing, Shanghai], milliseconds: 0", 56, "milliseconds is '0'"),

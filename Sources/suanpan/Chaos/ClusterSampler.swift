@@ -18,7 +18,7 @@ final class ClusterSampler: Sendable {
         var nodes = RunSpans()
         var leaders = RunSpans()
         /// Their machines have no power.
-        var dark: Set<UInt32> = []
+        var poweredOff: Set<UInt32> = []
     }
 
     private let state: Mutex<State>
@@ -50,7 +50,7 @@ final class ClusterSampler: Sendable {
     private func see(_ sample: Sample) {
         state.withLock { state in
             for node in sample.status.nodes {
-                state.nodes.see(node.id, Self.word(node, sample.status, state.dark), at: sample.time)
+                state.nodes.see(node.id, Self.word(node, sample.status, state.poweredOff), at: sample.time)
             }
             for shard in sample.status.shards {
                 state.leaders.see(UInt32(shard.id), shard.leader.map { "\($0)" } ?? "none", at: sample.time)
@@ -60,12 +60,12 @@ final class ClusterSampler: Sendable {
     }
 
     /// The state of a node, as `RunRecord.Span` has it.
-    private static func word(_ node: ClusterStatus.Node, _ status: ClusterStatus, _ dark: Set<UInt32>) -> String {
+    private static func word(_ node: ClusterStatus.Node, _ status: ClusterStatus, _ poweredOff: Set<UInt32>) -> String {
         switch node.state {
         case .running: status.areBack([node.id]) ? "up" : "catching up"
         case .starting: "catching up"
-        case .paused: dark.contains(node.id) ? "dead" : "frozen"
-        case .silent: "frozen"
+        case .paused: poweredOff.contains(node.id) ? "dead" : "paused"
+        case .unresponsive: "paused"
         case .stopped: "dead"
         }
     }
@@ -78,8 +78,8 @@ final class ClusterSampler: Sendable {
     }
 
     /// A frozen process stands for a machine without power.
-    func powerOff(_ nodes: [UInt32]) { state.withLock { $0.dark.formUnion(nodes) } }
-    func powerOn(_ nodes: [UInt32]) { state.withLock { $0.dark.subtract(nodes) } }
+    func powerOff(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.formUnion(nodes) } }
+    func powerOn(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.subtract(nodes) } }
 
     func stop() {
         isDone.store(true, ordering: .relaxed)

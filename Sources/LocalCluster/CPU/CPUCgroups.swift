@@ -1,7 +1,7 @@
 import ClearingModel
 import Glibc
 
-/// The control groups of the kernel that limit processor time (cgroups(7)). There are two versions of them.
+/// The control groups of the kernel that limit CPU time (cgroups(7)). There are two versions of them.
 ///
 /// ```
 /// TOP/suanpan-CLUSTER/node-1      each with the same quota
@@ -47,14 +47,14 @@ public struct CPUCgroups: Hashable, Sendable {
         own = "\(mount.place)\(group.dropFirst(mount.root.count))"
     }
 
-    /// A line of `/proc/self/mountinfo` with groups that limit processor time.
+    /// A line of `/proc/self/mountinfo` with groups that limit CPU time.
     private struct Mount {
         let version: Version
         /// The group that is mounted. In a container it may be one far below the top. Empty for the top itself.
         let root: Substring
         let place: Substring
 
-        /// The fourth and fifth field are the root and the place. Type, source and options follow after a dash.
+        /// The fourth and fifth field are the root and the mount point. Type, source and options follow after a dash.
         init?(_ line: Substring) {
             let fields = line.split(separator: " ")
             guard let dash = fields.firstIndex(of: "-"), dash > 5, dash + 1 < fields.count else { return nil }
@@ -89,11 +89,11 @@ public struct CPUCgroups: Hashable, Sendable {
     /// The groups of this machine, ready for limits. If this process cannot use them, the error says why.
     static func usable() throws(LaunchError) -> CPUCgroups {
         guard geteuid() == 0 else {
-            throw .usage("only root can limit the processors of a node: run the command as root, or leave --cpus out")
+            throw .usage("only root can limit the CPU of a node: run the command as root, or leave --cpus out")
         }
         guard let groups = ofThisMachine else {
             throw .usage(
-                "no control groups for processors are mounted: type 'mount -t cgroup2 none /sys/fs/cgroup' as root, "
+                "no cgroup with the cpu controller is mounted: type 'mount -t cgroup2 none /sys/fs/cgroup' as root, "
                     + "or leave --cpus out")
         }
         do throws(LaunchError) {
@@ -103,7 +103,7 @@ public struct CPUCgroups: Hashable, Sendable {
             try groups.allowLimits(below: groups.top)
         } catch {
             throw .usage(
-                "the processors of a node cannot be limited here: \(error). Most containers forbid it: run the cluster "
+                "the CPU of a node cannot be limited here: \(error). Most containers forbid it: run the cluster "
                     + "outside of a container, or leave --cpus out")
         }
         return groups
@@ -149,7 +149,7 @@ public struct CPUCgroups: Hashable, Sendable {
         rmdir(folder)
     }
 
-    /// The kernel takes a setting only if it arrives in one piece.
+    /// The kernel takes a setting only if it arrives in one write.
     private func write(_ text: String, to path: String, ignoring harmless: Int32 = 0) throws(LaunchError) {
         let file = open(path, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { throw .file(path: path, action: "open", code: errno) }

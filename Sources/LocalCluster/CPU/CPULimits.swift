@@ -1,25 +1,25 @@
-/// The fixed shares of the processors that the nodes of a cluster have.
+/// The CPU limits of a cluster's nodes.
 public struct CPULimits: Sendable {
-    /// How many processors each node may use.
+    /// How many cores each node may use.
     public let cpus: Double
     /// The paths of the nodes' control groups.
     private let groups: [String]
 
-    /// `nil` if the nodes have no fixed shares.
+    /// `nil` if the nodes have no CPU limit.
     public init?(_ state: ClusterState) {
         guard let cpus = state.cpus, let machine = CPUCgroups.ofThisMachine else { return nil }
         self.cpus = cpus
         groups = state.nodes.map { machine.group(of: $0.nodeID, in: state.cluster) }
     }
 
-    /// Throws an error if nodes on this machine cannot have such a share. The error says why, and what to do.
+    /// Throws an error if nodes on this machine cannot have such a limit. The error says why, and what to do.
     public static func check(cpus: Double) throws(LaunchError) {
         _ = try CPUQuota(cpus: cpus)
         _ = try CPUCgroups.usable()
     }
 
-    /// How long nodes had work and had used up their share: the sum of all nodes and processors since the shares began.
-    /// The counters are gone when the shares end.
+    /// How long nodes were throttled: the sum over all nodes and cores since the limits were set.
+    /// The counters are gone when the limits are removed.
     public var throttledSeconds: Double {
         groups.map { Self.throttledSeconds(stat: FileStore.read("\($0)/cpu.stat") ?? "") }.reduce(0, +)
     }

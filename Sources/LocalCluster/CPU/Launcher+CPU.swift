@@ -1,10 +1,10 @@
-/// Gives each node a fixed share of the processors, as if it had a small machine of its own. So the others do not
+/// Gives each node a CPU limit, as if it had a small machine of its own. So the others do not
 /// profit when a node is dead.
 ///
-/// `DIR/cluster.json` has the share before the first group exists, and until all groups are removed. So no command that
-/// is killed leaves groups behind that the next `up`, `down` or `purge` does not find.
+/// `DIR/cluster.json` has the limit before the first cgroup exists, and until all cgroups are removed. So no command
+/// that is killed leaves cgroups behind that the next `up`, `down` or `purge` does not find.
 extension Launcher {
-    /// Limits all nodes, those that run and those that start later. Replaces earlier shares. They last until
+    /// Limits all nodes, those that run and those that start later. Replaces earlier limits. They last until
     /// `Workspace.removeCPULimits`, or until the cluster stops.
     ///
     /// - Parameter onlyOwn: whether this process must be the cluster's owner.
@@ -25,16 +25,16 @@ extension Launcher {
             try? directory.removeCPULimits()
             throw error
         }
-        if quota.microseconds * state.nodes.count > CPUQuota.period * CPUQuota.processors {
+        if quota.microseconds * state.nodes.count > CPUQuota.period * CPUQuota.cores {
             progress(
-                "warning: this machine has fewer processors (\(CPUQuota.processors)) than \(state.nodes.count) "
+                "warning: this machine has fewer cores (\(CPUQuota.cores)) than \(state.nodes.count) "
                     + "nodes with \(cpus) each may use. So the others still profit when a node is dead")
         }
     }
 }
 
 extension Workspace {
-    /// Removes the limits of all nodes, and their groups. Nodes that run continue without limits.
+    /// Removes the limits of all nodes, and their cgroups. Nodes that run continue without limits.
     public func removeCPULimits() throws(LaunchError) { try update { $0.removeCPULimits() } }
 }
 
@@ -47,8 +47,8 @@ extension ClusterState {
 }
 
 extension ClusterProgram {
-    /// The control group in which the program must start; `nil` if it has no fixed share of the processors. Makes the
-    /// group if it is missing, for example because the machine was restarted.
+    /// The cgroup in which the program must start; `nil` if it has no CPU limit. Makes the cgroup if it is missing, for
+    /// example because the machine was restarted.
     func cpuCgroup(in state: ClusterState) throws(LaunchError) -> String? {
         guard case .node(let node) = self, let cpus = state.cpus else { return nil }
         return try CPUCgroups.usable().limit(node, of: state.cluster, to: CPUQuota(cpus: cpus))
