@@ -135,7 +135,7 @@ extension NodeFaults {
     fileprivate func link(to peer: NodeID?) -> Link {
         guard let peer else {
             var way = Way()
-            way.isCut = areClientsCut
+            way.isPartitioned = areClientsCut
             return Link(peer: 0, incoming: way, outgoing: way)
         }
         return links.first { $0.peer == peer.rawValue } ?? Link(peer: peer.rawValue)

@@ -107,7 +107,7 @@ private struct Direction {
     var mustWait: Bool { !held.isEmpty || distance > .zero || !fault.isClear }
 
     /// `nil` while nothing waits, and during a cut.
-    var nextDue: MonotonicTime? { fault.isCut ? nil : held.first?.due }
+    var nextDue: MonotonicTime? { fault.isPartitioned ? nil : held.first?.due }
 
     mutating func set(_ fault: NodeFaults.Way, _ now: MonotonicTime) {
         guard fault != self.fault else { return }
@@ -141,7 +141,7 @@ private struct Direction {
     }
 
     mutating func takeDue(_ now: MonotonicTime) -> [OutputQueue.Part] {
-        guard !fault.isCut else { return [] }
+        guard !fault.isPartitioned else { return [] }
         let count = held.prefix { $0.due <= now }.count
         guard count > 0 else { return [] }
         let parts = held[..<count].map(\.part)

@@ -23,7 +23,7 @@ extension NodeFaults {
         var kinds: [(kind: String, peer: String)] = []
         for link in links {
             let ways = [link.incoming, link.outgoing]
-            if ways.contains(where: \.isCut) { kinds.append(("cut", "\(link.peer)")) }
+            if ways.contains(where: \.isPartitioned) { kinds.append(("cut", "\(link.peer)")) }
             if ways.contains(where: \.isSlow) { kinds.append(("slow", "\(link.peer)")) }
             if ways.contains(where: \.breaks) { kinds.append(("reset", "\(link.peer)")) }
         }
@@ -40,7 +40,7 @@ extension NodeFaults.Way {
     fileprivate var text: String {
         var words: [String] = []
         if breaks { words.append("the connection breaks") }
-        if isCut { words.append("nothing passes") }
+        if isPartitioned { words.append("nothing passes") }
         if delayMilliseconds > 0 { words.append("\(delayMilliseconds) ms late") }
         if let bytesPerSecond { words.append("\(bytesPerSecond) bytes a second") }
         return words.joined(separator: ", ")

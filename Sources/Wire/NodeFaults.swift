@@ -7,7 +7,7 @@ public struct NodeFaults: Codable, Hashable, Sendable {
         public var delayMilliseconds: UInt32 = 0
         public var bytesPerSecond: UInt64?
         /// Nothing passes, but the connection stays open. What waits goes on when the cut ends.
-        public var isCut = false
+        public var isPartitioned = false
         /// The connection is closed at once, and again each time it comes back.
         public var breaks = false
         public init() {}

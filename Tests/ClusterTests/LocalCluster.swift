@@ -103,10 +103,10 @@ final class LocalCluster {
     }
 
     /// Takes away every packet between two nodes, or lets them through again; needs a network of its own.
-    func cut(_ a: Int, _ b: Int, _ isCut: Bool = true) throws {
+    func cut(_ a: Int, _ b: Int, _ isPartitioned: Bool = true) throws {
         let addresses = try [a, b].map { try node($0).listener.address }
         for (from, to) in [(addresses[0], addresses[1]), (addresses[1], addresses[0])] {
-            let rule = ["ip", "rule", isCut ? "add" : "del", "pref", "10", "from", from, "to", to, "blackhole"]
+            let rule = ["ip", "rule", isPartitioned ? "add" : "del", "pref", "10", "from", from, "to", to, "blackhole"]
             let outcome = try launch(rule).wait()
             guard outcome.code == 0 else { throw Failure("\(outcome)") }
         }

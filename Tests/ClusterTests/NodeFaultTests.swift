@@ -8,7 +8,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1, "--allow-faults")
         defer { cluster.end() }
         var cut = NodeFaults.Way()
-        cut.isCut = true
+        cut.isPartitioned = true
         var faults = NodeFaults()
         faults.revision = 7
         faults.links = [1, 2].map { NodeFaults.Link(peer: $0, incoming: cut, outgoing: cut) }

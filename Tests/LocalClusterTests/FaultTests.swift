@@ -21,7 +21,7 @@ struct FaultTests {
     /// The nodes from which a node hears nothing, and those that hear nothing from it.
     private func silence(of node: UInt32, _ faults: [ActiveFault]) -> [[UInt32]] {
         let links = faults.faults(of: node).links
-        return [links.filter(\.incoming.isCut).map(\.peer), links.filter(\.outgoing.isCut).map(\.peer)]
+        return [links.filter(\.incoming.isPartitioned).map(\.peer), links.filter(\.outgoing.isPartitioned).map(\.peer)]
     }
 
     @Test func aCutHoldsAtBothEnds() throws {
@@ -70,7 +70,7 @@ struct FaultTests {
         let sum = faults.faults(of: 1)
         #expect(sum.links.map(\.peer) == [2, 3, 4, 5])
         let way = sum.links[0].outgoing
-        #expect(way.isCut && way.delayMilliseconds == 50 && way.bytesPerSecond == 1_000_000)
+        #expect(way.isPartitioned && way.delayMilliseconds == 50 && way.bytesPerSecond == 1_000_000)
         #expect(sum.disk.syncDelayMilliseconds == 20 && sum.disk.isFull && sum.disk.failingSync == 3)
         #expect(sum.clockMilliseconds == 2_000)
         #expect(Array(faults.reversed()).faults(of: 1) == sum)

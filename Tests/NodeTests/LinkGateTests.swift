@@ -179,7 +179,7 @@ extension NodeFaults.Way {
     }
 
     fileprivate static let clear = Self()
-    fileprivate static let cut = with { $0.isCut = true }
+    fileprivate static let cut = with { $0.isPartitioned = true }
     fileprivate static let breaking = with { $0.breaks = true }
     fileprivate static func late(_ milliseconds: UInt32) -> Self { with { $0.delayMilliseconds = milliseconds } }
     fileprivate static func rate(_ bytesPerSecond: UInt64) -> Self { with { $0.bytesPerSecond = bytesPerSecond } }

@@ -27,7 +27,7 @@ extension ActiveFault {
         case .partition(let meant):
             let links = try FaultyLinks(meant, state: state, topology: topology)
             var way = NodeFaults.Way()
-            way.isCut = true
+            way.isPartitioned = true
             self.init(
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)", parts: links.parts(way, isDouble: true))
         case .reset(let meant):

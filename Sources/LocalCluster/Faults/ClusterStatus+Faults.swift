@@ -60,5 +60,5 @@ extension ActiveFault {
 }
 
 extension NodeFaults.Way {
-    fileprivate var isLost: Bool { isCut || breaks }
+    fileprivate var isLost: Bool { isPartitioned || breaks }
 }

@@ -24,7 +24,7 @@ extension NodeFaults.Way {
     fileprivate mutating func add(_ other: NodeFaults.Way) {
         delayMilliseconds = max(delayMilliseconds, other.delayMilliseconds)
         bytesPerSecond = lower(bytesPerSecond, other.bytesPerSecond)
-        isCut = isCut || other.isCut
+        isPartitioned = isPartitioned || other.isPartitioned
         breaks = breaks || other.breaks
     }
 }
