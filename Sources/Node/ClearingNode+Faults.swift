@@ -30,7 +30,7 @@ extension ClearingNode {
         clock.wallOffset = new.clockMicroseconds
         if new.disk != old.disk { diskGate?.set(new.disk) }
         // Only connections to clients have no gate yet.
-        if new.areClientsCut { for id in connections.keys where gates[id] == nil { makeGate(for: id) } }
+        if new.areClientsPartitioned { for id in connections.keys where gates[id] == nil { makeGate(for: id) } }
         for (id, gate) in gates { setWays(of: gate, on: id) }
     }
 
@@ -53,7 +53,7 @@ extension ClearingNode {
     /// - Parameter peer: the other node; `nil` = a client.
     func makeGate(for id: ConnectionID, to peer: NodeID? = nil) {
         let distance = peer.map { configuration.topology.distance(from: configuration.node, to: $0) } ?? .zero
-        guard peer == nil ? faults.areClientsCut : configuration.faultsFile != nil || distance > .zero else { return }
+        guard peer == nil ? faults.areClientsPartitioned : configuration.faultsFile != nil || distance > .zero else { return }
         let gate = LinkGate(to: peer, distance: distance)
         gates[id] = gate
         setWays(of: gate, on: id)
@@ -135,7 +135,7 @@ extension NodeFaults {
     fileprivate func link(to peer: NodeID?) -> Link {
         guard let peer else {
             var way = Way()
-            way.isPartitioned = areClientsCut
+            way.isPartitioned = areClientsPartitioned
             return Link(peer: 0, incoming: way, outgoing: way)
         }
         return links.first { $0.peer == peer.rawValue } ?? Link(peer: peer.rawValue)

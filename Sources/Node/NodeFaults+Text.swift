@@ -9,7 +9,7 @@ extension NodeFaults {
                 texts.append("\(direction) node \(link.peer): \(way.text)")
             }
         }
-        if areClientsCut { texts.append("clients are cut off") }
+        if areClientsPartitioned { texts.append("clients are cut off") }
         if !disk.isClear { texts.append("disk: \(disk.text)") }
         if clockMilliseconds != 0 {
             texts.append("clock: \(clockMilliseconds.magnitude) ms \(clockMilliseconds > 0 ? "ahead" : "behind")")
@@ -27,7 +27,7 @@ extension NodeFaults {
             if ways.contains(where: \.isSlow) { kinds.append(("slow", "\(link.peer)")) }
             if ways.contains(where: \.breaks) { kinds.append(("reset", "\(link.peer)")) }
         }
-        if areClientsCut { kinds.append(("cut", "clients")) }
+        if areClientsPartitioned { kinds.append(("cut", "clients")) }
         if !disk.isClear { kinds.append(("disk", "")) }
         if clockMilliseconds != 0 { kinds.append(("clock", "")) }
         return kinds

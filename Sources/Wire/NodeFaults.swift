@@ -43,7 +43,7 @@ public struct NodeFaults: Codable, Hashable, Sendable {
     public var revision: UInt64 = 0
     public var links: [Link] = []
     /// The node hears nothing from clients, and they hear nothing from it. Their connections stay open.
-    public var areClientsCut = false
+    public var areClientsPartitioned = false
     public var disk = Disk()
     /// By how much the node's wall clock is wrong. Positive = ahead.
     public var clockMilliseconds: Int64 = 0

@@ -39,7 +39,7 @@ extension RealProcesses {
         defer { cluster.end() }
         var faults = NodeFaults()
         faults.revision = 1
-        faults.areClientsCut = true
+        faults.areClientsPartitioned = true
         try cluster.setFaults(faults, of: 1)
         try cluster.awaitPeers([], of: 1, revision: 1)
         let submission = try cluster.start(["pay", "--json"] + Payment(sequence: 1).arguments)
@@ -54,7 +54,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         var faults = NodeFaults()
-        faults.areClientsCut = true
+        faults.areClientsPartitioned = true
         try cluster.setFaults(faults, of: 1)
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
         #expect(try cluster.faults(of: 1) == nil)

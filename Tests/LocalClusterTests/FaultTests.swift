@@ -37,7 +37,7 @@ struct FaultTests {
         #expect(oneWay.faults(of: 4) == NodeFaults())
 
         let clients = try active([.partition(.clients(one))])
-        #expect(clients.faults(of: 1).areClientsCut && !clients.faults(of: 2).areClientsCut)
+        #expect(clients.faults(of: 1).areClientsPartitioned && !clients.faults(of: 2).areClientsPartitioned)
     }
 
     @Test func aRingLeavesTheNeighbours() throws {

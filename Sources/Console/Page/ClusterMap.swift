@@ -138,7 +138,7 @@ struct ClusterMap {
         let faults = look.faults.faults(of: node.id)
         if faults.disk.stalls { return "stalled disk" }
         if !faults.disk.isClear { return "bad disk" }
-        if faults.areClientsCut { return "no clients" }
+        if faults.areClientsPartitioned { return "no clients" }
         if faults.clockMilliseconds != 0 { return "wrong clock" }
         if !node.notVoting.isEmpty { return "\(node.notVoting.count) \(node.notVoting.count == 1 ? "replica" : "replicas") out" }
         return look.status.isBehind(node) ? "catches up" : nil

@@ -18,7 +18,7 @@ extension ActiveFault {
         case .partition(.clients(let target)):
             let links = try FaultyLinks(.clients(target), state: state, topology: topology)
             var faults = NodeFaults()
-            faults.areClientsCut = true
+            faults.areClientsPartitioned = true
             self.init(
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.nodes.map { Part(node: $0, faults: faults) })

@@ -4,7 +4,7 @@ import Wire
 extension NodeFaults {
     mutating func add(_ other: NodeFaults) {
         for link in other.links { add(link) }
-        areClientsCut = areClientsCut || other.areClientsCut
+        areClientsPartitioned = areClientsPartitioned || other.areClientsPartitioned
         disk.add(other.disk)
         clockMilliseconds += other.clockMilliseconds
     }
