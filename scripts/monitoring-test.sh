@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and tries every
-# alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert may call. Then
+# alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert may fire. Then
 # this cluster and two others break, and the alerts must notice it. All of it takes about 2 minutes on two cores.
 #
 # LedgerImbalance, ReplicaStateMismatch and EventLoopStall are tried only with the series: on a real cluster, only a bug in Suanpan can
@@ -56,7 +56,7 @@ begin() {
     rm -rf "$files" "$work/data"
     "$suanpan" cluster up "$@" --no-authorisation --allow-faults --detach >/dev/null
     for kind in prometheus alerts grafana; do "$suanpan" cluster generate "$kind" --output "$files"; done
-    # Prometheus looks every second, so that the test need not wait for it.
+    # Prometheus scrapes every second, so that the test need not wait for it.
     sed -i 's/_interval: 5s/_interval: 1s/' "$files/prometheus.yml"
     # This also checks alerts.yml, because prometheus.yml names it.
     promtool check config "$files/prometheus.yml"
@@ -78,9 +78,9 @@ end_last_load() {
     unset 'started[-1]'
 }
 
-ask() { promtool query instant "http://$address" "$1"; }
+query() { promtool query instant "http://$address" "$1"; }
 # Whether an expression has a result.
-finds() { [ -n "$(ask "$1" 2>/dev/null)" ]; }
+finds() { [ -n "$(query "$1" 2>/dev/null)" ]; }
 
 # Usage: await WHAT COMMAND. Waits until the command succeeds.
 await() {
@@ -88,7 +88,7 @@ await() {
     shift
     until "$@"; do
         kill -0 "$prometheus" 2>/dev/null || fail "Prometheus has ended. See $work/prometheus.log"
-        [ $SECONDS -lt $end ] || fail "not within 60 s: $what. The alerts now:"$'\n'"$(ask ALERTS)"
+        [ $SECONDS -lt $end ] || fail "not within 60 s: $what. The alerts now:"$'\n'"$(query ALERTS)"
         sleep 0.5
     done
     echo "noticed: $what"
@@ -105,18 +105,18 @@ promtool test rules scripts/monitoring-test.yml
 await "six nodes" finds "count(up == 1) == 6"
 await "a leader of every shard" finds "sum(suanpan_shard_leader) == 13"
 grep -o '"expr": "[^"]*"' "$files/grafana.json" | cut -d '"' -f 4 | while read -r expression; do
-    ask "${expression//\$__rate_interval/1m}" >/dev/null || fail "the dashboard asks what Prometheus cannot answer"
+    query "${expression//\$__rate_interval/1m}" >/dev/null || fail "Prometheus refuses a query of the dashboard"
 done
 
 # The healthy cluster. An alert may be pending for a moment, for example while a shard changes its leader. Two may stay
 # pending: the log of a new cluster grows, and other programs may keep this machine's disk busy.
 "$suanpan" load --rate 200 --duration 15s >"$work/load.log" 2>&1 || fail "the small load failed. See $work/load.log"
-called=$(ask "last_over_time(ALERTS{alertstate='firing'}[10m])")
-[ -z "$called" ] || fail "alerts call although the cluster is healthy:"$'\n'"$called"
-await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillsUp|Slow)'})"
+fired=$(query "last_over_time(ALERTS{alertstate='firing'}[10m])")
+[ -z "$fired" ] || fail "alerts fire although the cluster is healthy:"$'\n'"$fired"
+await "no alert" finds "absent(ALERTS{alertname!~'SuanpanDisk(FillingUp|Slow)'})"
 
 for _ in {1..58}; do "$suanpan" window cut-off >/dev/null; done
-# No certificate is valid for longer than its authority. This one now ends in 20 days.
+# No certificate is valid for longer than its authority. This one now expires in 20 days.
 authority=$SUANPAN_DIR/certificates/ca
 openssl x509 -in "$authority.pem" -signkey "$authority.key" -days 20 -out "$work/ca.pem"
 mv "$work/ca.pem" "$authority.pem"

@@ -1,4 +1,4 @@
-# When do the alerts call somebody? scripts/monitoring-test.sh lets promtool find out with these series. They have a
+# When do the alerts fire? scripts/monitoring-test.sh lets promtool find out with these series. They have a
 # value for each 15 seconds: 0+1x250 is 0, followed by 250 values that are each larger by 1.
 rule_files: [../.build/monitoring/files/alerts.yml]
 evaluation_interval: 15s
@@ -6,7 +6,7 @@ tests:
   # Everything is bad from the beginning on. Each alert waits as long as it should.
   - interval: 15s
     input_series:
-      - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="156"}', values: 1+0x250}
+      - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="CNY"}', values: 1+0x250}
       - {series: 'suanpan_state_hash_mismatches_total{node="1"}', values: 0 1+0x250}
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_open_window{node="1"}', values: 10+0x250}
@@ -23,7 +23,7 @@ tests:
       - {series: 'suanpan_clock_jump_seconds{node="2"}', values: 3600+0x250}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2591999+0x250}
       - {series: 'suanpan_loop_longest_iteration_seconds{node="1"}', values: 0.2+0x250}
-      - {series: 'suanpan_fault_active{node="1", kind="cut", peer="2"}', values: 1+0x250}
+      - {series: 'suanpan_fault_active{node="1", kind="partition", peer="2"}', values: 1+0x250}
       - {series: 'suanpan_disk_free_bytes{node="1"}', values: 2000000000+0x250}
       - {series: 'suanpan_disk_free_bytes{node="2"}', values: 300000000000-20000000x250}
       - {series: 'suanpan_log_sync_seconds_bucket{node="1", le="0.1"}', values: 0+98x250}
@@ -38,7 +38,7 @@ tests:
       - {series: 'suanpan_shard_ledger_time_ahead_seconds{node="1", shard="1"}', values: 2.5+0x250}
       - {series: 'suanpan_shard_table_fill_ratio{node="1", shard="1", table="refunds"}', values: 0.9+0x250}
     promql_expr_test:
-      # The alerts that call now, and did not call 90 seconds ago.
+      # The alerts that fire now, and did not fire 90 seconds ago.
       - expr: &new >-
           count by (alertname) (ALERTS{alertstate="firing"})
           unless on (alertname) (ALERTS{alertstate="firing"} offset 90s)
@@ -79,10 +79,10 @@ tests:
           - {labels: '{alertname="SuanpanDiskFillingUp"}', value: 1}
           - {labels: '{alertname="SuanpanSettlementStalled"}', value: 1}
 
-  # Everything is just good enough, or bad for a moment only. Nobody is called in two hours.
+  # Everything is just good enough, or bad for a moment only. No alert fires in two hours.
   - interval: 15s
     input_series:
-      - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="156"}', values: 0+0x480}
+      - {series: 'suanpan_ledger_imbalance_minor_units{node="1", currency="CNY"}', values: 0+0x480}
       - {series: 'suanpan_state_hash_mismatches_total{node="1"}', values: 3+0x480}
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 0+0x480}
       # A window is cut off and another one is settled every 50 minutes.
@@ -105,7 +105,7 @@ tests:
       - {series: 'suanpan_clock_jump_seconds{node="1"}', values: 0+0x480}
       - {series: 'suanpan_certificate_expiry_seconds{node="1"}', values: 2600000+0x480}
       - {series: 'suanpan_loop_longest_iteration_seconds{node="1"}', values: 0.09+0x480}
-      - {series: 'suanpan_fault_active{node="1", kind="cut", peer="2"}', values: 1+0x30 stale}
+      - {series: 'suanpan_fault_active{node="1", kind="partition", peer="2"}', values: 1+0x30 stale}
       - {series: 'suanpan_disk_free_bytes{node="1"}', values: 3000000000+0x480}
       - {series: 'suanpan_disk_free_bytes{node="2"}', values: 300000000000-1000000x480}
       - {series: 'suanpan_log_sync_seconds_bucket{node="1", le="0.1"}', values: 0+100x480}

@@ -1,20 +1,24 @@
-/// Something that Prometheus watches for, and what it then tells an operator.
+/// An alerting rule for Prometheus.
 ///
 /// The texts may name labels of the condition's result, and its value, as in `{{ $labels.node }}` and `{{ $value }}`.
-struct Alert: Sendable {
-    enum Severity: String, Sendable {
+public struct Alert: Sendable {
+    public enum Severity: String, Sendable {
         /// Somebody has to act at once.
         case critical
         case warning
     }
 
-    /// In Prometheus, "Suanpan" stands before it. docs/operating/runbook.md has a row with this name.
-    let name: String
-    let severity: Severity
+    /// In Prometheus, it has the prefix "Suanpan".
+    public let name: String
+    public let severity: Severity
     /// In PromQL.
     let condition: String
     /// How long the condition must hold, as Prometheus writes it.
-    var lasts = "0s"
+    public var lasts = "0s"
+    /// When it fires, for docs/reference/metrics.md.
+    public let meaning: String
+    /// The page and section with the procedure, below `docs/`. `nil` = the remedy says it all.
+    public var runbook: String?
     let summary: String
     /// What to do. If there is a command, it ends at a semicolon or at the end of the text.
     let remedy: String

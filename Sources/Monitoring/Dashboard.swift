@@ -1,10 +1,10 @@
 import ClearingModel
 import Text
 
-/// The dashboard for Grafana. Each of its sections answers a question.
+/// The dashboard for Grafana.
 public enum Dashboard {
     struct Section: Sendable {
-        let question: String
+        let title: String
         let panels: [Panel]
     }
 
@@ -22,7 +22,7 @@ public enum Dashboard {
             "uid": "suanpan", "title": "Suanpan", "schemaVersion": 36, "editable": true, "timezone": "browser",
             "refresh": "5s", "time": time, "graphTooltip": 1, "templating": templating,
         ]
-        let panels = place(sections).map(\.json).joined(separator: ",\n")
+        let panels = layOut(sections).map(\.json).joined(separator: ",\n")
         return "\(head.json.dropLast()), \"panels\": [\n\(panels)\n]}\n"
     }
 
@@ -41,14 +41,14 @@ public enum Dashboard {
     }
 
     /// Puts the panels side by side, and begins a new row when one is full.
-    private static func place(_ sections: [Section]) -> [JSONObject] {
+    private static func layOut(_ sections: [Section]) -> [JSONObject] {
         let width = 24
         var placed: [JSONObject] = []
         var y = 0
         for section in sections {
             let line: JSONObject = ["x": 0, "y": y, "w": width, "h": 1]
             placed.append([
-                "id": placed.count + 1, "type": "row", "title": section.question, "gridPos": line, "collapsed": false,
+                "id": placed.count + 1, "type": "row", "title": section.title, "gridPos": line, "collapsed": false,
                 "panels": [JSONObject](),
             ])
             y += 1

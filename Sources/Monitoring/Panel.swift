@@ -3,15 +3,15 @@ import Text
 /// A number or a chart of the dashboard, as Grafana reads it.
 struct Panel: Sendable {
     enum Form: Sendable {
-        /// The newest value, on a colour that tells whether it is good.
+        /// The newest value, on a colour that shows whether it is good.
         case number
         case lines
-        /// The series stand on top of each other, so that their sum is seen too.
+        /// Stacked series, so that their sum shows too.
         case areas
     }
 
     /// Which values are bad.
-    enum Alarm: Sendable {
+    enum Threshold: Sendable {
         case from(Double)
         case below(Double)
     }
@@ -20,7 +20,7 @@ struct Panel: Sendable {
     var form = Form.lines
     /// By the names of Grafana: `short` is a plain number, `s` means seconds, and `bytes` are counted by 1,024.
     var unit = "short"
-    var alarm: Alarm?
+    var threshold: Threshold?
     /// Names of series, and their expressions in PromQL. A name may contain labels, as in `node {{node}}`.
     let series: KeyValuePairs<String, String>
     /// What the panel means, and what to do.
@@ -32,14 +32,14 @@ struct Panel: Sendable {
 
     func json(id: Int, x: Int, y: Int) -> JSONObject {
         let type = form == .number ? "stat" : "timeseries"
-        let place: JSONObject = ["x": x, "y": y, "w": width, "h": height]
+        let position: JSONObject = ["x": x, "y": y, "w": width, "h": height]
         let field: JSONObject = ["defaults": defaults, "overrides": [JSONObject]()]
         let targets = series.enumerated().map { index, one -> JSONObject in
             ["refId": "S\(index)", "datasource": Dashboard.source, "expr": one.value, "legendFormat": one.key]
         }
         return [
             "id": id, "type": type, "title": title, "description": help, "datasource": Dashboard.source,
-            "gridPos": place, "targets": targets, "fieldConfig": field, "options": options,
+            "gridPos": position, "targets": targets, "fieldConfig": field, "options": options,
         ]
     }
 
@@ -62,7 +62,7 @@ struct Panel: Sendable {
         }
         let (stacked, filled) = form == .areas ? ("normal", 60) : ("none", 0)
         let stacking: JSONObject = ["mode": stacked]
-        let line = alarm == nil ? "off" : "line"
+        let line = threshold == nil ? "off" : "line"
         let limit: JSONObject = ["mode": line]
         let custom: JSONObject = [
             "lineWidth": 1, "fillOpacity": filled, "showPoints": "never", "stacking": stacking,
@@ -71,10 +71,10 @@ struct Panel: Sendable {
         return ["unit": unit, "thresholds": thresholds, "custom": custom]
     }
 
-    /// The colours of the values, each from its own limit on. The first one has no limit.
+    /// The colours of the values, each from its own threshold on. The first one has none.
     private var steps: [JSONObject] {
         func step(_ colour: String, from limit: Double? = nil) -> JSONObject { ["color": colour, "value": limit] }
-        return switch alarm {
+        return switch threshold {
         case nil: [step("green")]
         case .from(let limit)?: [step("green"), step("red", from: limit)]
         case .below(let limit)?: [step("red"), step("green", from: limit)]

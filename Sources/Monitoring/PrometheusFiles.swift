@@ -1,9 +1,9 @@
 import ClearingModel
 import Text
 
-/// The files for Prometheus. Texts stand in them as in JSON, which YAML includes.
+/// The files for Prometheus. Their strings are quoted as in JSON, which is a subset of YAML.
 public enum PrometheusFiles {
-    /// From where Prometheus collects the metrics, and how often.
+    /// The scrape configuration: targets and interval.
     ///
     /// - Parameter targets: the nodes, in the form of `static_configs`.
     public static func configuration(targets: [JSONObject]) -> String {
@@ -39,12 +39,12 @@ public enum PrometheusFiles {
                         annotations:
                           summary: \(alert.summary.json)
                           remedy: \(complete(remedy).json)
-                          runbook: "docs/operating/runbook.md#\(alert.name)"
+                          runbook: "docs/\(alert.runbook ?? "reference/metrics.md#alerts")"
 
                 """
         }
         return """
-            # Made by 'suanpan cluster generate alerts' for Suanpan \(version). The commands are for the cluster \(cluster).
+            # Made by 'suanpan cluster generate alerts' for Suanpan \(version) and cluster \(cluster).
             groups:
               - name: suanpan
                 rules:

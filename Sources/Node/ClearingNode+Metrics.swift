@@ -25,7 +25,7 @@ extension ClearingNode {
         case .residentBytes: text.add(ProcessClock.residentBytes)
         case .certificateExpiry: if let seconds = tls?.certificateSecondsLeft { text.add(seconds) }
         case .clockOffset: if let offset = engine.clockOffsetMicros { text.add(Double(offset) / 1e6) }
-        case .clockLeap: text.add(engine.clockLeapSeconds)
+        case .clockJump: text.add(engine.clockLeapSeconds)
         case .activeFaults: for fault in faults.kinds { text.add(1, fault.kind, fault.peer) }
         case .loopBusy: text.add(Double(turnTime.sum) / 1e9)
         case .loopIterations: text.add(turnTime.count)
@@ -51,19 +51,19 @@ extension ClearingNode {
         case .appliedRecords: text.add(counts.appliedRecords)
         case .decisions:
             for outcome in Outcome.allCases { text.add(counts.outcomes[Int(outcome.rawValue)], outcome.name) }
-        case .answers:
-            for answer in SubmitStatus.allCases where answer != .needsDuplicateCheck {
-                text.add(counts.statuses[Int(answer.rawValue)], "\(answer)")
+        case .submitStatuses:
+            for status in SubmitStatus.allCases where status != .needsDuplicateCheck {
+                text.add(counts.statuses[Int(status.rawValue)], "\(status)")
             }
         case .refusals: for code in RefusalCode.allCases { text.add(counts.refused[Int(code.rawValue)], code.name) }
-        case .comparisons: text.add(counts.duplicateChecks)
+        case .duplicateChecks: text.add(counts.duplicateChecks)
         case .recordsFetched: text.add(counts.recordsFetched)
         case .commitTime: text.add(commitTime)
         case .creditBatchesSent: text.add(counts.creditBatchesSent)
-        case .moneyImbalance:
+        case .ledgerImbalance:
             var sums: [UInt16: UInt128] = [:]
             for imbalance in groups.flatMap(\.imbalances) { sums[imbalance.currency, default: 0] += imbalance.amount }
-            for currency in sums.keys.sorted() { text.add(sums[currency, default: 0], "\(currency)") }
+            for currency in sums.keys.sorted() { text.add(sums[currency, default: 0], Money.letters(currency)) }
 
         case .subscriptions: text.add(engine.subscriptionCount)
         case .notifications: text.add(counts.notifications)
@@ -83,9 +83,9 @@ extension ClearingNode {
         case .snapshotsInstalled: text.add(counts.snapshotsInstalled)
         case .damagedRecords: text.add(counts.damagedRecords)
         case .statesLost: text.add(counts.statesLost)
-        case .repairsAsked: text.add(counts.repairRequests)
+        case .repairRequests: text.add(counts.repairRequests)
         case .repairedEntries: text.add(counts.repairedEntries)
-        case .backfillsAsked: text.add(counts.backfillRequests)
+        case .backfillRequests: text.add(counts.backfillRequests)
         case .backfilledEntries: text.add(counts.backfilledEntries)
         case .stateHashMismatches: text.add(counts.stateHashMismatches)
 
@@ -96,7 +96,7 @@ extension ClearingNode {
         case .failoverTime: text.add(pauseTime)
         case .shardLeader: each { $0.isLeader ? 1 : 0 }
         case .shardTerm: each { Int(clamping: $0.term.rawValue) }
-        case .shardCommittedIndex: each { Int(clamping: $0.commit.rawValue) }
+        case .shardCommitIndex: each { Int(clamping: $0.commit.rawValue) }
         case .shardAppliedIndex: each { Int(clamping: $0.applied.rawValue) }
         case .shardQueue: each { $0.queuedRecords }
         case .shardFollowerLag: each { $0.lag }
@@ -122,7 +122,7 @@ extension ClearingNode {
         case .shardCreditsInFlight:
             for group in groups {
                 for balance in group.balances {
-                    text.add(balance.creditsInFlight, "\(group.shard)", "\(balance.currency)")
+                    text.add(balance.creditsInFlight, "\(group.shard)", Money.letters(balance.currency))
                 }
             }
         }

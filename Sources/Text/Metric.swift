@@ -1,6 +1,6 @@
 /// All metrics that a node writes to `/metrics`. The raw value is the name.
 ///
-/// A new metric begins here. The compiler then asks for its help and for its value (`ClearingNode+Metrics.swift`).
+/// A new metric begins here. The compiler then requires its help and for its value (`ClearingNode+Metrics.swift`).
 public enum Metric: String, CaseIterable, Sendable {
     public enum Kind: String, Sendable {
         /// A number that only grows. Its name ends in `_total`.
@@ -16,7 +16,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case residentBytes = "suanpan_resident_bytes"
     case certificateExpiry = "suanpan_certificate_expiry_seconds"
     case clockOffset = "suanpan_clock_offset_seconds"
-    case clockLeap = "suanpan_clock_jump_seconds"
+    case clockJump = "suanpan_clock_jump_seconds"
     case activeFaults = "suanpan_fault_active"
     case loopBusy = "suanpan_loop_busy_seconds_total"
     case loopIterations = "suanpan_loop_iterations_total"
@@ -38,13 +38,13 @@ public enum Metric: String, CaseIterable, Sendable {
     case submittedRecords = "suanpan_submitted_records_total"
     case appliedRecords = "suanpan_applied_records_total"
     case decisions = "suanpan_decisions_total"
-    case answers = "suanpan_submit_statuses_total"
+    case submitStatuses = "suanpan_submit_statuses_total"
     case refusals = "suanpan_refusals_total"
-    case comparisons = "suanpan_duplicate_checks_total"
+    case duplicateChecks = "suanpan_duplicate_checks_total"
     case recordsFetched = "suanpan_records_fetched_total"
     case commitTime = "suanpan_commit_seconds"
     case creditBatchesSent = "suanpan_credit_batches_sent_total"
-    case moneyImbalance = "suanpan_ledger_imbalance_minor_units"
+    case ledgerImbalance = "suanpan_ledger_imbalance_minor_units"
 
     // Subscribers
     case subscriptions = "suanpan_subscriptions"
@@ -67,9 +67,9 @@ public enum Metric: String, CaseIterable, Sendable {
     case snapshotsInstalled = "suanpan_snapshots_installed_total"
     case damagedRecords = "suanpan_damaged_records_total"
     case statesLost = "suanpan_states_lost_total"
-    case repairsAsked = "suanpan_repair_requests_total"
+    case repairRequests = "suanpan_repair_requests_total"
     case repairedEntries = "suanpan_repaired_entries_total"
-    case backfillsAsked = "suanpan_backfill_requests_total"
+    case backfillRequests = "suanpan_backfill_requests_total"
     case backfilledEntries = "suanpan_backfilled_entries_total"
     case stateHashMismatches = "suanpan_state_hash_mismatches_total"
 
@@ -82,7 +82,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case failoverTime = "suanpan_failover_seconds"
     case shardLeader = "suanpan_shard_leader"
     case shardTerm = "suanpan_shard_term"
-    case shardCommittedIndex = "suanpan_shard_commit_index"
+    case shardCommitIndex = "suanpan_shard_commit_index"
     case shardAppliedIndex = "suanpan_shard_applied_index"
     case shardQueue = "suanpan_shard_queue_records"
     case shardFollowerLag = "suanpan_shard_follower_lag_entries"
@@ -116,14 +116,14 @@ public enum Metric: String, CaseIterable, Sendable {
         case .build: ["version"]
         case .activeFaults: ["kind", "peer"]
         case .decisions: ["outcome"]
-        case .answers: ["answer"]
+        case .submitStatuses: ["status"]
         case .refusals: ["reason"]
         case .limitFill: ["limit"]
-        case .moneyImbalance: ["currency"]
+        case .ledgerImbalance: ["currency"]
         case .shardCreditsInFlight: ["shard", "currency"]
         case .shardBlocked: ["shard", "reason"]
         case .shardTableFill: ["shard", "table"]
-        case .shardLeader, .shardTerm, .shardCommittedIndex, .shardAppliedIndex, .shardQueue, .shardFollowerLag,
+        case .shardLeader, .shardTerm, .shardCommitIndex, .shardAppliedIndex, .shardQueue, .shardFollowerLag,
             .shardUnconfirmedBatches, .shardHaltedStreams, .shardClosedWindow, .shardAwaitedShards,
             .shardMissingEntries, .shardDamagedEntries, .shardNotVoting, .shardLedgerAhead:
             ["shard"]

@@ -4,7 +4,7 @@ import Monitoring
 import Testing
 import Text
 
-/// The alerts and the dashboard fit the metrics of the nodes, the manual, and each other. `make monitoring-test` asks
+/// The alerts and the dashboard fit the metrics of the nodes, the docs, and each other. `make monitoring-test` runs
 /// Prometheus itself.
 struct MonitoringTests {
     private static let cluster = ClusterID(high: 1, low: 2)
@@ -14,18 +14,16 @@ struct MonitoringTests {
     private static let names = alerts.matches(of: /alert: Suanpan([A-Za-z]+)/).map { String($0.1) }
 
     private func text(_ path: String) throws -> String {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
-        return try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
+        try String(contentsOf: Repository.file(path), encoding: .utf8)
     }
 
-    @Test func nodesWriteWhatIsAskedFor() {
+    @Test func queriesUseOnlyMetricsThatNodesExport() {
         let metrics = Set(Metric.allCases.flatMap(\.samples))
         // Prometheus adds the last three: see ClusterTopology.metricTargets.
         let labels = Set(Metric.allCases.flatMap(\.labels) + ["cluster", "node", "alertname"])
         for file in [Self.alerts, Self.dashboard] {
-            let asked = Set(file.matches(of: /suanpan_[a-z_]+/).map { String($0.0) })
-            #expect(asked.count > 10 && asked.isSubset(of: metrics), "unknown: \(asked.subtracting(metrics))")
+            let queried = Set(file.matches(of: /suanpan_[a-z_]+/).map { String($0.0) })
+            #expect(queried.count > 10 && queried.isSubset(of: metrics), "unknown: \(queried.subtracting(metrics))")
 
             let compared = file.matches(of: /([a-z_]+)='/).map { String($0.1) }
             let grouped = file.matches(of: /(?:by|on) \(([a-z_, ]+)\)/)
@@ -36,13 +34,15 @@ struct MonitoringTests {
         }
     }
 
-    /// Each alert links to its row.
-    @Test func theManualExplainsEveryAlert() throws {
-        let rows = try text("docs/operating/runbook.md").matches(of: /\| <a name="([A-Za-z]+)">([A-Za-z]+)<\/a> \|/)
-        #expect(rows.allSatisfy { $0.1 == $0.2 })
-        #expect(rows.map { String($0.1) }.sorted() == Self.names.sorted())
-        let links = Self.alerts.matches(of: /"docs\/OPERATIONS\.md#([A-Za-z]+)"/).map { String($0.1) }
-        #expect(links == Self.names)
+    @Test func everyAlertLinksToASection() throws {
+        let links = Self.alerts.matches(of: /runbook: "(docs\/[a-z\/-]+\.md)#([a-z-]+)"/)
+        #expect(links.count == Self.names.count)
+        for link in links {
+            let anchors = try text(String(link.1)).matches(of: /\n#+ (.+)/).map { heading in
+                heading.1.lowercased().replacing(" ", with: "-").filter { $0.isLetter || $0 == "-" }
+            }
+            #expect(anchors.contains(String(link.2)), "\(link.0)")
+        }
     }
 
     @Test func everyAlertIsTried() throws {
@@ -52,7 +52,7 @@ struct MonitoringTests {
 
     /// The script causes each alert on a real cluster, except those that only a bug in Suanpan can cause.
     @Test func everyAlertIsCaused() throws {
-        let lines = try text("scripts/monitoring-test.sh").matches(of: /\nawait_alarms ([A-Za-z ]+)/)
+        let lines = try text("scripts/monitoring-test.sh").matches(of: /\nawait_alerts ([A-Za-z ]+)/)
         let caused = lines.flatMap { $0.1.split(separator: " ").map(String.init) }
         #expect((caused + ["LedgerImbalance", "EventLoopStall", "ReplicaStateMismatch"]).sorted() == Self.names.sorted())
     }
@@ -88,15 +88,15 @@ struct MonitoringTests {
         var panels: [Panel]
     }
 
-    @Test func thePanelsStandSideBySide() throws {
+    @Test func panelsDoNotOverlap() throws {
         let panels = try JSONDecoder().decode(File.self, from: Data(Self.dashboard.utf8)).panels
         #expect(Set(panels.map(\.id)).count == panels.count)
         var taken: Set<[Int]> = []
         for panel in panels {
-            let place = try ["x", "y", "w", "h"].map { try #require(panel.gridPos[$0]) }
-            #expect(place[0] + place[2] <= 24, "\(panel.title)")
-            for x in place[0]..<place[0] + place[2] {
-                for y in place[1]..<place[1] + place[3] {
+            let box = try ["x", "y", "w", "h"].map { try #require(panel.gridPos[$0]) }
+            #expect(box[0] + box[2] <= 24, "\(panel.title)")
+            for x in box[0]..<box[0] + box[2] {
+                for y in box[1]..<box[1] + box[3] {
                     let isFree = taken.insert([x, y]).inserted
                     #expect(isFree, "\(panel.title)")
                 }

@@ -205,11 +205,11 @@ struct MetricsTextTests {
                 # HELP suanpan_log_syncs_total fdatasync and fsync calls.
                 # TYPE suanpan_log_syncs_total counter
                 suanpan_log_syncs_total 12
-                # HELP suanpan_shard_credits_in_flight_minor_units Minor units in open and unconfirmed credit batches.
+                # HELP suanpan_shard_credits_in_flight_minor_units Money in open and unconfirmed credit batches.
                 # TYPE suanpan_shard_credits_in_flight_minor_units gauge
                 suanpan_shard_credits_in_flight_minor_units{shard="1",currency="156"} 3
                 suanpan_shard_credits_in_flight_minor_units{shard="a\"b\\c",currency="\n"} 4
-                # HELP suanpan_log_sync_seconds Time of one sync.
+                # HELP suanpan_log_sync_seconds Latency of one sync.
                 # TYPE suanpan_log_sync_seconds histogram
                 suanpan_log_sync_seconds_bucket{le="0.001"} 2
                 suanpan_log_sync_seconds_bucket{le="0.005"} 3

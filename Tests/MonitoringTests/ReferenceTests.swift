@@ -1,0 +1,89 @@
+import Engine
+import Foundation
+import Monitoring
+import Node
+import Testing
+import Text
+
+/// docs/reference/metrics.md is generated from the code. With SUANPAN_WRITE_DOCS set, the test rewrites it.
+struct ReferenceTests {
+    private static let events: [(key: String, level: String, message: String)] =
+        NodeEvent.allCases.map { ($0.rawValue, $0.definition.level.rawValue, $0.definition.message) }
+        + EngineEvent.Kind.allCases.map { ($0.rawValue, $0.definition.severity.rawValue, $0.definition.message) }
+
+    private static var page: String {
+        let alerts = Alert.all(version: "").map { alert in
+            let name = alert.runbook.map { "[\(alert.name)](../\($0))" } ?? alert.name
+            let time = alert.lasts == "0s" ? "" : ", for \(alert.lasts)"
+            return "- \(name) (\(alert.severity.rawValue)): \(alert.meaning)\(time)"
+        }
+        let metrics = Metric.allCases.map { metric in
+            let labels = metric.kind == .histogram ? [] : metric.labels
+            let name = metric.rawValue + (labels.isEmpty ? "" : "{\(labels.joined(separator: ","))}")
+            return "- `\(name)`\(metric.kind == .histogram ? " (histogram)" : ""): \(metric.help)"
+        }
+        let events = events.sorted { $0.key < $1.key }.map { "- `\($0.key)` (\($0.level)): \($0.message)" }
+        return """
+            # Alerts, metrics and log events
+
+            <!-- Generated. To update it: SUANPAN_WRITE_DOCS=1 swift test --filter MonitoringTests -->
+
+            [Monitoring](../operating/monitoring.md) explains the setup and the log formats.
+
+            ## Alerts
+
+            In Prometheus, each name has the prefix `Suanpan`, and the annotation `remedy` says what to do.
+
+            \(list(alerts))
+
+            ## Metrics
+
+            Names that end in `_total` are counters. The others are gauges, unless they are marked as histograms.
+
+            \(list(metrics))
+
+            ## Log events
+
+            Each key has its usual level and its message.
+
+            \(list(events))
+
+            """
+    }
+
+    /// Wraps the items at 120 columns.
+    private static func list(_ items: [String]) -> String {
+        var lines: [String] = []
+        for item in items {
+            lines.append("-")
+            for word in item.split(separator: " ").dropFirst() {
+                if lines[lines.count - 1].count + 1 + word.count > 120 { lines.append(" ") }
+                lines[lines.count - 1] += " \(word)"
+            }
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    @Test func theReferenceIsUpToDate() throws {
+        let file = Repository.file("docs/reference/metrics.md")
+        if ProcessInfo.processInfo.environment["SUANPAN_WRITE_DOCS"] != nil {
+            try Self.page.write(to: file, atomically: true, encoding: .utf8)
+        }
+        let isCurrent = try String(contentsOf: file, encoding: .utf8) == Self.page
+        #expect(isCurrent, "docs/reference/metrics.md is stale: run this test with SUANPAN_WRITE_DOCS=1")
+    }
+
+    /// The sink counts repeats by message, so messages are unique too.
+    @Test func eventKeysAreShortAndUnique() {
+        for event in Self.events { #expect(event.key.wholeMatch(of: /[a-z]+(_[a-z]+){0,3}/) != nil, "\(event.key)") }
+        #expect(Set(Self.events.map(\.key)).count == Self.events.count)
+        #expect(Set(Self.events.map(\.message)).count == Self.events.count)
+    }
+}
+
+enum Repository {
+    static func file(_ path: String) -> URL {
+        URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent().appendingPathComponent(path)
+    }
+}
