@@ -27,16 +27,16 @@ struct PayerCodeTests {
     @Test func allDigitsAreRandom() {
         var random = SeededRandom(seed: 2)
         let codes = (0..<1_000).map { _ in Array(PayerCode(of: WalletGroup.all[0], using: &random).text) }
-        for place in 2..<24 { #expect(Set(codes.map { $0[place] }).count == 10, "digit \(place)") }
+        for index in 2..<24 { #expect(Set(codes.map { $0[index] }).count == 10, "digit \(index)") }
         #expect(Set(codes).count == codes.count)
     }
 
     @Test func everyWrongDigitIsFound() {
         let digits = Array(Self.text)
-        for place in digits.indices {
-            for digit in "0123456789" where digit != digits[place] {
+        for index in digits.indices {
+            for digit in "0123456789" where digit != digits[index] {
                 var changed = digits
-                changed[place] = digit
+                changed[index] = digit
                 #expect(fault(String(changed)) == .wrongDigit)
             }
         }

@@ -38,12 +38,12 @@ struct QRCodeTests {
     }
 
     @Test(arguments: capacities.indices)
-    func theSmallestCodeThatIsLargeEnough(place: Int) throws {
-        let capacity = Self.capacities[place]
-        for length in [place == 0 ? 0 : Self.capacities[place - 1] + 1, capacity] {
+    func theSmallestCodeThatIsLargeEnough(index: Int) throws {
+        let capacity = Self.capacities[index]
+        for length in [index == 0 ? 0 : Self.capacities[index - 1] + 1, capacity] {
             let text = String((0..<length).map { Character(Unicode.Scalar(UInt8(0x20 + $0 * 7 % 95))) })
             let code = try #require(QRCode(text))
-            #expect(code.size == 21 + 4 * place)
+            #expect(code.size == 21 + 4 * index)
             #expect(QRReader(code).bytes == Array(text.utf8), "\(length) bytes")
         }
     }

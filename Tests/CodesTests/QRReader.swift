@@ -38,8 +38,8 @@ struct QRReader {
         var rest = codewords[...]
         guard rest.count == lengths.reduce(0, +) + lengths.count * correction else { return nil }
         var blocks = lengths.map { _ in [Int]() }
-        for place in 0..<lengths[lengths.count - 1] {
-            for block in blocks.indices where place < lengths[block] { blocks[block].append(rest.removeFirst()) }
+        for index in 0..<lengths[lengths.count - 1] {
+            for block in blocks.indices where index < lengths[block] { blocks[block].append(rest.removeFirst()) }
         }
         for _ in 0..<correction {
             for block in blocks.indices { blocks[block].append(rest.removeFirst()) }

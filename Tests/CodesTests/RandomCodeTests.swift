@@ -39,14 +39,14 @@ struct RandomCodeTests {
     private static func mutated(_ text: String, _ random: inout SeededRandom) -> String {
         var characters = Array(text.unicodeScalars)
         for _ in 0...random.below(3) {
-            let place = Int(random.below(UInt64(characters.count)))
-            let end = min(place + 1 + Int(random.below(30)), characters.count)
+            let index = Int(random.below(UInt64(characters.count)))
+            let end = min(index + 1 + Int(random.below(30)), characters.count)
             switch random.below(5) {
-            case 0: characters[place] = Unicode.Scalar(UInt8(random.below(128)))
-            case 1: characters[place] = Unicode.Scalar(UInt8(48 + random.below(10)))
-            case 2: characters[place] = foreign[Int(random.below(3))]
-            case 3: characters.insert(contentsOf: characters[place..<end], at: place)
-            default: characters.replaceSubrange(place..<end, with: ["0"])
+            case 0: characters[index] = Unicode.Scalar(UInt8(random.below(128)))
+            case 1: characters[index] = Unicode.Scalar(UInt8(48 + random.below(10)))
+            case 2: characters[index] = foreign[Int(random.below(3))]
+            case 3: characters.insert(contentsOf: characters[index..<end], at: index)
+            default: characters.replaceSubrange(index..<end, with: ["0"])
             }
         }
         return String(String.UnicodeScalarView(characters))
@@ -72,8 +72,8 @@ struct RandomCodeTests {
             _ = try Self.isRead(Self.mutated(code.text, &random))
             // The check digit finds every wrong digit.
             var digits = code.text.utf8.map { $0 - 48 }
-            let place = Int(random.below(UInt64(digits.count)))
-            digits[place] = (digits[place] + 1 + UInt8(random.below(9))) % 10
+            let index = Int(random.below(UInt64(digits.count)))
+            digits[index] = (digits[index] + 1 + UInt8(random.below(9))) % 10
             let wrong = digits.map { "\($0)" }.joined()
             #expect((try? Code(wrong)) == nil, "\(wrong)")
         }
@@ -91,10 +91,10 @@ struct RandomCodeTests {
     /// The checksum finds every change of one character, also in the checksum itself.
     @Test func oneChangedCharacter() {
         let code = Array(Self.code(merchant: 5_001, amount: 1_999, bill: 42).utf8)
-        for place in code.indices {
-            for byte in UInt8(0x20)...0x7E where byte != code[place] {
+        for index in code.indices {
+            for byte in UInt8(0x20)...0x7E where byte != code[index] {
                 var changed = code
-                changed[place] = byte
+                changed[index] = byte
                 let text = String(decoding: changed, as: UTF8.self)
                 #expect((try? Code(text)) == nil, "\(text)")
             }
