@@ -11,7 +11,7 @@ extension AuditReport {
             "overRefundCount": overRefundCount, "notes": notes, "noteCount": noteCount,
             "records": records, "repeated": repeated, "reserved": reserved, "refused": refused,
             "unknownAccepted": unknownAccepted, "unknownRejected": unknownRejected,
-            "unknownNeverDecided": unknownNeverDecided, "told": told, "toldWrong": toldWrong, "untold": untold,
+            "unknownNeverDecided": unknownNeverDecided, "told": told, "wrongNotifications": wrongNotifications, "untold": missingNotifications,
             "checkpointsCompared": checkpointsCompared, "openWindow": windows.open.rawValue,
             "closedWindow": closedThrough.rawValue, "settledWindow": windows.settled.rawValue,
         ]
@@ -39,8 +39,8 @@ extension AuditReport {
                 ["unknown, not accepted", "\(unknownRejected)"], ["unknown, never decided", "\(unknownNeverDecided)"],
             ]
         }
-        if told + untold > 0 {
-            sums += [["told", "\(told)"], ["told wrongly", "\(toldWrong)"], ["not told", "\(untold)"]]
+        if told + missingNotifications > 0 {
+            sums += [["told", "\(told)"], ["told wrongly", "\(wrongNotifications)"], ["not told", "\(missingNotifications)"]]
         }
         var text =
             Table(["shard", "replicas", "committed", "records", "accepted", ""], rows: shardRows).text + "\n"

@@ -133,9 +133,9 @@ public struct AuditReport: Sendable {
     /// Number of lines that subscribers have heard.
     public internal(set) var told: UInt64 = 0
     /// Number of these lines that are not what the log decided, that came twice, or that concern somebody else.
-    public internal(set) var toldWrong: UInt64 = 0
+    public internal(set) var wrongNotifications: UInt64 = 0
     /// Number of decisions of which somebody has not heard who must hear of them.
-    public internal(set) var untold: UInt64 = 0
+    public internal(set) var missingNotifications: UInt64 = 0
 
     /// What is wrong: the first descriptions, and their total number.
     public internal(set) var problems: [String] = []

@@ -53,9 +53,9 @@ extension DemoLoad {
 
     /// Whether everybody has heard of every payment.
     private static func told(_ report: AuditReport) -> String {
-        let isRight = report.toldWrong + report.untold + UInt64(report.uncheckedCount) == 0
+        let isRight = report.wrongNotifications + report.missingNotifications + UInt64(report.uncheckedCount) == 0
         return "  \(report.payments) payments, "
-            + (isRight ? "each" : "not each (\(report.untold) missing, \(report.toldWrong) wrong)")
+            + (isRight ? "each" : "not each (\(report.missingNotifications) missing, \(report.wrongNotifications) wrong)")
             + " told to payer, payee and institution"
     }
 

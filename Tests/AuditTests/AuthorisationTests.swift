@@ -156,7 +156,7 @@ struct AuthorisationTests {
 
         let question = try #require(cluster.journal.first { $0.contains("\"reserved\"") })
         let wrong = cluster.audit(heard: results + [question])
-        #expect(wrong.toldWrong == 1 && wrong.untold == 0, "\(wrong.table)")
+        #expect(wrong.wrongNotifications == 1 && wrong.missingNotifications == 0, "\(wrong.table)")
     }
 }
 

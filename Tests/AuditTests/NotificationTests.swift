@@ -18,13 +18,13 @@ struct NotificationTests {
     private var decided: [String] { cluster.journal.filter { !$0.contains("\"dayNotOpen\"") } }
 
     private func expect(
-        _ heard: [String], wrong: UInt64 = 0, untold: UInt64 = 0, _ text: String,
+        _ heard: [String], wrong: UInt64 = 0, missingNotifications: UInt64 = 0, _ text: String,
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
         let report = cluster.audit(heard: heard)
         let isRight =
-            report.verdict == .invalid && report.problemCount == Int(wrong + untold) && report.toldWrong == wrong
-            && report.untold == untold && report.problems.contains { $0.contains(text) }
+            report.verdict == .invalid && report.problemCount == Int(wrong + missingNotifications) && report.wrongNotifications == wrong
+            && report.missingNotifications == missingNotifications && report.problems.contains { $0.contains(text) }
         #expect(isRight, "'\(text)' in \(report.table)", sourceLocation: sourceLocation)
     }
 
@@ -32,7 +32,7 @@ struct NotificationTests {
         let heard = heard
         let report = cluster.audit(heard: heard)
         #expect(report.verdict == .valid, "\(report.table)")
-        #expect(report.told == UInt64(heard.count) && report.told > report.payments * 2 && report.untold == 0)
+        #expect(report.told == UInt64(heard.count) && report.told > report.payments * 2 && report.missingNotifications == 0)
     }
 
     /// `suanpan payment subscribe` prints more about each payment.
@@ -47,11 +47,11 @@ struct NotificationTests {
         var heard = heard
         let at = try #require(heard.firstIndex { $0.contains("\"told\":2}") })
         heard.remove(at: at)
-        expect(heard, untold: 1, "is accepted, and nobody told its payee")
+        expect(heard, missingNotifications: 1, "is accepted, and nobody told its payee")
     }
 
     @Test func aSubscriberThatHeardNothing() {
-        expect([], untold: UInt64(decided.count), "nobody told its payer and payee and institution")
+        expect([], missingNotifications: UInt64(decided.count), "nobody told its payer and payee and institution")
     }
 
     @Test func aPaymentThatWasToldTwice() throws {
@@ -63,14 +63,14 @@ struct NotificationTests {
         var heard = heard
         let at = try #require(heard.firstIndex { $0.contains("\"told\":2}") })
         heard[at] = heard[at].replacing("accepted", with: "insufficientFunds")
-        expect(heard, wrong: 1, untold: 1, "which decided something else")
+        expect(heard, wrong: 1, missingNotifications: 1, "which decided something else")
     }
 
     @Test func aRejectionThatThePayeeHeardOf() throws {
         var heard = heard
         let at = try #require(heard.firstIndex { $0.contains("\"told\":4}") })
         heard[at] = heard[at].replacing("\"told\":4}", with: "\"told\":6}")
-        expect(heard, wrong: 1, untold: 1, "somebody whom it does not concern")
+        expect(heard, wrong: 1, missingNotifications: 1, "somebody whom it does not concern")
     }
 
     @Test func aPaymentThatIsNotInTheLog() throws {

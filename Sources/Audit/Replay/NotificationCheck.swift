@@ -62,7 +62,7 @@ struct NotificationCheck {
     }
 
     private func wrong(_ line: JournalLine, _ why: String) {
-        findings.report.toldWrong += 1
+        findings.report.wrongNotifications += 1
         findings.problem("\(journal.name(line)): \(why)")
     }
 
@@ -74,7 +74,7 @@ struct NotificationCheck {
             var missing = Self.audience(outcomes[ordinal]) & ~told
             if missing & Self.payee != 0, Self.isCash(ordinal, outcomes) { missing &= ~Self.payee }
             guard missing != 0 else { continue }
-            findings.report.untold += 1
+            findings.report.missingNotifications += 1
             findings.problem(Self.text(missing, ordinal, outcomes, shard))
         }
     }
