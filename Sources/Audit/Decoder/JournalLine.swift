@@ -22,7 +22,7 @@ struct JournalLine {
     var window: UInt64 = 0
     var ledgerTime: UInt64 = 0
     /// Which participants the subscriber heard it for: 1 payer, 2 payee, 4 instructing. `nil` = everybody.
-    var told: UInt8?
+    var roles: UInt8?
 }
 
 /// Reads the lines of a journal. They are flat JSON objects with keys in any order. Values are numbers, strings without
@@ -103,9 +103,9 @@ struct JournalParser {
             case 6 where key.matches("window"): guard number(&result.window, 32) else { return nil }
             case 10 where key.matches("ledgerTime"): guard number(&result.ledgerTime, 64) else { return nil }
             case 4 where key.matches("told"):
-                var told: UInt64 = 0
-                guard number(&told, 0) else { return nil }
-                result.told = UInt8(clamping: told)
+                var roles: UInt64 = 0
+                guard number(&roles, 0) else { return nil }
+                result.roles = UInt8(clamping: roles)
             default: guard ignore() else { return nil }
             }
         } while take(0x2C)

@@ -12,19 +12,19 @@ struct NotificationCheck {
     private let journal: JournalFile
     private let replay: Replay
     private let findings: Findings
-    /// For each shard, who was told of each of its records. The bits are those of `JournalLine.told`.
-    private var told: [[UInt8]]
+    /// For each shard, who was told of each of its records. The bits are those of `JournalLine.roles`.
+    private var roles: [[UInt8]]
 
     init(_ journal: JournalFile, replay: Replay, findings: Findings) {
         self.journal = journal
         self.replay = replay
         self.findings = findings
-        told = replay.shards.map { [UInt8](repeating: 0, count: $0.model?.outcomes.ordinals.count ?? 0) }
+        roles = replay.shards.map { [UInt8](repeating: 0, count: $0.model?.outcomes.ordinals.count ?? 0) }
     }
 
     mutating func run() {
         journal.forEachLine { check($0) }
-        for (shard, told) in zip(replay.shards, told) { findMissing(shard, told) }
+        for (shard, roles) in zip(replay.shards, roles) { findMissing(shard, roles) }
     }
 
     /// Who must hear of a record with this outcome.
@@ -38,7 +38,7 @@ struct NotificationCheck {
     }
 
     private mutating func check(_ line: JournalLine) {
-        findings.report.told += 1
+        findings.report.roles += 1
         let shard = replay.shard(line.shard)
         // Either the entry is past its retention, or nobody knows what the log has there.
         if let shard, line.index <= shard.start || !shard.isComplete { return }
@@ -51,14 +51,14 @@ struct NotificationCheck {
             return wrong(line, "a subscriber heard this of \(place), which decided something else")
         }
         let audience = Self.audience(code)
-        let hearers = line.told ?? audience
+        let hearers = line.roles ?? audience
         guard hearers != 0, hearers & ~audience == 0 else {
             return wrong(line, "told to somebody whom it does not concern")
         }
         let (place, at) = (Int(line.shard) - 1, Int(ordinal - outcomes.ordinals.lowerBound))
-        let again = told[place][at] & hearers
+        let again = roles[place][at] & hearers
         if again != 0 { wrong(line, "told twice to its \(Self.names(again))") }
-        told[place][at] |= hearers
+        roles[place][at] |= hearers
     }
 
     private func wrong(_ line: JournalLine, _ why: String) {
@@ -66,12 +66,12 @@ struct NotificationCheck {
         findings.problem("\(journal.name(line)): \(why)")
     }
 
-    private func findMissing(_ shard: ShardReplay, _ told: [UInt8]) {
+    private func findMissing(_ shard: ShardReplay, _ roles: [UInt8]) {
         guard shard.isComplete, let outcomes = shard.model?.outcomes else {
             return findings.unchecked("\(shard.log.name): not replayed to its end, so nobody knows who had to be told")
         }
-        for (ordinal, told) in zip(outcomes.ordinals, told) {
-            var missing = Self.audience(outcomes[ordinal]) & ~told
+        for (ordinal, roles) in zip(outcomes.ordinals, roles) {
+            var missing = Self.audience(outcomes[ordinal]) & ~roles
             if missing & Self.payee != 0, Self.isCash(ordinal, outcomes) { missing &= ~Self.payee }
             guard missing != 0 else { continue }
             findings.report.missingNotifications += 1
