@@ -113,8 +113,8 @@ extension ShardModel {
             if theirs.maySend != mine.maySend || theirs.mayReceive != mine.mayReceive {
                 return "participant \(mine.id) has other rights than in the replay"
             }
-            if theirs.questions != mine.questions {
-                return "participant \(mine.id) is asked as \(theirs.questions), in the replay as \(mine.questions)"
+            if theirs.authorisations != mine.authorisations {
+                return "participant \(mine.id) is asked as \(theirs.authorisations), in the replay as \(mine.authorisations)"
             }
         }
         // A correction may leave a window without positions.

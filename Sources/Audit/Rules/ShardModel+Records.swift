@@ -30,7 +30,7 @@ extension ShardModel {
                     let restored = restored.find(fingerprint)
                     if let earlier = collisions?.find(id, fingerprint) ?? found.ordinal ?? restored?.ordinal {
                         let code = outcomes.ordinals.contains(earlier) ? outcomes[earlier] : restored?.outcome
-                        if code == Outcome.voided.rawValue, rule.isAnswer(record) { hearAnswer(record, ordinal) }
+                        if code == Outcome.voided.rawValue, rule.isResponse(record) { noteResponse(record, ordinal) }
                         repeated += 1
                         outcomes.append(0)
                         hash = Self.mixed(hash, earlier | 255 << 40)
@@ -183,7 +183,7 @@ struct RecordRule {
     }
 
     /// Whether a record is a yes or a no without a fault.
-    func isAnswer(_ record: RecordBytes) -> Bool { (record.act == 2 || record.act == 4) && isSupported(record) }
+    func isResponse(_ record: RecordBytes) -> Bool { (record.act == 2 || record.act == 4) && isSupported(record) }
 
     private func routesHere(_ id: IDWords) -> Bool {
         Int(model.topology.slots.route(TransactionID(id)).rawValue) == model.shard

@@ -11,15 +11,15 @@ struct Reservation: Equatable {
     var cap: UInt8
 
     var debtorAuthorises: Bool { payment.flags == 1 }
-    var asked: ParticipantID { debtorAuthorises ? payment.id.debtor : payment.creditor }
+    var authoriser: ParticipantID { debtorAuthorises ? payment.id.debtor : payment.creditor }
 }
 
 /// What a shard remembers of the questions to a participant.
-struct Questions: Equatable, BitwiseCopyable {
+struct Authorisations: Equatable, BitwiseCopyable {
     /// In units of 100 ms. No payment gives the participant less time.
     var responseTimeout: UInt16 = 0
     /// The ordinal of its last answer that came in time.
-    var lastAnswer: UInt64 = 0
+    var lastResponse: UInt64 = 0
     /// The time of the next question; 0 = any time.
     var next: UInt64 = 0
     /// Payments that wait for the participant, and for those that it sponsors.
@@ -54,23 +54,23 @@ extension ShardModel {
 
     /// Rules 15 to 17: reserves a payment that asks somebody. Returns `nil`, or why the party cannot be asked.
     func reserve(_ record: RecordBytes, ordinal: UInt64, day: Int, cap: UInt8) -> Outcome? {
-        let asked = accountRows.find(record.flags == 1 ? record.debtor : record.creditor)
-        let questions = accounts[asked].questions
+        let authoriser = accountRows.find(record.flags == 1 ? record.debtor : record.creditor)
+        let authorisations = accounts[authoriser].authorisations
         let latest = record.acceptBy == 0 ? UInt64.max : acceptBy(record, day: day)
-        if latest < ledgerTime &+ UInt64(questions.responseTimeout) * 100_000 { return .acceptByPassed }
+        if latest < ledgerTime &+ UInt64(authorisations.responseTimeout) * 100_000 { return .acceptByPassed }
         let (debtor, instructing) = (accountRows.find(record.debtor), accountRows.find(record.instructing))
         if instructing != debtor, let row = permission(of: instructing, over: debtor)?.row,
             reservedSums[record.id.parties, default: 0] + Int128(record.amount) > Int128(permissions[row].reservedCap)
         {
             return .permissionLimitExceeded
         }
-        let waiting = accounts[group(of: asked)].questions.waiting
-        let asking = accounts[group(of: instructing)].questions.asking
-        guard questions.next <= ledgerTime, waiting + asking < Self.room - reservations.count else {
+        let waiting = accounts[group(of: authoriser)].authorisations.waiting
+        let asking = accounts[group(of: instructing)].authorisations.asking
+        guard authorisations.next <= ledgerTime, waiting + asking < Self.room - reservations.count else {
             return record.flags == 1 ? .debtorOffline : .creditorOffline
         }
-        if questions.next != 0 { accounts.base[asked].questions.next = ledgerTime &+ Self.pause }
-        let time = max(record.timeoutOrReason, UInt64(questions.responseTimeout))
+        if authorisations.next != 0 { accounts.base[authoriser].authorisations.next = ledgerTime &+ Self.pause }
+        let time = max(record.timeoutOrReason, UInt64(authorisations.responseTimeout))
         let deadline = min(ledgerTime &+ time * 100_000, latest)
         hold(Reservation(payment: record.instruction, ordinal: ordinal, deadline: deadline, cap: cap))
         return nil
@@ -90,8 +90,8 @@ extension ShardModel {
         reservedSums[IDWords(reservation.payment.id).parties, default: 0] += money
         let sponsor = Int(accounts.base[debtor].sponsorRow)
         if sponsor >= 0 { accounts.base[sponsor].sponsored -= money }
-        accounts.base[group(of: row(reservation.asked))].questions.waiting += sign
-        accounts.base[group(of: row(reservation.payment.id.instructing))].questions.asking += sign
+        accounts.base[group(of: row(reservation.authoriser))].authorisations.waiting += sign
+        accounts.base[group(of: row(reservation.payment.id.instructing))].authorisations.asking += sign
     }
 
     // MARK: - Ends
@@ -102,7 +102,7 @@ extension ShardModel {
         guard let reservation = reservations[record.id] else { return nil }
         let isLate = ledgerTime > reservation.deadline
         guard var outcome = Self.end(of: reservation, by: record, isLate: isLate) else { return nil }
-        if outcome == .accepted { outcome = outcomeOfYes(to: reservation.payment) }
+        if outcome == .accepted { outcome = outcomeOfApproval(to: reservation.payment) }
         reservations[record.id] = nil
         count(reservation, -1)
         let payment = reservation.payment
@@ -114,20 +114,20 @@ extension ShardModel {
         } else if let key = capKey(of: reservation), let sum = capSums[key] {
             capSums[key] = sum - min(sum, payment.amount)
         }
-        let asked = row(reservation.asked)
+        let authoriser = row(reservation.authoriser)
         if record.act == 6 {
-            let questions = accounts[asked].questions
-            if reservation.ordinal > questions.lastAnswer, questions.next == 0 {
-                accounts.base[asked].questions.next = ledgerTime &+ Self.pause
+            let authorisations = accounts[authoriser].authorisations
+            if reservation.ordinal > authorisations.lastResponse, authorisations.next == 0 {
+                accounts.base[authoriser].authorisations.next = ledgerTime &+ Self.pause
             }
         } else if record.act == 2 || record.act == 4, !isLate {
-            accounts.base[asked].questions.lastAnswer = ordinal
-            accounts.base[asked].questions.next = 0
+            accounts.base[authoriser].authorisations.lastResponse = ordinal
+            accounts.base[authoriser].authorisations.next = 0
         }
         return (outcome, reservation.ordinal)
     }
 
-    private func outcomeOfYes(to payment: Instruction) -> Outcome {
+    private func outcomeOfApproval(to payment: Instruction) -> Outcome {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .acceptBlocked { return .accepted }
         #endif
@@ -135,11 +135,11 @@ extension ShardModel {
     }
 
     /// Somebody answers a payment that was made void. Nothing changes but what the shard knows of the asked party.
-    func hearAnswer(_ answer: RecordBytes, _ ordinal: UInt64) {
-        let asked = accountRows.find(answer.flags == 1 ? answer.debtor : answer.creditor)
-        guard asked >= 0 else { return }
-        accounts.base[asked].questions.lastAnswer = ordinal
-        accounts.base[asked].questions.next = 0
+    func noteResponse(_ answer: RecordBytes, _ ordinal: UInt64) {
+        let authoriser = accountRows.find(answer.flags == 1 ? answer.debtor : answer.creditor)
+        guard authoriser >= 0 else { return }
+        accounts.base[authoriser].authorisations.lastResponse = ordinal
+        accounts.base[authoriser].authorisations.next = 0
     }
 
     /// The table of ends; `nil` if the record cannot end this reservation.

@@ -177,8 +177,8 @@ extension ShardModel {
         }
         for _ in 0..<(try reader.count("asked participants", atMost: Limits.maximumParticipants)) {
             let row = try known(try reader.take("an asked participant", UInt32.self))
-            accounts[row].questions.lastAnswer = try reader.take("an asked participant")
-            accounts[row].questions.next = try reader.take("an asked participant")
+            accounts[row].authorisations.lastResponse = try reader.take("an asked participant")
+            accounts[row].authorisations.next = try reader.take("an asked participant")
         }
     }
 

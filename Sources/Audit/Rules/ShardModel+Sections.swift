@@ -79,7 +79,7 @@ extension ShardModel {
         account.decidesHere = Int(topology.slots.route(one.id, sequence: 0).rawValue) == shard
         if one.netDebitCap < account.netDebitCap { account.wasLowered = true }
         account.netDebitCap = one.netDebitCap
-        account.questions.responseTimeout = one.responseTimeout
+        account.authorisations.responseTimeout = one.responseTimeout
         if found >= 0 {
             accounts[found] = account
             return false

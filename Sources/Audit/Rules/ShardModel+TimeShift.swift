@@ -14,8 +14,8 @@ extension ShardModel {
             if old.payment.acceptBy != 0, new.deadline > latest { new.deadline = latest }
             return new
         }
-        for row in 0..<accounts.count where accounts[row].questions.next != 0 {
-            add(to: &accounts.base[row].questions.next)
+        for row in 0..<accounts.count where accounts[row].authorisations.next != 0 {
+            add(to: &accounts.base[row].authorisations.next)
         }
     }
 }

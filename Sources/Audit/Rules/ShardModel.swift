@@ -36,7 +36,7 @@ final class ShardModel {
         var reserved: Int128 = 0
         /// Σ `balance` of the participants that it sponsors.
         var sponsored: Int128 = 0
-        var questions = Questions()
+        var authorisations = Authorisations()
 
         @inline(__always)
         var maySend: Bool { isPayer && !lacksSponsor }
