@@ -17,9 +17,9 @@ struct Histories {
     }
 
     /// The logs of the history that counts: the one on a majority of the voters, or else the newest one.
-    let counting: [NodeReader]
+    let authoritative: [NodeReader]
     let outsiders: [NodeReader]
-    /// The logs of `counting`, without those of replicas that a later incarnation of their node has replaced.
+    /// The logs of `authoritative`, without those of replicas that a later incarnation of their node has replaced.
     let living: [NodeReader]
     /// A description of the contradiction; `nil` if all logs belong to one history.
     let contradiction: String?
@@ -50,23 +50,23 @@ struct Histories {
             }
         }
         guard sides.count > 1 else {
-            (counting, outsiders, contradiction) = (holders, [], nil)
+            (authoritative, outsiders, contradiction) = (holders, [], nil)
             living = replaced.count < holders.count ? holders.filter { !isReplaced($0) } : holders
             return
         }
         let judged = sides.map { side in Self.judge(side, (side + neutral).filter { !isReplaced($0) }, shard) }
         let best = judged.indices.max { judged[$0].rank < judged[$1].rank }!
         let members = sides[best] + neutral
-        let counting = holders.filter { holder in members.contains { $0 === holder } }
-        self.counting = counting
+        let authoritative = holders.filter { holder in members.contains { $0 === holder } }
+        self.authoritative = authoritative
         outsiders = holders.filter { holder in !members.contains { $0 === holder } }
-        living = judged[best].living.isEmpty ? counting : judged[best].living
+        living = judged[best].living.isEmpty ? authoritative : judged[best].living
         let others = sides.indices.filter { $0 != best }.map { at -> String in
             let since = sides[at].flatMap { other in sides[best].compactMap { parting($0, other) } }.min() ?? 0
             return Self.names(sides[at])
                 + (sides[at].count == 1 ? " stands alone" : " have another history") + " since entry \(since)"
         }
-        let ours = Self.names(counting) + (counting.count == 1 ? " goes on" : " agree")
+        let ours = Self.names(authoritative) + (authoritative.count == 1 ? " goes on" : " agree")
         contradiction =
             (judged[best].hasQuorum ? "\(ours), " : "no history is on a majority: \(ours), ")
             + others.joined(separator: ", ")

@@ -53,7 +53,7 @@ final class ShardLog: EntrySource {
             max(log(reader).vouched, checkpoints.filter { $0.node == reader.node }.map(\.index).max() ?? 0)
         }
         let histories = Histories(of: readers.filter { $0.logs[shard].hasRecords }, shard: shard, committed: committed)
-        (holders, outsiders, contradiction) = (histories.counting, histories.outsiders, histories.contradiction)
+        (holders, outsiders, contradiction) = (histories.authoritative, histories.outsiders, histories.contradiction)
         base = lastMissing()
         guard let newest = ReplicaLog.newest(of: histories.living.map(log)) else { return }
         reach = holders.map { max(committed($0), agreement(log($0), newest)) }
