@@ -181,5 +181,5 @@ struct Voters: Equatable {
         learners = (voterCount..<voterCount + learnerCount).map { bytes.replica(4 + 8 * $0) }
     }
 
-    var majority: Int { voters.count / 2 + 1 }
+    var quorum: Int { voters.count / 2 + 1 }
 }

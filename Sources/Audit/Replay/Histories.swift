@@ -77,7 +77,7 @@ struct Histories {
         let newest = ReplicaLog.newest(of: (living.isEmpty ? side : living).map { $0.logs[shard] })!
         let voters = newest.voters(at: newest.last)
         let present = (voters?.voters ?? []).filter { voter in living.contains { $0.replica == voter } }.count
-        let hasQuorum = present >= voters?.majority ?? .max
+        let hasQuorum = present >= voters?.quorum ?? .max
         return Side(living: living, hasQuorum: hasQuorum, rank: (hasQuorum ? 1 : 0, newest.lastTerm, newest.last))
     }
 

@@ -37,7 +37,7 @@ final class ShardLog: EntrySource {
     func log(_ reader: NodeReader) -> ReplicaLog { reader.logs[shard] }
 
     /// Whether the logs of a majority of the voters could be read.
-    var hasQuorum: Bool { voters.map { readableVoters >= $0.majority } ?? false }
+    var hasQuorum: Bool { voters.map { readableVoters >= $0.quorum } ?? false }
 
     // MARK: - What is committed
 
@@ -64,7 +64,7 @@ final class ShardLog: EntrySource {
         let reading = holders.filter { holder in voters.voters.contains { $0 == holder.replica } }
         readableVoters = reading.count
         guard hasQuorum else { return }
-        let agreed = reading.map { agreement(log($0), newest) }.sorted(by: >)[voters.majority - 1]
+        let agreed = reading.map { agreement(log($0), newest) }.sorted(by: >)[voters.quorum - 1]
         if newest.term(agreed) == newest.lastTerm { firm = max(firm, agreed) }
         through = max(through, agreed)
     }
@@ -122,10 +122,10 @@ final class ShardLog: EntrySource {
         }
         guard let voters, hasQuorum, readableVoters == voters.voters.count else { return }
         let present = voters.voters.compactMap { voter in holders.first { $0.replica == voter }.map { log($0).last } }
-        let onQuorum = present.sorted(by: >)[voters.majority - 1]
+        let onQuorum = present.sorted(by: >)[voters.quorum - 1]
         if onQuorum < hinted {
             findings.problem(
-                "\(name): entries \(onQuorum + 1) to \(hinted) are committed, but fewer than \(voters.majority) of "
+                "\(name): entries \(onQuorum + 1) to \(hinted) are committed, but fewer than \(voters.quorum) of "
                     + "\(voters.voters.count) voters hold them: logs end at "
                     + voters.voters.map { voter in
                         "\(holders.first { $0.replica == voter }.map { log($0).last } ?? 0) (node \(voter.node))"
