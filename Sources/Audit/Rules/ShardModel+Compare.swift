@@ -60,25 +60,25 @@ extension ShardModel {
         } catch {
             return "it cannot be decoded: \(error)"
         }
-        return differenceOfPlace(other) ?? differenceOfReservations(other) ?? differenceOfRefunds(other)
+        return differenceOfPosition(other) ?? differenceOfReservations(other) ?? differenceOfRefunds(other)
             ?? differenceOfMoney(other) ?? differenceOfStreams(other)
     }
 
-    private func differenceOfPlace(_ other: ShardModel) -> String? {
-        let (theirs, mine) = (other.directoryPlace, directoryPlace)
+    private func differenceOfPosition(_ other: ShardModel) -> String? {
+        let (theirs, mine) = (other.directoryPosition, directoryPosition)
         if theirs != mine { return "its directory is at \(theirs), the replay's at \(mine)" }
         if other.calendar != calendar { return "its calendar is different" }
         if other.secret != secret { return "its secret is different" }
         if other.openDays.map(\.day) != openDays.map(\.day) || other.newestDay != newestDay {
             return "its open days are \(other.openDays.map(\.day)), the replay's \(openDays.map(\.day))"
         }
-        let (theirWindows, myWindows) = (other.windowPlace, windowPlace)
+        let (theirWindows, myWindows) = (other.windowPosition, windowPosition)
         if theirWindows != myWindows { return "its windows are at \(theirWindows), the replay's at \(myWindows)" }
         return nil
     }
 
-    private var directoryPlace: [UInt64] { [directoryCursor, directoryVersion, newestVersion] }
-    private var windowPlace: [WindowID] { [windows.open, windows.settled, closedThrough, settledThrough] }
+    private var directoryPosition: [UInt64] { [directoryCursor, directoryVersion, newestVersion] }
+    private var windowPosition: [WindowID] { [windows.open, windows.settled, closedThrough, settledThrough] }
 
     private func differenceOfReservations(_ other: ShardModel) -> String? {
         if other.reservations.count != reservations.count {

@@ -87,7 +87,7 @@ extension ShardModel {
             _ = try reader.take("a permission's version", UInt64.self)
             upsert(try reader.permission())
         }
-        placeCells()
+        assignCells()
     }
 
     private func known(_ id: UInt32) throws(DecodeError) -> Int {

@@ -60,7 +60,7 @@ extension ShardModel {
             case .calendar, .merchant, .defaulted, .profile: break
             }
         }
-        if added { placeCells() }
+        if added { assignCells() }
         sponsors()
         directoryCursor = page.through
         if directoryCursor >= newestVersion { directoryVersion = directoryCursor }
@@ -111,7 +111,7 @@ extension ShardModel {
     }
 
     /// Gives every creditor whose home is another shard its cell, in the order in which a batch lists the creditors.
-    func placeCells() {
+    func assignCells() {
         var rows: [[Int]] = Array(repeating: [], count: shardCount + 1)
         for row in 0..<accounts.count where Int(accounts[row].home) != shard {
             rows[Int(accounts[row].home)].append(row)
