@@ -76,7 +76,7 @@ extension SimulatedClient {
         let taken = core.call(
             type, body: body, to: .leader(shard), deadline: deadline, token: token, now: monotonic(world), &out)
         precondition(taken, "the core said it has room")
-        scheduleTurn(in: world)
+        scheduleIteration(in: world)
     }
 
     func ended(_ completion: Completion, in world: World) {

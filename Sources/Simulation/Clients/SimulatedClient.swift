@@ -21,7 +21,7 @@ final class SimulatedClient {
     /// The wire of each connection; `nil` if it has none.
     private(set) var wires: [Int?]
     private var attempts: [Int]
-    private var turnScheduled = false
+    private var isIterationScheduled = false
     private let monotonicBase: UInt64
     var workload: SimulatedWorkload
     /// For each position read, by token: the newest entry of the shard that any client knew when the read was sent.
@@ -62,14 +62,14 @@ final class SimulatedClient {
     func start(in world: World) {
         core.start(now: monotonic(world), &out)
         subscribe(in: world)
-        scheduleTurn(in: world)
+        scheduleIteration(in: world)
         world.queue.push(.clientTick(client: number), at: world.now + 1_000 + UInt64(number) * 100)
     }
 
-    func scheduleTurn(in world: World) {
-        guard !turnScheduled else { return }
-        turnScheduled = true
-        world.queue.push(.clientTurn(client: number), at: world.now + 50)
+    func scheduleIteration(in world: World) {
+        guard !isIterationScheduled else { return }
+        isIterationScheduled = true
+        world.queue.push(.clientIteration(client: number), at: world.now + 50)
     }
 
     func tick(in world: World) {
@@ -77,12 +77,12 @@ final class SimulatedClient {
         if listener != nil { wander(in: world) }
         if agent != nil { mayEnd(in: world) }
         if role != .office, role != .subscriber { submitMore(in: world) }
-        scheduleTurn(in: world)
+        scheduleIteration(in: world)
         world.queue.push(.clientTick(client: number), at: world.now + 10_000)
     }
 
-    func turn(in world: World) {
-        turnScheduled = false
+    func iteration(in world: World) {
+        isIterationScheduled = false
         while !out.isEmpty {
             var taken = ClientOutput()
             swap(&taken, &out)
@@ -148,22 +148,22 @@ final class SimulatedClient {
             let far = engine.opened(authority: authority, dialled: nil, now: world.monotonic(machine))
             wires[index] = world.addWire(.node(node, far), .client(number, connection: connection))
             core.connectionUp(id, now: monotonic(world), &out)
-            world.scheduleTurn(machine)
+            world.scheduleIteration(machine)
         } else {
             core.connectionDown(id, now: monotonic(world), &out)
         }
-        scheduleTurn(in: world)
+        scheduleIteration(in: world)
     }
 
     func received(_ bytes: UnsafeRawBufferPointer, on connection: UInt32, in world: World) {
         core.received(bytes, on: Client.ConnectionID(connection), now: monotonic(world), &out)
-        scheduleTurn(in: world)
+        scheduleIteration(in: world)
     }
 
     func closed(_ connection: UInt32, wire: Int, in world: World) {
         guard wires[Int(connection)] == wire else { return }
         wires[Int(connection)] = nil
         core.connectionDown(Client.ConnectionID(connection), now: monotonic(world), &out)
-        scheduleTurn(in: world)
+        scheduleIteration(in: world)
     }
 }

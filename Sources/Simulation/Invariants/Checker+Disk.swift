@@ -78,10 +78,10 @@ extension Checker {
     }
 
     /// Whether a voter's disk contains the vote for a new leader.
-    func ballot(of voter: ReplicaID, for turn: GroupTurn) -> ElectedByQuorum.Ballot {
+    func ballot(of voter: ReplicaID, for iteration: GroupIteration) -> ElectedByQuorum.Ballot {
         guard let track = track(voter) else { return .none }
-        let durable = track.durableVotes[turn.shard.position]
-        if durable.term == turn.raft.term, durable.vote == turn.replica { return .granted }
-        return durable.term > turn.raft.term || track.isDamaged ? .unknown : .none
+        let durable = track.durableVotes[iteration.shard.position]
+        if durable.term == iteration.raft.term, durable.vote == iteration.replica { return .granted }
+        return durable.term > iteration.raft.term || track.isDamaged ? .unknown : .none
     }
 }

@@ -5,25 +5,25 @@ import Wire
 extension Checker {
     /// Looks at the reports of the windows that a replica has closed since its last turn. After a restart, it looks at
     /// all reports that the replica has kept.
-    func compareReports(_ turn: GroupTurn) {
-        let shard = turn.shard
-        let closed = turn.engine.closedThrough(in: shard)
+    func compareReports(_ iteration: GroupIteration) {
+        let shard = iteration.shard
+        let closed = iteration.engine.closedThrough(in: shard)
         let kept = WindowID(closed.rawValue - min(closed.rawValue, UInt32(Limits.keptReports)))
-        var window = max(kept, turn.track.closedWindows[shard.position])
+        var window = max(kept, iteration.track.closedWindows[shard.position])
         while violation == nil, window < closed {
             window = window.next
-            guard let (rows, hash) = turn.engine.report(of: window, in: shard) else {
+            guard let (rows, hash) = iteration.engine.report(of: window, in: shard) else {
                 return report(
-                    EqualReports.self, "shard \(shard): \(turn.replica) has closed window \(window), and has no report")
+                    EqualReports.self, "shard \(shard): \(iteration.replica) has closed window \(window), and has no report")
             }
             let found = ClosedReport(rows: rows, hash: hash)
             if let known = reports.find(window, of: shard) {
-                report(EqualReports.self, equalReports.closed(window, turn, found, known: known))
+                report(EqualReports.self, equalReports.closed(window, iteration, found, known: known))
             } else {
                 closedFirst(window, of: shard, found)
             }
         }
-        turn.track.closedWindows[shard.position] = closed
+        iteration.track.closedWindows[shard.position] = closed
     }
 
     /// No replica of this shard was seen to close the window before.

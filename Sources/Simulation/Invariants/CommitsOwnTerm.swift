@@ -6,10 +6,10 @@ struct CommitsOwnTerm: Invariant {
     private(set) var tally = Tally()
 
     /// This leader is the first replica that regards entries up to here as committed.
-    mutating func committed(_ turn: GroupTurn, _ index: LogIndex, _ term: Term) -> String? {
+    mutating func committed(_ iteration: GroupIteration, _ index: LogIndex, _ term: Term) -> String? {
         tally.checks += 1
-        if term == turn.raft.term { return nil }
-        return "shard \(turn.shard): \(turn.replica) leads term \(turn.raft.term) and takes entry \(index) of term "
+        if term == iteration.raft.term { return nil }
+        return "shard \(iteration.shard): \(iteration.replica) leads term \(iteration.raft.term) and takes entry \(index) of term "
             + "\(term) for committed, with none of its own term behind it"
     }
 }

@@ -6,9 +6,9 @@ struct CommittedNeverChanges: Invariant {
     private(set) var tally = Tally()
 
     /// A replica regards the entries after `known` as committed.
-    mutating func learned(_ turn: GroupTurn, after known: LogIndex, reference: ReferenceLog) -> String? {
-        reference.difference(from: turn, after: known, through: turn.now.commit, checks: &tally.checks).map {
-            "shard \(turn.shard): \(turn.replica) takes entry \($0.index) of term \($0.term) for committed, which was "
+    mutating func learned(_ iteration: GroupIteration, after known: LogIndex, reference: ReferenceLog) -> String? {
+        reference.difference(from: iteration, after: known, through: iteration.now.commit, checks: &tally.checks).map {
+            "shard \(iteration.shard): \(iteration.replica) takes entry \($0.index) of term \($0.term) for committed, which was "
                 + "committed in term \(reference[$0.index].term)"
         }
     }

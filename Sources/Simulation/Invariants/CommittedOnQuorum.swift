@@ -20,10 +20,10 @@ struct CommittedOnQuorum: Invariant {
     /// - Parameter earlier: the membership before, if it was changed after the entry. A leader may commit an entry and
     ///   change the membership in the same turn.
     mutating func committed(
-        _ turn: GroupTurn, _ index: LogIndex, _ term: Term, earlier: Membership?, holding: (ReplicaID) -> Holding
+        _ iteration: GroupIteration, _ index: LogIndex, _ term: Term, earlier: Membership?, holding: (ReplicaID) -> Holding
     ) -> String? {
         tally.checks += 1
-        let memberships = [turn.membership, earlier].compactMap { $0 }
+        let memberships = [iteration.membership, earlier].compactMap { $0 }
         func isHeld(_ kinds: [Holding]) -> Bool {
             memberships.contains { one in one.voters.count { kinds.contains(holding($0)) } >= one.quorum }
         }
@@ -32,14 +32,14 @@ struct CommittedOnQuorum: Invariant {
             tally.unknown += 1
             return nil
         }
-        let holders = turn.membership.voters.map { voter in
+        let holders = iteration.membership.voters.map { voter in
             switch holding(voter) {
             case .durable: "\(voter) has it"
             case .unknown: "\(voter) may have had it"
             case .absent: "\(voter) has not"
             }
         }
-        return "shard \(turn.shard): \(turn.replica) takes entry \(index) of term \(term) for committed; durable: "
+        return "shard \(iteration.shard): \(iteration.replica) takes entry \(index) of term \(term) for committed; durable: "
             + (holders.isEmpty ? "nobody votes" : holders.joined(separator: ", "))
     }
 }

@@ -17,11 +17,11 @@ struct CreditStreamOrder: Invariant {
     /// A replica of the destination shard ended a turn. `before` is its state after the previous turn of the same
     /// process.
     mutating func incoming(
-        _ turn: GroupTurn, from source: ShardID, before: StreamInspection, now: CreditCursor,
+        _ iteration: GroupIteration, from source: ShardID, before: StreamInspection, now: CreditCursor,
         model: (closed: UInt64, applied: UInt64, confirmed: UInt64)
     ) -> String? {
         tally.checks += 1
-        var stream: String { "stream \(source) to \(turn.shard), \(turn.replica)" }
+        var stream: String { "stream \(source) to \(iteration.shard), \(iteration.replica)" }
         if now.number < before.applied.number {
             return "\(stream): the cursor went from \(before.applied.number) back to \(now.number)"
         }
@@ -30,7 +30,7 @@ struct CreditStreamOrder: Invariant {
                 + "\(model.applied)"
         }
         guard now.number.count > 0 else { return nil }
-        let slot = source.position * shards + turn.shard.position
+        let slot = source.position * shards + iteration.shard.position
         let first = hashes[slot][now.number]
         guard let first else {
             hashes[slot][now.number] = now.hash
@@ -42,12 +42,12 @@ struct CreditStreamOrder: Invariant {
 
     /// A replica of the source shard ended a turn. `before` is its state after the previous turn of the same process.
     mutating func outgoing(
-        _ turn: GroupTurn, to destination: ShardID, before: StreamInspection, now: StreamInspection,
+        _ iteration: GroupIteration, to destination: ShardID, before: StreamInspection, now: StreamInspection,
         model: (closed: UInt64, applied: UInt64, confirmed: UInt64)
     ) -> String? {
         tally.checks += 1
         let (closed, confirmed) = (now.closed, now.confirmed)
-        var stream: String { "stream \(turn.shard) to \(destination), \(turn.replica)" }
+        var stream: String { "stream \(iteration.shard) to \(destination), \(iteration.replica)" }
         if closed < before.closed || confirmed < before.confirmed {
             return
                 "\(stream): closed \(before.closed), confirmed \(before.confirmed) went back to \(closed), \(confirmed)"

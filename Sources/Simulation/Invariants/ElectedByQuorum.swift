@@ -14,9 +14,9 @@ struct ElectedByQuorum: Invariant {
         case unknown
     }
 
-    mutating func elected(_ turn: GroupTurn, ballot: (ReplicaID) -> Ballot) -> String? {
+    mutating func elected(_ iteration: GroupIteration, ballot: (ReplicaID) -> Ballot) -> String? {
         tally.checks += 1
-        let membership = turn.membership
+        let membership = iteration.membership
         let ballots = membership.voters.map(ballot)
         let granted = ballots.count { $0 == .granted }
         if granted >= membership.quorum { return nil }
@@ -24,7 +24,7 @@ struct ElectedByQuorum: Invariant {
             tally.unknown += 1
             return nil
         }
-        return "shard \(turn.shard): \(turn.replica) leads term \(turn.raft.term) with \(granted) durable votes of "
+        return "shard \(iteration.shard): \(iteration.replica) leads term \(iteration.raft.term) with \(granted) durable votes of "
             + "\(ballots.count) voters"
     }
 }

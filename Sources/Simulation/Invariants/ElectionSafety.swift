@@ -9,10 +9,10 @@ struct ElectionSafety: Invariant {
 
     init(shards: Int) { leaders = Array(repeating: [:], count: shards) }
 
-    mutating func elected(_ turn: GroupTurn) -> String? {
+    mutating func elected(_ iteration: GroupIteration) -> String? {
         tally.checks += 1
-        let before = leaders[turn.shard.position].updateValue(turn.replica, forKey: turn.raft.term)
-        guard let before, before != turn.replica else { return nil }
-        return "shard \(turn.shard): \(before) and \(turn.replica) both led term \(turn.raft.term)"
+        let before = leaders[iteration.shard.position].updateValue(iteration.replica, forKey: iteration.raft.term)
+        guard let before, before != iteration.replica else { return nil }
+        return "shard \(iteration.shard): \(before) and \(iteration.replica) both led term \(iteration.raft.term)"
     }
 }

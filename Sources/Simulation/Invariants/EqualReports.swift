@@ -8,11 +8,11 @@ struct EqualReports: Invariant {
 
     /// A replica has closed a window, or was restored with its report.
     mutating func closed(
-        _ window: WindowID, _ turn: GroupTurn, _ report: ClosedReport, known: ClosedReport
+        _ window: WindowID, _ iteration: GroupIteration, _ report: ClosedReport, known: ClosedReport
     ) -> String? {
         tally.checks += 1
         if report == known { return nil }
-        return "shard \(turn.shard), window \(window): the report of \(turn.replica) has \(report.rows.count) rows and "
+        return "shard \(iteration.shard), window \(window): the report of \(iteration.replica) has \(report.rows.count) rows and "
             + "the hash \(report.hash), a replica before it had \(known.rows.count) and \(known.hash)"
     }
 

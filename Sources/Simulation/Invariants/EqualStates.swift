@@ -10,15 +10,15 @@ struct EqualStates: Invariant {
     init(shards: Int) { targets = Array(repeating: nil, count: shards) }
 
     /// A clearing replica ended a turn after it had applied entries.
-    mutating func applied(_ turn: GroupTurn, reference: inout ReferenceLog) -> String? {
-        let (index, hash) = (turn.now.applied, turn.now.runningHash)
+    mutating func applied(_ iteration: GroupIteration, reference: inout ReferenceLog) -> String? {
+        let (index, hash) = (iteration.now.applied, iteration.now.runningHash)
         guard let known = reference[index].replicaHash else {
             reference[index].replicaHash = hash
             return nil
         }
         tally.checks += 1
         if known == hash { return nil }
-        return "shard \(turn.shard), entry \(index): \(turn.replica) has the running hash \(hash), a replica before it "
+        return "shard \(iteration.shard), entry \(index): \(iteration.replica) has the running hash \(hash), a replica before it "
             + "\(known)"
     }
 

@@ -9,16 +9,16 @@ struct KeptOverRestarts: Invariant {
 
     /// The first look at a group after its process started. `held` is the last committed entry on the disk, as the
     /// audit's decoder reads it.
-    mutating func started(_ turn: GroupTurn, held: (index: LogIndex, term: Term)?) -> String? {
+    mutating func started(_ iteration: GroupIteration, held: (index: LogIndex, term: Term)?) -> String? {
         guard let held else { return nil }
         tally.checks += 1
         // A log does not know the terms of entries before its start or in a hole.
-        if turn.raft.lastIndex >= held.index, (turn.term(at: held.index) ?? held.term) == held.term { return nil }
-        if turn.track.wasDamaged, turn.raft.fence.contains(.noVote) {
+        if iteration.raft.lastIndex >= held.index, (iteration.term(at: held.index) ?? held.term) == held.term { return nil }
+        if iteration.track.wasDamaged, iteration.raft.fence.contains(.noVote) {
             tally.unknown += 1
             return nil
         }
-        return "shard \(turn.shard), \(turn.replica) starts with a log up to \(turn.raft.lastIndex), its disk holds "
+        return "shard \(iteration.shard), \(iteration.replica) starts with a log up to \(iteration.raft.lastIndex), its disk holds "
             + "entry \(held.index) of term \(held.term), which is committed"
     }
 }

@@ -9,12 +9,12 @@ struct LeaderAppendOnly: Invariant {
     private(set) var tally = Tally()
 
     /// A replica has led the same term since the previous turn.
-    mutating func leads(_ turn: GroupTurn, before: RaftInspection) -> String? {
+    mutating func leads(_ iteration: GroupIteration, before: RaftInspection) -> String? {
         tally.checks += 1
-        let (raft, last) = (turn.raft, before.lastIndex)
-        var leader: String { "shard \(turn.shard): \(turn.replica) leads term \(raft.term)" }
+        let (raft, last) = (iteration.raft, before.lastIndex)
+        var leader: String { "shard \(iteration.shard): \(iteration.replica) leads term \(raft.term)" }
         if raft.lastIndex < last { return "\(leader), and its log went from \(last) back to \(raft.lastIndex)" }
-        let term = turn.term(at: last)
+        let term = iteration.term(at: last)
         if last > raft.start, term != before.lastTerm {
             return "\(leader), and its entry \(last) of term \(before.lastTerm) became one of term "
                 + (term.map(\.description) ?? "none")

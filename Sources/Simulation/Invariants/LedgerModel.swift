@@ -8,12 +8,12 @@ struct LedgerModel: Invariant {
     private(set) var tally = Tally()
 
     /// A clearing replica ended a turn after it had applied entries.
-    mutating func applied(_ turn: GroupTurn, reference: ReferenceLog) -> String? {
+    mutating func applied(_ iteration: GroupIteration, reference: ReferenceLog) -> String? {
         tally.checks += 1
-        let (index, hash) = (turn.now.applied, turn.now.runningHash)
+        let (index, hash) = (iteration.now.applied, iteration.now.runningHash)
         let model = reference[index].modelHash
         if hash == model { return nil }
-        return "shard \(turn.shard), entry \(index): the running hash of \(turn.replica) is \(hash), the model's "
+        return "shard \(iteration.shard), entry \(index): the running hash of \(iteration.replica) is \(hash), the model's "
             + "\(model): an outcome or a batch differs"
     }
 

@@ -7,12 +7,12 @@ struct MembershipAfterCommit: Invariant {
         + "corrected in 2015)"
     private(set) var tally = Tally()
 
-    mutating func leads(_ turn: GroupTurn) -> String? {
-        let raft = turn.raft
-        guard raft.membershipIndex > raft.commit, turn.term(at: raft.membershipIndex) == raft.term else { return nil }
+    mutating func leads(_ iteration: GroupIteration) -> String? {
+        let raft = iteration.raft
+        guard raft.membershipIndex > raft.commit, iteration.term(at: raft.membershipIndex) == raft.term else { return nil }
         tally.checks += 1
-        if turn.term(at: raft.commit) == raft.term { return nil }
-        return "shard \(turn.shard): \(turn.replica) leads term \(raft.term), changed the membership at "
+        if iteration.term(at: raft.commit) == raft.term { return nil }
+        return "shard \(iteration.shard): \(iteration.replica) leads term \(raft.term), changed the membership at "
             + "\(raft.membershipIndex), and has committed \(raft.commit) only, of an earlier term"
     }
 }

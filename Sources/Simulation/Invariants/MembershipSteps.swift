@@ -8,15 +8,15 @@ struct MembershipSteps: Invariant {
     private(set) var tally = Tally()
 
     /// A leader has appended another membership to its log in this term. `before` was in force after the previous turn.
-    mutating func proposed(_ turn: GroupTurn, before: (index: LogIndex, membership: Membership)) -> String? {
+    mutating func proposed(_ iteration: GroupIteration, before: (index: LogIndex, membership: Membership)) -> String? {
         tally.checks += 1
         let place =
-            "shard \(turn.shard): \(turn.replica) leads term \(turn.raft.term) and puts a membership into entry "
-            + "\(turn.raft.membershipIndex)"
-        if before.index > turn.raft.commit {
+            "shard \(iteration.shard): \(iteration.replica) leads term \(iteration.raft.term) and puts a membership into entry "
+            + "\(iteration.raft.membershipIndex)"
+        if before.index > iteration.raft.commit {
             return "\(place), while the one in entry \(before.index) is not committed"
         }
-        let membership = turn.membership
+        let membership = iteration.membership
         let changed = Set(membership.voters).symmetricDifference(before.membership.voters).count
         return changed <= 1 ? nil : "\(place): from \(before.membership) to \(membership)"
     }

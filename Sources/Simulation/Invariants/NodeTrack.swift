@@ -71,9 +71,9 @@ final class NodeTrack {
 
     /// Whether a replica has been in doubt since it started on its empty disk. A process that ends before its disk
     /// knows of the end of the doubt starts with the doubt again.
-    func isNew(_ turn: GroupTurn) -> Bool {
-        let (shard, raft) = (turn.shard.position, turn.raft)
-        if turn.before == nil, raft.term == .zero, raft.lastIndex == .zero { hasBegun[shard] = false }
+    func isNew(_ iteration: GroupIteration) -> Bool {
+        let (shard, raft) = (iteration.shard.position, iteration.raft)
+        if iteration.before == nil, raft.term == .zero, raft.lastIndex == .zero { hasBegun[shard] = false }
         if !raft.fence.contains(.noVote), !durableVotes[shard].isInDoubt { hasBegun[shard] = true }
         return !hasBegun[shard]
     }

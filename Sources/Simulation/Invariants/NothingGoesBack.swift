@@ -8,31 +8,31 @@ struct NothingGoesBack: Invariant {
         + "decreases after a restart (Raft §5.1)"
     private(set) var tally = Tally()
 
-    mutating func turned(_ turn: GroupTurn, before: GroupInspection) -> String? {
+    mutating func turned(_ iteration: GroupIteration, before: GroupInspection) -> String? {
         tally.checks += 1
-        let now = turn.now
+        let now = iteration.now
         if now.raft.term >= before.raft.term, now.raft.commit >= before.raft.commit, now.commit >= before.commit,
             now.applied >= before.applied, now.raft.start >= before.raft.start,
             now.directoryVersion >= before.directoryVersion
         {
             return nil
         }
-        return "shard \(now.shard), \(turn.replica): term \(before.raft.term), log start \(before.raft.start), applied "
+        return "shard \(now.shard), \(iteration.replica): term \(before.raft.term), log start \(before.raft.start), applied "
             + "\(before.applied), committed \(before.commit) (Raft: \(before.raft.commit)), directory "
             + "\(before.directoryVersion) became \(now.raft.term), \(now.raft.start), \(now.applied), \(now.commit) "
             + "(\(now.raft.commit)), \(now.directoryVersion)"
     }
 
     /// The first look at a group after its process started. `durable` is the term on the disk.
-    mutating func started(_ turn: GroupTurn, durable: Term) -> String? {
+    mutating func started(_ iteration: GroupIteration, durable: Term) -> String? {
         tally.checks += 1
-        if turn.raft.term >= durable { return nil }
+        if iteration.raft.term >= durable { return nil }
         // This replica knows that it may have forgotten a vote, so it does not vote.
-        if turn.track.isDamaged, turn.raft.fence.contains(.noVote) {
+        if iteration.track.isDamaged, iteration.raft.fence.contains(.noVote) {
             tally.unknown += 1
             return nil
         }
-        return "shard \(turn.shard), \(turn.replica) starts in term \(turn.raft.term), its disk was synced with term "
+        return "shard \(iteration.shard), \(iteration.replica) starts in term \(iteration.raft.term), its disk was synced with term "
             + "\(durable)"
     }
 }

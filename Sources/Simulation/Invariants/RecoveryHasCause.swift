@@ -7,12 +7,12 @@ struct RecoveryHasCause: Invariant {
 
     /// - Parameter isNew: whether the disk was empty when this replica started, and the replica has been in doubt since
     ///   then.
-    mutating func turned(_ turn: GroupTurn, isNew: Bool) -> String? {
-        if turn.track.wasDamaged { return nil }
+    mutating func turned(_ iteration: GroupIteration, isNew: Bool) -> String? {
+        if iteration.track.wasDamaged { return nil }
         tally.checks += 1
-        let raft = turn.raft
+        let raft = iteration.raft
         if raft.fence.subtracting(isNew ? .noVote : []).isEmpty, raft.hole == nil { return nil }
-        return "shard \(turn.shard), \(turn.replica): fence \(raft.fence.rawValue), hole "
+        return "shard \(iteration.shard), \(iteration.replica): fence \(raft.fence.rawValue), hole "
             + "\(raft.hole.map { "at \($0)" } ?? "none"), log from \(raft.start) to \(raft.lastIndex)"
     }
 }

@@ -32,11 +32,11 @@ struct ReferenceLog {
 
     /// The last entry of a range that has another term in a replica's log. Counts the compared entries in `checks`.
     func difference(
-        from turn: GroupTurn, after: LogIndex, through: LogIndex, checks: inout UInt64
+        from iteration: GroupIteration, after: LogIndex, through: LogIndex, checks: inout UInt64
     ) -> (index: LogIndex, term: Term)? {
         var index = min(through, committed)
         // Before the log's start there is nothing to compare.
-        while index > after, let term = turn.term(at: index) {
+        while index > after, let term = iteration.term(at: index) {
             checks += 1
             if term != self[index].term { return (index, term) }
             index = index.previous

@@ -6,15 +6,15 @@ struct StateMachineSafety: Invariant {
     private(set) var tally = Tally()
 
     /// A replica applied entries, or started with a state that contains them.
-    mutating func applied(_ turn: GroupTurn, reference: ReferenceLog) -> String? {
-        let applied = turn.now.applied
+    mutating func applied(_ iteration: GroupIteration, reference: ReferenceLog) -> String? {
+        let applied = iteration.now.applied
         guard applied <= reference.committed else {
-            return "shard \(turn.shard): \(turn.replica) applied entry \(applied), only \(reference.committed) are "
+            return "shard \(iteration.shard): \(iteration.replica) applied entry \(applied), only \(reference.committed) are "
                 + "committed"
         }
-        let after = turn.before?.applied ?? turn.raft.start
-        return reference.difference(from: turn, after: after, through: applied, checks: &tally.checks).map {
-            "shard \(turn.shard): \(turn.replica) applied entry \($0.index) of term \($0.term), committed is that of "
+        let after = iteration.before?.applied ?? iteration.raft.start
+        return reference.difference(from: iteration, after: after, through: applied, checks: &tally.checks).map {
+            "shard \(iteration.shard): \(iteration.replica) applied entry \($0.index) of term \($0.term), committed is that of "
                 + "term \(reference[$0.index].term)"
         }
     }

@@ -7,8 +7,8 @@ struct VoteOnce: Invariant {
     private(set) var tally = Tally()
 
     /// - Parameter known: the last known term and vote of this replica. Updated to the present ones.
-    mutating func turned(_ turn: GroupTurn, known: inout DurableVote) -> String? {
-        let (term, vote) = (turn.raft.term, turn.raft.vote)
+    mutating func turned(_ iteration: GroupIteration, known: inout DurableVote) -> String? {
+        let (term, vote) = (iteration.raft.term, iteration.raft.vote)
         defer {
             if term > known.term || (term == known.term && vote != nil) {
                 known.term = term
@@ -21,15 +21,15 @@ struct VoteOnce: Invariant {
             // The replica is back in an older term, which `NothingGoesBack` reports. A vote there may be its second
             // one.
             guard vote != nil else { return nil }
-            return "shard \(turn.shard), \(turn.replica) votes in term \(term) after it was in term \(known.term)"
+            return "shard \(iteration.shard), \(iteration.replica) votes in term \(term) after it was in term \(known.term)"
         }
         if vote == before { return nil }
         // The replica of a damaged disk may forget its vote, as long as it does not vote.
-        if vote == nil, turn.track.isDamaged, turn.raft.fence.contains(.noVote) {
+        if vote == nil, iteration.track.isDamaged, iteration.raft.fence.contains(.noVote) {
             tally.unknown += 1
             return nil
         }
-        return "shard \(turn.shard), \(turn.replica) voted for \(before) in term \(term), "
+        return "shard \(iteration.shard), \(iteration.replica) voted for \(before) in term \(term), "
             + (vote.map { "and then for \($0)" } ?? "and has forgotten it")
     }
 }

@@ -23,7 +23,7 @@ public struct WorldParameters: Sendable {
 
     // Time, in microseconds
     var tick: UInt64 = 5_000
-    var turn: UInt64 = 100
+    var iteration: UInt64 = 100
     var latency: UInt64 = 300
     var jitter: UInt64 = 300
     var syncLatency: UInt64 = 500
@@ -93,7 +93,7 @@ public struct WorldParameters: Sendable {
         let rates: [Int] = it.nodes * it.shards > 24 ? [5, 10, 25] : [5, 20, 50, 100, 250]
         it.rate = random.pick(rates)
         it.tick = random.pick([5_000, 5_000, 7_000, 10_000])
-        it.turn = random.pick([20, 100, 100, 500])
+        it.iteration = random.pick([20, 100, 100, 500])
         it.latency = random.pick([100, 300, 300, 1_000, 5_000])
         it.jitter = random.pick([50, 300, 1_000, 5_000])
         it.syncLatency = random.pick([100, 500, 500, 2_000, 5_000])

@@ -1,7 +1,7 @@
 /// An event at one moment of simulated time.
 enum Event {
     /// A node's event loop ends its turn.
-    case turn(node: Int, life: Int)
+    case iteration(node: Int, life: Int)
     case tick(node: Int, life: Int)
     /// The first operation of a disk lane ends.
     case disk(node: Int, life: Int, lane: Int)
@@ -12,7 +12,7 @@ enum Event {
     case established(link: Int, attempt: Int)
     case clientDial(client: Int, connection: UInt32, attempt: Int)
     case clientTick(client: Int)
-    case clientTurn(client: Int)
+    case clientIteration(client: Int)
     case operatorTick
     /// The fault at this place of the plan begins.
     case fault(Int)

@@ -5,7 +5,7 @@ import Engine
 final class Machine {
     /// The kind of effect at which a planned crash happens.
     enum CrashPoint: CaseIterable {
-        case diskOperation, write, sync, checkpoint, snapshot, output, turn
+        case diskOperation, write, sync, checkpoint, snapshot, output, iteration
     }
 
     let position: Int
@@ -15,7 +15,7 @@ final class Machine {
     var engine: Engine?
     /// Number of the process on this node. Events for an earlier process are dropped.
     var life = 0
-    var turnScheduled = false
+    var isIterationScheduled = false
     /// The wires of the present process with their connections, and which side the node is. There are only a few.
     var wires: [(connection: ConnectionID, wire: Int, side: Int)] = []
 

@@ -3,7 +3,7 @@ import Text
 import Wire
 
 enum TraceKind: UInt8, Sendable {
-    case turn, tick, diskWrite, diskSync, diskOther, received, opened, closed, sent, clientReceived, decided, refused
+    case iteration, tick, diskWrite, diskSync, diskOther, received, opened, closed, sent, clientReceived, decided, refused
     case unknown, submitted, started, stopped, powerLost, fault, healed, failure, notice, phase
 }
 
@@ -34,7 +34,7 @@ struct Trace {
             watch?(entry)
         }
         // These events do not help a reader.
-        if kind == .tick || kind == .turn { return }
+        if kind == .tick || kind == .iteration { return }
         if ring.count < Self.kept {
             ring.append(entry)
         } else {

@@ -322,6 +322,6 @@ extension World {
             engine.received(raw, on: id, now: monotonic(machine))
         }
         engine.closed(id, now: monotonic(machine))
-        scheduleTurn(machine)
+        scheduleIteration(machine)
     }
 }

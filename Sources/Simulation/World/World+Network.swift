@@ -63,8 +63,8 @@ extension World {
         links[index].wire = addWire(.node(link.first, atFirst), .node(link.second, atSecond))
         links[index].upSince = now
         trace.add(.opened, at: now, node: link.second, UInt64(link.first))
-        scheduleTurn(first)
-        scheduleTurn(second)
+        scheduleIteration(first)
+        scheduleIteration(second)
     }
 
     // MARK: Wires
@@ -109,7 +109,7 @@ extension World {
         guard let engine = machine.engine else { return }
         if let (wire, side) = wire(of: machine, id) { endSide(side, of: wire) }
         engine.closed(id, now: monotonic(machine))
-        scheduleTurn(machine)
+        scheduleIteration(machine)
     }
 
     private func wire(of machine: Machine, _ id: ConnectionID) -> (SimulatedWire, side: Int)? {
@@ -238,7 +238,7 @@ extension World {
                 trace.add(.received, at: now, node: position, part.checksum)
                 feed(part) { engine.received($0, on: id, now: monotonic(machine)) }
             }
-            scheduleTurn(machine)
+            scheduleIteration(machine)
         case .client(let number, let connection):
             for part in parts {
                 trace.add(.clientReceived, at: now, node: number, part.checksum)
@@ -269,7 +269,7 @@ extension World {
             let machine = machines[position]
             trace.add(.closed, at: now, node: position, byReset ? 1 : 0)
             machine.engine?.closed(id, now: monotonic(machine))
-            scheduleTurn(machine)
+            scheduleIteration(machine)
         case .client(let number, let connection): clients[number].closed(connection, wire: wire.number, in: self)
         }
     }

@@ -12,7 +12,7 @@ extension World {
         machine.leap = 0
         machine.mayDoubtClock = sleptAt != nil || startError != 0
         machine.drain = nil
-        machine.turnScheduled = false
+        machine.isIterationScheduled = false
         machine.lanes = [DiskLane(), DiskLane(), DiskLane()]
         let seed = parameters.seed &* 31 &+ UInt64(machine.position) &* 1_000_003 &+ UInt64(machine.life)
         var secretRandom = SeededRandom(seed: seed ^ 0x5EC2E7)
@@ -81,7 +81,7 @@ extension World {
         machine.drain = (deadline: now + 1_000_000, downFor: downFor)
         trace.add(.notice, at: now, node: machine.position, 0, "stopping in order")
         engine.stop()
-        scheduleTurn(machine)
+        scheduleIteration(machine)
         queue.push(.drained(node: machine.position, life: machine.life), at: now + 10_000)
     }
 
@@ -97,11 +97,11 @@ extension World {
 
     // MARK: Turns
 
-    func scheduleTurn(_ machine: Machine) {
-        guard !machine.turnScheduled, machine.isUp else { return }
-        machine.turnScheduled = true
-        let at = max(now + parameters.turn * machine.slowness, machine.pausedUntil)
-        queue.push(.turn(node: machine.position, life: machine.life), at: at)
+    func scheduleIteration(_ machine: Machine) {
+        guard !machine.isIterationScheduled, machine.isUp else { return }
+        machine.isIterationScheduled = true
+        let at = max(now + parameters.iteration * machine.slowness, machine.pausedUntil)
+        queue.push(.iteration(node: machine.position, life: machine.life), at: at)
     }
 
     func tick(_ machine: Machine, _ life: Int) {
@@ -116,24 +116,24 @@ extension World {
         trace.mix(monotonic.rawValue)
         noteSlowReaders(of: machine)
         engine.tick(now: monotonic, wall: wall)
-        scheduleTurn(machine)
+        scheduleIteration(machine)
         queue.push(.tick(node: machine.position, life: life), at: now + parameters.tick * machine.slowness)
     }
 
-    func turn(_ machine: Machine, _ life: Int) {
+    func iteration(_ machine: Machine, _ life: Int) {
         guard machine.life == life, let engine = machine.engine else { return }
         if now < machine.pausedUntil {
-            return queue.push(.turn(node: machine.position, life: life), at: machine.pausedUntil)
+            return queue.push(.iteration(node: machine.position, life: life), at: machine.pausedUntil)
         }
-        machine.turnScheduled = false
+        machine.isIterationScheduled = false
         let wall = wall(machine)
-        trace.add(.turn, at: now, node: machine.position, wall.rawValue)
+        trace.add(.iteration, at: now, node: machine.position, wall.rawValue)
         engine.endIteration(now: monotonic(machine), wall: wall)
         checker.turned(machine.node, engine: engine)
         let effects = engine.takeEffects()
         carryOut(effects, of: machine)
         engine.reuse(effects)
-        if strikes(machine, .turn) { return }
+        if strikes(machine, .iteration) { return }
     }
 
     /// Whether a planned crash happens at this point. If so, the process has ended when this returns.
@@ -228,7 +228,7 @@ extension World {
         if machine.lanes[lane].end(operation, perform(operation, of: machine)) {
             for completion in machine.lanes[lane].ended { engine.completed(completion, now: monotonic(machine)) }
             machine.lanes[lane].told()
-            scheduleTurn(machine)
+            scheduleIteration(machine)
         }
         beginDisk(machine, lane)
     }

@@ -100,7 +100,7 @@ extension World {
             machine.disk.failsNextSync = false
             machine.disk.failsNextWrite = false
             machine.disk.replaceUnreadable()
-            scheduleTurn(machine)
+            scheduleIteration(machine)
         }
         let areHarmedDead = parameters.mayLoseNodes && faultRandom.oneIn(3)
         if areHarmedDead { for victim in victims { endForEver(machines[victim]) } }

@@ -188,7 +188,7 @@ public final class World {
 
     private func handle(_ event: Event) {
         switch event {
-        case .turn(let node, let life): turn(machines[node], life)
+        case .iteration(let node, let life): iteration(machines[node], life)
         case .tick(let node, let life): tick(machines[node], life)
         case .disk(let node, let life, let lane): diskDone(machines[node], life, lane)
         case .arrival(let wire, let side): arrived(wire, to: side)
@@ -197,7 +197,7 @@ public final class World {
         case .clientDial(let client, let connection, let attempt):
             clients[client].dialled(connection, attempt, in: self)
         case .clientTick(let client): clients[client].tick(in: self)
-        case .clientTurn(let client): clients[client].turn(in: self)
+        case .clientIteration(let client): clients[client].iteration(in: self)
         case .operatorTick: operatorTick()
         case .fault(let place): begin(plan[place])
         case .heal(let number): heal(number)

@@ -3,7 +3,7 @@ import Engine
 import Raft
 
 /// One replica of a group after a turn of its node.
-struct GroupTurn {
+struct GroupIteration {
     let track: NodeTrack
     let engine: any EngineView
     let now: GroupInspection
