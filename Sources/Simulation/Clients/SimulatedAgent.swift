@@ -92,28 +92,28 @@ struct SimulatedAgent {
     mutating func next(_ now: UInt64, day: BusinessDay) -> PaymentRequest? {
         bank.serve(on: day)
         guard isPrompt || now >= startsAt, memory.pending.count < Self.maximumPending else { return nil }
-        if let kind = memory.again.popLast() { return wish(kind, now) }
+        if let kind = memory.again.popLast() { return intent(kind, now) }
         if let order = memory.forgotten.popLast() {
-            let question = wish(.position(order.id.debtor), now)
+            let question = intent(.position(order.id.debtor), now)
             memory.questions[question.token] = order
             return question
         }
         if now >= stepsAt {
             stepsAt = .max
-            return wish(nextStep, now)
+            return intent(nextStep, now)
         }
         guard now >= sendsOrdersAt else { return nil }
         let orders = bank.accounts.compactMap(\.order)
         guard let order = orders.first(where: { !memory.sent.contains($0.id) }) else { return nil }
         memory.sent.insert(order.id)
-        return wish(.submit(order), now)
+        return intent(.submit(order), now)
     }
 
-    private mutating func wish(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
-        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, timeout: 1_000_000 + random.below(4_000_000))
+    private mutating func intent(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
+        let intent = PaymentRequest(token: nextToken, kind: kind, at: now, timeout: 1_000_000 + random.below(4_000_000))
         nextToken += 1
-        memory.pending[wish.token] = wish
-        return wish
+        memory.pending[intent.token] = intent
+        return intent
     }
 
     /// The next step towards the settlement of the next window.
@@ -131,16 +131,16 @@ struct SimulatedAgent {
 
     /// The request with this token has ended. `nil` if an earlier run of the program has sent it.
     mutating func ended(_ token: UInt64) -> PaymentRequest? {
-        guard let wish = memory.pending.removeValue(forKey: token) else { return nil }
+        guard let intent = memory.pending.removeValue(forKey: token) else { return nil }
         hasDoneStep = true
-        if case .position = wish.kind { return wish }
-        if !isPrompt, random.oneIn(5) { memory.again.append(wish.kind) }
-        return wish
+        if case .position = intent.kind { return intent }
+        if !isPrompt, random.oneIn(5) { memory.again.append(intent.kind) }
+        return intent
     }
 
     /// No reply has come. The program looks at the state again.
-    mutating func heardNothing(of wish: PaymentRequest, at now: UInt64) {
-        if let order = memory.questions.removeValue(forKey: wish.token) { return memory.forgotten.append(order) }
+    mutating func heardNothing(of intent: PaymentRequest, at now: UInt64) {
+        if let order = memory.questions.removeValue(forKey: intent.token) { return memory.forgotten.append(order) }
         memory.windows = nil
         stepsAt = now + 100_000
     }
@@ -197,8 +197,8 @@ struct SimulatedAgent {
     }
 
     /// The position of a participant tells whether an order was accepted before its day was forgotten.
-    mutating func told(_ position: PositionReply, to wish: PaymentRequest, on day: BusinessDay) {
-        guard let order = memory.questions.removeValue(forKey: wish.token) else { return }
+    mutating func told(_ position: PositionReply, to intent: PaymentRequest, on day: BusinessDay) {
+        guard let order = memory.questions.removeValue(forKey: intent.token) else { return }
         if position.prefunded == bank[position.participant].prefunded {
             bank.rename(order, on: day)
         } else {
@@ -217,8 +217,8 @@ extension SimulatedClient {
     }
 
     /// A request of the settlement agent has ended.
-    func agentEnded(_ wish: SimulatedWorkload.PaymentRequest, _ result: CallResult, in world: World) {
-        switch (wish.kind, result) {
+    func agentEnded(_ intent: SimulatedWorkload.PaymentRequest, _ result: CallResult, in world: World) {
+        switch (intent.kind, result) {
         case (.windows, .reply(.windowReply, let body)):
             guard let reply = body.withUnsafeBytes({ try? WindowReply.decode($0) }) else {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "windows")
@@ -235,7 +235,7 @@ extension SimulatedClient {
             world.trace.add(
                 .notice, at: world.now, node: 0, 0, "the central bank is asked to settle window \(request.window)")
             agent!.bank.settle(request.window, digest: file.digest, file.rows)
-        default: agent!.heardNothing(of: wish, at: world.now)
+        default: agent!.heardNothing(of: intent, at: world.now)
         }
     }
 }

@@ -112,10 +112,10 @@ struct SimulatedBank {
             let place = planned.firstIndex(where: { isPrompt || $0.at <= now })
         else { return nil }
         let answer = planned.remove(at: place).answer
-        let wish = SimulatedWorkload.PaymentRequest(token: nextToken, kind: .submit(answer), at: now, timeout: 5_000_000)
+        let intent = SimulatedWorkload.PaymentRequest(token: nextToken, kind: .submit(answer), at: now, timeout: 5_000_000)
         nextToken += 1
-        pending[wish.token] = wish
-        return wish
+        pending[intent.token] = intent
+        return intent
     }
 
     mutating func ended(_ token: UInt64) -> SimulatedWorkload.PaymentRequest? { pending.removeValue(forKey: token) }

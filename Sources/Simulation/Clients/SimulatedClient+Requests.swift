@@ -10,11 +10,11 @@ extension SimulatedClient {
 
     /// Sends what the workload, the bank or the settlement agent wants to send in this tick.
     func submitMore(in world: World) {
-        while core.hasRoom, let wish = nextRequest(in: world) {
-            world.trace.add(.submitted, at: world.now, node: number, wish.token)
-            switch wish.kind {
+        while core.hasRoom, let intent = nextRequest(in: world) {
+            world.trace.add(.submitted, at: world.now, node: number, intent.token)
+            switch intent.kind {
             case .submit(let instruction):
-                let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: wish.timeout * 1_000)
+                let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: intent.timeout * 1_000)
                 world.checker.sent(instruction)
                 // A payment that asks a bank may end without anybody's fault.
                 if world.isHealing, role == .payer, instruction.flags == 0,
@@ -22,23 +22,23 @@ extension SimulatedClient {
                 {
                     world.newWork.sent(to: world.topology.slots.route(instruction.id))
                 }
-                let taken = core.submit(instruction, deadline: deadline, token: wish.token, now: monotonic(world), &out)
+                let taken = core.submit(instruction, deadline: deadline, token: intent.token, now: monotonic(world), &out)
                 precondition(taken, "the core said it has room")
             case .query(let id):
                 var writer = WireWriter()
                 let shard = world.topology.slots.route(id)
                 Query.encode(request: 0, shard: shard, [id], into: &writer)
                 let body = Array(writer.bytes.dropFirst(FrameHeader.size))
-                call(.query, body, shard, token: wish.token, timeout: wish.timeout, in: world)
+                call(.query, body, shard, token: intent.token, timeout: intent.timeout, in: world)
             case .position(let participant):
                 let shard = world.topology.slots.home(of: participant)
-                readsAfter[wish.token] = world.checker.told(of: shard)
+                readsAfter[intent.token] = world.checker.told(of: shard)
                 let request = PositionRequest(participant: participant)
-                call(request, shard, token: wish.token, timeout: wish.timeout, in: world)
+                call(request, shard, token: intent.token, timeout: intent.timeout, in: world)
             case .windows(let order):
-                call(WindowRequest(order), .directory, token: wish.token, timeout: wish.timeout, in: world)
+                call(WindowRequest(order), .directory, token: intent.token, timeout: intent.timeout, in: world)
             case .report(let request):
-                call(request, request.shard, token: wish.token, timeout: wish.timeout, in: world)
+                call(request, request.shard, token: intent.token, timeout: intent.timeout, in: world)
             }
         }
     }
@@ -80,19 +80,19 @@ extension SimulatedClient {
     }
 
     func ended(_ completion: Completion, in world: World) {
-        guard let wish = ended(completion.token), case .submit(let instruction) = wish.kind else { return }
-        world.heard?(Heard(answer: .submit(instruction, completion.result), sentAt: wish.at, at: world.now))
+        guard let intent = ended(completion.token), case .submit(let instruction) = intent.kind else { return }
+        world.heard?(Heard(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
         // Every instruction must end with an answer, or with "unknown" at its deadline.
-        if world.now > wish.at + wish.timeout + Self.grace {
+        if world.now > intent.at + intent.timeout + Self.grace {
             world.fail(
                 "DeadlineKept", "every instruction ends at the latest at its deadline",
-                "\(instruction.id) ended \(world.now - wish.at) µs after it was sent; the caller waits \(wish.timeout)"
+                "\(instruction.id) ended \(world.now - intent.at) µs after it was sent; the caller waits \(intent.timeout)"
             )
         }
         switch completion.result {
         case .decided(let decision), .conflict(let decision):
-            world.latencies.append(world.now - wish.at)
-            if wish.at >= world.healingStart, agent == nil { world.newWork.answered(decision) }
+            world.latencies.append(world.now - intent.at)
+            if intent.at >= world.healingStart, agent == nil { world.newWork.answered(decision) }
             world.trace.add(
                 .decided, at: world.now, node: number, UInt64(decision.index) << 8 | UInt64(decision.outcomeCode))
             world.checker.decided(instruction, decision, for: authority)
@@ -114,27 +114,27 @@ extension SimulatedClient {
     func ended(_ call: CallCompletion, in world: World) {
         if role == .office { return world.officeEnded(call) }
         let after = readsAfter.removeValue(forKey: call.token)
-        guard let wish = ended(call.token) else { return }
-        switch (wish.kind, call.result) {
-        case (.query(let id), .reply(.queryReply, let body)): told(id, body, wish, in: world)
+        guard let intent = ended(call.token) else { return }
+        switch (intent.kind, call.result) {
+        case (.query(let id), .reply(.queryReply, let body)): told(id, body, intent, in: world)
         case (.position(let participant), .reply(.positionReply, let body)):
             guard let reply = body.withUnsafeBytes({ try? PositionReply.decode($0) }), let after else {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "position of \(participant)")
             }
             world.checker.positionRead(participant, reply, after: after)
-            agent?.told(reply, to: wish, on: world.day)
-        default: if agent != nil { agentEnded(wish, call.result, in: world) }
+            agent?.told(reply, to: intent, on: world.day)
+        default: if agent != nil { agentEnded(intent, call.result, in: world) }
         }
     }
 
-    private func told(_ id: TransactionID, _ body: [UInt8], _ wish: SimulatedWorkload.PaymentRequest, in world: World) {
+    private func told(_ id: TransactionID, _ body: [UInt8], _ intent: SimulatedWorkload.PaymentRequest, in world: World) {
         let decision = body.withUnsafeBytes { raw in
             (try? Decisions.decode(raw)).flatMap { $0.count == 1 ? $0[0] : nil }
         }
         guard let decision else { return world.fail("ReplyIsWellFormed", "a reply can be read", "query of \(id)") }
         let isFound = decision.status != .notFound
-        world.heard?(Heard(answer: .query(id, isFound: isFound), sentAt: wish.at, at: world.now))
-        world.checker.queried(id, decision, sentAt: MonotonicTime(rawValue: wish.at * 1_000))
+        world.heard?(Heard(answer: .query(id, isFound: isFound), sentAt: intent.at, at: world.now))
+        world.checker.queried(id, decision, sentAt: MonotonicTime(rawValue: intent.at * 1_000))
         if isFound, decision.outcome != .reserved { workload.settled(id) }
     }
 }

@@ -131,7 +131,7 @@ struct SimulatedWorkload {
             companions = []
             return nil
         }
-        if let companion = companions.popFirst() { return wish(.submit(companion), now) }
+        if let companion = companions.popFirst() { return intent(.submit(companion), now) }
         guard owed >= 1_000_000 else { return nil }
         owed -= 1_000_000
         return make(now)
@@ -139,28 +139,28 @@ struct SimulatedWorkload {
 
     private mutating func make(_ now: UInt64) -> PaymentRequest {
         switch random.below(100) {
-        case 0..<4: if let again = recall() { return wish(.submit(again), now) }
+        case 0..<4: if let again = recall() { return intent(.submit(again), now) }
         case 4..<6:
             if var altered = recall(), altered.kind?.isPayment == true {
                 altered.amount += 1
-                return wish(.submit(altered), now)
+                return intent(.submit(altered), now)
             }
-        case 6..<9: if let known = recall() { return wish(.query(known.id), now) }
-        case 9..<10: return wish(.submit(.queryOrVoid(payment().id)), now)
-        case 10..<11: if let known = recall() { return wish(.submit(Self.void(known)), now) }
-        case 11..<12: return wish(.query(payment().id), now)
-        case 12..<14: if let others = recent.sent.newest { return wish(.submit(others), now) }
+        case 6..<9: if let known = recall() { return intent(.query(known.id), now) }
+        case 9..<10: return intent(.submit(.queryOrVoid(payment().id)), now)
+        case 10..<11: if let known = recall() { return intent(.submit(Self.void(known)), now) }
+        case 11..<12: return intent(.query(payment().id), now)
+        case 12..<14: if let others = recent.sent.newest { return intent(.submit(others), now) }
         case 14..<16:
-            return wish(.position(ParticipantID(UInt32(1 + random.below(UInt64(parameters.participants))))), now)
-        case 16..<20: if let refund = refund() { return wish(.submit(refund), now) }
-        case 20..<24: if let note = resumption() { return wish(.submit(note), now) }
+            return intent(.position(ParticipantID(UInt32(1 + random.below(UInt64(parameters.participants))))), now)
+        case 16..<20: if let refund = refund() { return intent(.submit(refund), now) }
+        case 20..<24: if let note = resumption() { return intent(.submit(note), now) }
         case 24..<26:
             if let known = recent.sent.newest, known.flags == Instruction.creditorAuthorises {
-                return wish(.submit(known.cancelling), now)
+                return intent(.submit(known.cancelling), now)
             }
         default: break
         }
-        return wish(.submit(payment()), now)
+        return intent(.submit(payment()), now)
     }
 
     /// A request that makes the id of a record void. A note cannot be made void, so it is only sent again.
@@ -230,7 +230,7 @@ struct SimulatedWorkload {
 
     mutating func recall() -> Instruction? { recent.sent.recall(&random) }
 
-    private mutating func wish(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
+    private mutating func intent(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
         if case .submit(let instruction) = kind { recent.sent.add(instruction) }
         // Most clients wait long. Some give up early, and later want to know the outcome.
         let timeout = random.oneIn(10) ? 1_000 + random.below(300_000) : 5_000_000 + random.below(10_000_000)
@@ -238,10 +238,10 @@ struct SimulatedWorkload {
     }
 
     mutating func keep(_ kind: PaymentRequest.Kind, _ now: UInt64, _ timeout: UInt64) -> PaymentRequest {
-        let wish = PaymentRequest(token: nextToken, kind: kind, at: now, timeout: timeout)
+        let intent = PaymentRequest(token: nextToken, kind: kind, at: now, timeout: timeout)
         nextToken += 1
-        pending[wish.token] = wish
-        return wish
+        pending[intent.token] = intent
+        return intent
     }
 
     /// Asks again about an unknown payment: sends it again, or has it voided.
