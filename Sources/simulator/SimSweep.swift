@@ -51,7 +51,7 @@ struct SimSweep {
         var again: [UInt64] = []
         let end = command.forever ? UInt64.max : command.from &+ (command.count ?? 0)
         var running: [SimRun] = []
-        var told = time(nil)
+        var observed = time(nil)
         while Interrupts.count == 0, next < end || !again.isEmpty || !running.isEmpty, !isOver(sum) {
             while next < end || !again.isEmpty, running.count < command.workers, Interrupts.count == 0 {
                 var seeds = again
@@ -80,8 +80,8 @@ struct SimSweep {
                     }
                 }
             }
-            if time(nil) >= told + 10 {
-                told = time(nil)
+            if time(nil) >= observed + 10 {
+                observed = time(nil)
                 Terminal.note(
                     "\(sum.seeds) seeds, \(sum.hours) simulated hours, \(sum.speed) times real time, "
                         + "\(sum.failed.count) violations")

@@ -25,13 +25,13 @@ final class Story {
     }
 
     private(set) var lines: [Line] = []
-    private(set) var heard: [Heard] = []
+    private(set) var heard: [ObservedReply] = []
     let result: SimulationResult
     let topology: ClusterTopology
 
     init(_ world: World) {
         topology = world.topology
-        var (lines, heard): ([Line], [Heard]) = ([], [])
+        var (lines, heard): ([Line], [ObservedReply]) = ([], [])
         world.watch { [unowned world] text in
             // "12.345678 node 1 notice leader shard=2 term=3"
             let words = text.split(separator: " ", maxSplits: 4)
@@ -65,7 +65,7 @@ final class Story {
     /// Requests that clients waited for at a time.
     func underWay(at time: UInt64) -> Int { heard.count { $0.sentAt <= time && $0.at > time } }
 
-    func shard(of heard: Heard) -> Substring { "\(topology.slots.route(heard.id))" }
+    func shard(of heard: ObservedReply) -> Substring { "\(topology.slots.route(heard.id))" }
 
     /// Requests that a node's process had refused when it last said something before a time.
     func refused(by node: Int, before time: UInt64) -> UInt64 {
@@ -73,7 +73,7 @@ final class Story {
     }
 }
 
-extension Heard {
+extension ObservedReply {
     var id: TransactionID {
         switch answer {
         case .submit(let instruction, _): instruction.id

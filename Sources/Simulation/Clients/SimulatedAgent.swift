@@ -139,13 +139,13 @@ struct SimulatedAgent {
     }
 
     /// No reply has come. The program looks at the state again.
-    mutating func heardNothing(of intent: PaymentRequest, at now: UInt64) {
+    mutating func receivedNothing(of intent: PaymentRequest, at now: UInt64) {
         if let order = memory.questions.removeValue(forKey: intent.token) { return memory.forgotten.append(order) }
         memory.windows = nil
         stepsAt = now + 100_000
     }
 
-    mutating func told(_ reply: WindowReply, at now: UInt64) {
+    mutating func observed(_ reply: WindowReply, at now: UInt64) {
         if reply.windows.settled != memory.windows?.settled {
             (memory.hashes, memory.rows, memory.page) = ([], [], .none)
         }
@@ -157,7 +157,7 @@ struct SimulatedAgent {
     private mutating func pause() -> UInt64 { isPrompt ? 50_000 : random.below(1_000_000) }
 
     /// - Returns: the digest and the rows of the window, once the reports of all shards are there.
-    mutating func told(
+    mutating func observed(
         _ reply: ReportReply, to request: ReportRequest, at now: UInt64
     ) -> (digest: UInt64, rows: [SettlementRow])? {
         // The same page may come twice.
@@ -197,7 +197,7 @@ struct SimulatedAgent {
     }
 
     /// The position of a participant tells whether an order was accepted before its day was forgotten.
-    mutating func told(_ position: PositionReply, to intent: PaymentRequest, on day: BusinessDay) {
+    mutating func observed(_ position: PositionReply, to intent: PaymentRequest, on day: BusinessDay) {
         guard let order = memory.questions.removeValue(forKey: intent.token) else { return }
         if position.prefunded == bank[position.participant].prefunded {
             bank.rename(order, on: day)
@@ -223,19 +223,19 @@ extension SimulatedClient {
             guard let reply = body.withUnsafeBytes({ try? WindowReply.decode($0) }) else {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "windows")
             }
-            world.checker.told(reply)
-            agent!.told(reply, at: world.now)
+            world.checker.observed(reply)
+            agent!.observed(reply, at: world.now)
         case (.report(let request), .reply(.reportReply, let body)):
             guard let reply = body.withUnsafeBytes({ try? ReportReply.decode($0) }) else {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "report of window \(request.window)")
             }
-            world.checker.told(reply, to: request)
-            guard let file = agent!.told(reply, to: request, at: world.now) else { return }
+            world.checker.observed(reply, to: request)
+            guard let file = agent!.observed(reply, to: request, at: world.now) else { return }
             world.checker.settles(request.window, digest: file.digest)
             world.trace.add(
                 .notice, at: world.now, node: 0, 0, "the central bank is asked to settle window \(request.window)")
             agent!.bank.settle(request.window, digest: file.digest, file.rows)
-        default: agent!.heardNothing(of: intent, at: world.now)
+        default: agent!.receivedNothing(of: intent, at: world.now)
         }
     }
 }

@@ -32,7 +32,7 @@ extension SimulatedClient {
                 call(.query, body, shard, token: intent.token, timeout: intent.timeout, in: world)
             case .position(let participant):
                 let shard = world.topology.slots.home(of: participant)
-                readsAfter[intent.token] = world.checker.told(of: shard)
+                readsAfter[intent.token] = world.checker.observed(of: shard)
                 let request = PositionRequest(participant: participant)
                 call(request, shard, token: intent.token, timeout: intent.timeout, in: world)
             case .windows(let order):
@@ -81,7 +81,7 @@ extension SimulatedClient {
 
     func ended(_ completion: Completion, in world: World) {
         guard let intent = ended(completion.token), case .submit(let instruction) = intent.kind else { return }
-        world.heard?(Heard(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
+        world.heard?(ObservedReply(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
         // Every instruction must end with an answer, or with "unknown" at its deadline.
         if world.now > intent.at + intent.timeout + Self.grace {
             world.fail(
@@ -116,24 +116,24 @@ extension SimulatedClient {
         let after = readsAfter.removeValue(forKey: call.token)
         guard let intent = ended(call.token) else { return }
         switch (intent.kind, call.result) {
-        case (.query(let id), .reply(.queryReply, let body)): told(id, body, intent, in: world)
+        case (.query(let id), .reply(.queryReply, let body)): observed(id, body, intent, in: world)
         case (.position(let participant), .reply(.positionReply, let body)):
             guard let reply = body.withUnsafeBytes({ try? PositionReply.decode($0) }), let after else {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "position of \(participant)")
             }
             world.checker.positionRead(participant, reply, after: after)
-            agent?.told(reply, to: intent, on: world.day)
+            agent?.observed(reply, to: intent, on: world.day)
         default: if agent != nil { agentEnded(intent, call.result, in: world) }
         }
     }
 
-    private func told(_ id: TransactionID, _ body: [UInt8], _ intent: SimulatedWorkload.PaymentRequest, in world: World) {
+    private func observed(_ id: TransactionID, _ body: [UInt8], _ intent: SimulatedWorkload.PaymentRequest, in world: World) {
         let decision = body.withUnsafeBytes { raw in
             (try? Decisions.decode(raw)).flatMap { $0.count == 1 ? $0[0] : nil }
         }
         guard let decision else { return world.fail("ReplyIsWellFormed", "a reply can be read", "query of \(id)") }
         let isFound = decision.status != .notFound
-        world.heard?(Heard(answer: .query(id, isFound: isFound), sentAt: intent.at, at: world.now))
+        world.heard?(ObservedReply(answer: .query(id, isFound: isFound), sentAt: intent.at, at: world.now))
         world.checker.queried(id, decision, sentAt: MonotonicTime(rawValue: intent.at * 1_000))
         if isFound, decision.outcome != .reserved { workload.settled(id) }
     }

@@ -61,7 +61,7 @@ struct SimulatedCutOffs {
     }
 
     /// - Parameter reply: `nil` = nobody knows what became of the request.
-    mutating func told(_ reply: WindowReply?) {
+    mutating func observed(_ reply: WindowReply?) {
         (known, token) = (reply, nil)
         if reply?.result == .backlog { RareEvent.settlementBacklog.happened() }
     }

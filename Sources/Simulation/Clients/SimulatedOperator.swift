@@ -217,7 +217,7 @@ extension World {
     }
 
     func officeEnded(_ call: CallCompletion) {
-        if call.token == cutOffs.token { return cutOffs.told(windowReply(call.result)) }
+        if call.token == cutOffs.token { return cutOffs.observed(windowReply(call.result)) }
         if let order = simulatedOperator.replacements.removeValue(forKey: call.token) {
             if case .reply(.operateReply, let body) = call.result,
                 let reply = body.withUnsafeBytes({ try? OperateReply.decode($0) }), reply.result == .done
@@ -253,7 +253,7 @@ extension World {
         guard case .reply(.windowReply, let body) = result,
             let reply = body.withUnsafeBytes({ try? WindowReply.decode($0) })
         else { return nil }
-        checker.told(reply)
+        checker.observed(reply)
         return reply
     }
 

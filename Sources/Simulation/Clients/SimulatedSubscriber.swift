@@ -87,7 +87,7 @@ extension SimulatedClient {
         case .refused(let refusal):
             world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber for good", refusal.message)
         case .received(let part):
-            world.checker.told(
+            world.checker.observed(
                 part.lines, of: part.shard, to: listener.interest, from: listener.cursor[part.shard], next: part.next,
                 isExpired: part.isExpired)
             bank?.heard(part, from: listener.cursor, as: authority, at: world.now)

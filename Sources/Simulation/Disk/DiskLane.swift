@@ -30,7 +30,7 @@ struct DiskLane {
     }
 
     /// The process knows of the operations in `ended`.
-    mutating func told() { ended.removeAll(keepingCapacity: true) }
+    mutating func observed() { ended.removeAll(keepingCapacity: true) }
 
     static func index(of lane: DiskOperation.Lane) -> Int {
         switch lane {

@@ -42,7 +42,7 @@ extension Checker {
             acknowledgedOutcomes.answered(instruction, decision, shard, committed: committed, replay))
         let isOwn = decision.status == .decided
         guard violation == nil, isOwn || decision.status == .duplicate || decision.status == .idConflict else { return }
-        report(RealTimeOrder.self, realTimeOrder.told(instruction.id, decision, shard, isOwn: isOwn, at: now))
+        report(RealTimeOrder.self, realTimeOrder.observed(instruction.id, decision, shard, isOwn: isOwn, at: now))
     }
 
     /// A query was answered. `decision` is `nil` if the id is unknown.
@@ -59,29 +59,29 @@ extension Checker {
         if decision.outcome == .reserved {
             report(RealTimeOrder.self, realTimeOrder.found(.reserved, of: id, shard, sentAt: sentAt))
         }
-        report(RealTimeOrder.self, realTimeOrder.told(id, decision, shard, isOwn: false, at: now))
+        report(RealTimeOrder.self, realTimeOrder.observed(id, decision, shard, isOwn: false, at: now))
     }
 
     /// A subscriber was told everything that it wants to hear, from the ordinal `from` up to `next`.
     ///
     /// - Parameter isExpired: whether payments of forgotten days may be missing.
-    public func told(
+    public func observed(
         _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool
     ) {
         guard violation == nil else { return }
         report(
             NotifiedPayments.self,
-            notifiedPayments.told(
+            notifiedPayments.observed(
                 lines, of: shard, to: listener, from: from, next: next, isExpired: isExpired, replay))
     }
 
     /// The newest entry of a shard that any client has heard of.
-    public func told(of shard: ShardID) -> LogIndex { realTimeOrder.told(of: shard) }
+    public func observed(of shard: ShardID) -> LogIndex { realTimeOrder.observed(of: shard) }
 
     /// A client got a participant's position.
     ///
-    /// - Parameter after: the value of `told(of:)` for the participant's home shard when the request was sent.
+    /// - Parameter after: the value of `observed(of:)` for the participant's home shard when the request was sent.
     public func positionRead(_ participant: ParticipantID, _ reply: PositionReply, after: LogIndex) {
         guard violation == nil else { return }
         let shard = topology.slots.home(of: participant)
@@ -95,6 +95,6 @@ extension Checker {
             RealTimeOrder.self,
             realTimeOrder.position(participant, shard, at: reply.applied, after: after, committed: committed))
         guard reply.applied == committed else { return }
-        report(LedgerModel.self, ledgerModel.told(reply, model: replay.position(of: participant, in: shard)))
+        report(LedgerModel.self, ledgerModel.observed(reply, model: replay.position(of: participant, in: shard)))
     }
 }

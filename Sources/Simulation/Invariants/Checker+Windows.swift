@@ -49,15 +49,15 @@ extension Checker {
 
     // MARK: What clients are told
 
-    public func told(_ reply: WindowReply) {
+    public func observed(_ reply: WindowReply) {
         guard violation == nil else { return }
-        report(SettledOnce.self, settledOnce.told(reply))
+        report(SettledOnce.self, settledOnce.observed(reply))
     }
 
-    public func told(_ reply: ReportReply, to request: ReportRequest) {
+    public func observed(_ reply: ReportReply, to request: ReportRequest) {
         guard violation == nil else { return }
         let known = reports.find(request.window, of: request.shard)
-        report(EqualReports.self, equalReports.told(reply, to: request, known: known))
+        report(EqualReports.self, equalReports.observed(reply, to: request, known: known))
     }
 
     // MARK: The central bank

@@ -17,7 +17,7 @@ struct EqualReports: Invariant {
     }
 
     /// A client was told a page of a report.
-    mutating func told(_ reply: ReportReply, to request: ReportRequest, known: ClosedReport?) -> String? {
+    mutating func observed(_ reply: ReportReply, to request: ReportRequest, known: ClosedReport?) -> String? {
         tally.checks += 1
         var place: String { "shard \(request.shard), window \(request.window)" }
         switch reply.result {

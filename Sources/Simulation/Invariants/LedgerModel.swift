@@ -18,17 +18,17 @@ struct LedgerModel: Invariant {
     }
 
     /// A client got a participant's position after the last entry that the model has applied.
-    mutating func told(_ reply: PositionReply, model: ReplayedPosition?) -> String? {
+    mutating func observed(_ reply: PositionReply, model: ReplayedPosition?) -> String? {
         tally.checks += 1
-        let told = reply.status.map { _ in
+        let observed = reply.status.map { _ in
             ReplayedPosition(
                 netDebitCap: reply.netDebitCap, prefunded: reply.prefunded, settled: reply.settled,
                 net: reply.rows.reduce(0) { $0 + $1.postedCredits - $1.postedDebits }, available: reply.available,
                 reserved: reply.reserved)
         }
-        if told == model { return nil }
+        if observed == model { return nil }
         return "shard \(reply.shard), entry \(reply.applied), participant \(reply.participant): a client was told "
-            + "\(told.map { "\($0)" } ?? "of nobody"), the model has \(model.map { "\($0)" } ?? "nobody")"
+            + "\(observed.map { "\($0)" } ?? "of nobody"), the model has \(model.map { "\($0)" } ?? "nobody")"
     }
 
     /// Compares the whole state of a replica that has applied every committed entry.

@@ -49,7 +49,7 @@ struct NotifiedPayments: Invariant {
     init(closedDays: Int) { self.closedDays = closedDays }
 
     /// A subscriber was told everything from the ordinal `from` up to `next`.
-    mutating func told(
+    mutating func observed(
         _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool, _ replay: LiveReplay
     ) -> String? {
@@ -76,8 +76,8 @@ struct NotifiedPayments: Invariant {
         return left.first.map { "\(place): it was told of \($0.payment.id), which did not decide anything there" }
     }
 
-    private static func isSame(_ told: Decision, _ decided: ReplayedDecision) -> Bool {
-        told.status == .decided && told.outcome == decided.outcome && told.index == decided.index.rawValue
-            && Int(told.slot) == decided.slot
+    private static func isSame(_ observed: Decision, _ decided: ReplayedDecision) -> Bool {
+        observed.status == .decided && observed.outcome == decided.outcome && observed.index == decided.index.rawValue
+            && Int(observed.slot) == decided.slot
     }
 }

@@ -24,28 +24,28 @@ struct RealTimeOrder: Invariant {
     }
 
     /// For each shard, the newest place that any client has heard of.
-    private var told: [LogSlot]
+    private var observed: [LogSlot]
     /// For each id, the newest place in its shard that any client had heard of when the id was first sent.
     private var sentAfter: [TransactionID: LogSlot] = [:]
     private var acknowledged: [TransactionID: Acknowledged] = [:]
     /// In the order of their first acknowledgement.
     private(set) var ids: [TransactionID] = []
 
-    init(shards: Int) { told = Array(repeating: .start, count: shards) }
+    init(shards: Int) { observed = Array(repeating: .start, count: shards) }
 
     subscript(id: TransactionID) -> Acknowledged? { acknowledged[id] }
 
     /// A client sends an id. Only the first time counts.
     mutating func sent(_ id: TransactionID, to shard: ShardID) {
-        if sentAfter[id] == nil { sentAfter[id] = told[shard.position] }
+        if sentAfter[id] == nil { sentAfter[id] = observed[shard.position] }
     }
 
     /// A client learned where an id was decided. `isOwn` means that the client's own record decided it.
-    mutating func told(
+    mutating func observed(
         _ id: TransactionID, _ decision: Decision, _ shard: ShardID, isOwn: Bool, at now: MonotonicTime
     ) -> String? {
         let place = LogSlot(index: decision.index, slot: Int(decision.slot))
-        defer { told[shard.position] = max(told[shard.position], place) }
+        defer { observed[shard.position] = max(observed[shard.position], place) }
         let known = acknowledged[id]?.outcome
         if let outcome = decision.outcome, outcome.isKept, known == nil || known == .reserved && outcome != .reserved {
             acknowledged[id] = Acknowledged(shard: shard, outcome: outcome, index: LogIndex(decision.index), at: now)
@@ -59,7 +59,7 @@ struct RealTimeOrder: Invariant {
             + "somebody had been told of entry \(after.index), slot \(after.slot)"
     }
 
-    func told(of shard: ShardID) -> LogIndex { LogIndex(told[shard.position].index) }
+    func observed(of shard: ShardID) -> LogIndex { LogIndex(observed[shard.position].index) }
 
     /// A position was read after entry `applied`. When the client asked for it, some client had already heard of entry
     /// `after`.
@@ -67,7 +67,7 @@ struct RealTimeOrder: Invariant {
         _ participant: ParticipantID, _ shard: ShardID, at applied: LogIndex, after: LogIndex, committed: LogIndex
     ) -> String? {
         tally.checks += 1
-        told[shard.position] = max(told[shard.position], LogSlot(index: applied.rawValue, slot: .max))
+        observed[shard.position] = max(observed[shard.position], LogSlot(index: applied.rawValue, slot: .max))
         if applied >= after, applied <= committed { return nil }
         return
             "the position of participant \(participant) was told as of entry \(applied) of shard \(shard), which has "

@@ -23,7 +23,7 @@ struct SettledOnce: Invariant {
     }
 
     /// The directory has told somebody which window was settled last.
-    mutating func told(_ reply: WindowReply) -> String? {
+    mutating func observed(_ reply: WindowReply) -> String? {
         tally.checks += 1
         let settled = Int(reply.windows.settled.rawValue)
         if reply.result == .otherDigest { return "an order names another digest than the settled window has" }

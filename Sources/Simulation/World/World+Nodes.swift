@@ -227,7 +227,7 @@ extension World {
         if let point, strikes(machine, point) { return }
         if machine.lanes[lane].end(operation, perform(operation, of: machine)) {
             for completion in machine.lanes[lane].ended { engine.completed(completion, now: monotonic(machine)) }
-            machine.lanes[lane].told()
+            machine.lanes[lane].observed()
             scheduleIteration(machine)
         }
         beginDisk(machine, lane)

@@ -59,7 +59,7 @@ struct AuthorisationTests {
         if isOver { payments.decide(payment.rejecting(.debitDeclined)) }
         let bank = FeedInterest(filter: .authorisations, participants: [payment.id.debtor])
         func hear(_ lines: [FeedLine]) {
-            payments.checker.told(
+            payments.checker.observed(
                 lines, of: ShardID(1), to: bank, from: .zero, next: Ordinal(1), isExpired: false)
         }
         hear([FeedLine(decision, payment)])

@@ -110,7 +110,7 @@ struct ClientViolationTests {
         ] {
             let (history, payment, _) = try paid()
             let shard = history.payments.cluster.topology.slots.route(payment.id)
-            let told = history.checker.told(of: shard)
+            let observed = history.checker.observed(of: shard)
             let participant = payment.id.debtor
             #expect(history.payments.cluster.topology.slots.home(of: participant) == shard)
             func read(at applied: LogIndex, debits: Int) {
@@ -121,11 +121,11 @@ struct ClientViolationTests {
                         participant: participant, shard: shard, status: .active, currency: 156, applied: applied,
                         directoryVersion: DirectoryVersion(1), netDebitCap: 1_000_000, available: 999_890,
                         rows: [row]),
-                    after: told)
+                    after: observed)
             }
-            read(at: told, debits: 110)
+            read(at: observed, debits: 110)
             #expect(history.checker.violation == nil)
-            read(at: LogIndex(UInt64(Int(told.rawValue) + distance)), debits: debits)
+            read(at: LogIndex(UInt64(Int(observed.rawValue) + distance)), debits: debits)
             history.expect(invariant, text)
         }
     }

@@ -27,10 +27,10 @@ struct WindowViolationTests {
         close(history, history.follower, [row(first, 60, 1), row(second, 0, 59)])
         history.expect("EqualReports", "a replica before it had 2")
 
-        let told = try ForgedHistory()
-        let reply = ReportReply(.found, shard: told.shard, windows: .first, closed: WindowID(1))
-        told.checker.told(reply, to: ReportRequest(shard: told.shard, window: WindowID(1)))
-        told.expect("EqualReports", "no replica has closed the window")
+        let observed = try ForgedHistory()
+        let reply = ReportReply(.found, shard: observed.shard, windows: .first, closed: WindowID(1))
+        observed.checker.observed(reply, to: ReportRequest(shard: observed.shard, window: WindowID(1)))
+        observed.expect("EqualReports", "no replica has closed the window")
     }
 
     @Test("finds net positions that do not sum to 0, and reports that lack a payment")
@@ -87,7 +87,7 @@ struct WindowViolationTests {
 
         let alone = try ForgedHistory()
         let windows = WindowState(open: WindowID(3), settled: WindowID(1))
-        alone.checker.told(WindowReply(.done, windows: windows, digest: 5, scheduleSeconds: 0, cutOffAt: .zero))
+        alone.checker.observed(WindowReply(.done, windows: windows, digest: 5, scheduleSeconds: 0, cutOffAt: .zero))
         alone.expect("SettledOnce", "the central bank has 0")
     }
 
@@ -112,20 +112,20 @@ struct WindowViolationTests {
                 let sequence = UInt64(window.rawValue) * 100 + number
                 payments.decide(payments.payment(sequence, from: Int(number % 4), to: Int(4 + number % 8)))
             }
-            checker.told(try #require(scenario.order(.cutOff(window.next))))
+            checker.observed(try #require(scenario.order(.cutOff(window.next))))
             payments.cluster.run(milliseconds: 500)
             var hashes = WireWriter()
             for shard in (UInt16(1)...3).map({ ShardID($0) }) {
                 let report = try #require(scenario.report(of: shard, window))
                 #expect(report.result == .found)
-                checker.told(report, to: ReportRequest(shard: shard, window: window))
+                checker.observed(report, to: ReportRequest(shard: shard, window: window))
                 for row in report.rows { money[Int(row.participant.rawValue) - 1] += row.net + Int128(row.due) }
                 hashes.u64(report.hash)
             }
             let key = SipHash(cluster: payments.cluster.topology.cluster)
             let digest = hashes.bytes.withUnsafeBytes { key.hash($0) }
             checker.settles(window, digest: digest)
-            checker.told(try #require(scenario.order(.settled(window, digest: digest))))
+            checker.observed(try #require(scenario.order(.settled(window, digest: digest))))
             for (owner, balance) in zip(payments.participants, money) {
                 checker.account(of: [owner], has: balance, underWay: 0, settled: window)
             }

@@ -2,7 +2,7 @@ import ClearingModel
 import Client
 
 /// What a client heard about one of its requests, for tests.
-public struct Heard: Sendable {
+public struct ObservedReply: Sendable {
     public enum Answer: Sendable {
         case submit(Instruction, RecordResult)
         case query(TransactionID, isFound: Bool)
