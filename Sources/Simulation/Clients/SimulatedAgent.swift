@@ -28,7 +28,7 @@ struct SimulatedAgent {
         /// Orders of days that the cluster has forgotten. The participant's position tells whether they were accepted.
         var forgotten: [Instruction] = []
         /// The same, by the token of the question.
-        var questions: [UInt64: Instruction] = [:]
+        var authorisations: [UInt64: Instruction] = [:]
         /// What the program does once more.
         var again: [PaymentRequest.Kind] = []
         /// It collects the reports also of a window that the central bank has settled.
@@ -94,9 +94,9 @@ struct SimulatedAgent {
         guard isPrompt || now >= startsAt, memory.pending.count < Self.maximumPending else { return nil }
         if let kind = memory.again.popLast() { return intent(kind, now) }
         if let order = memory.forgotten.popLast() {
-            let question = intent(.position(order.id.debtor), now)
-            memory.questions[question.token] = order
-            return question
+            let authorisation = intent(.position(order.id.debtor), now)
+            memory.authorisations[authorisation.token] = order
+            return authorisation
         }
         if now >= stepsAt {
             stepsAt = .max
@@ -140,7 +140,7 @@ struct SimulatedAgent {
 
     /// No reply has come. The program looks at the state again.
     mutating func receivedNothing(of intent: PaymentRequest, at now: UInt64) {
-        if let order = memory.questions.removeValue(forKey: intent.token) { return memory.forgotten.append(order) }
+        if let order = memory.authorisations.removeValue(forKey: intent.token) { return memory.forgotten.append(order) }
         memory.windows = nil
         stepsAt = now + 100_000
     }
@@ -198,7 +198,7 @@ struct SimulatedAgent {
 
     /// The position of a participant tells whether an order was accepted before its day was forgotten.
     mutating func observed(_ position: PositionReply, to intent: PaymentRequest, on day: BusinessDay) {
-        guard let order = memory.questions.removeValue(forKey: intent.token) else { return }
+        guard let order = memory.authorisations.removeValue(forKey: intent.token) else { return }
         if position.prefunded == bank[position.participant].prefunded {
             bank.rename(order, on: day)
         } else {

@@ -4,7 +4,7 @@ import Wire
 
 /// Answers the questions to some or all participants. How it does that changes every few seconds.
 struct SimulatedBank {
-    private enum Manner: CaseIterable {
+    private enum Behaviour: CaseIterable {
         /// It answers within some milliseconds.
         case prompt
         /// It answers within seconds, often after the deadline.
@@ -25,8 +25,8 @@ struct SimulatedBank {
 
     private var random: SeededRandom
     /// The manners that this bank has in this world.
-    private let manners: [Manner]
-    private var manner = Manner.prompt
+    private let behaviours: [Behaviour]
+    private var behaviour = Behaviour.prompt
     private var changesAt: UInt64 = 0
     /// Answers, and when to send them.
     private var planned: [(answer: Instruction, at: UInt64)] = []
@@ -39,7 +39,7 @@ struct SimulatedBank {
 
     init(_ topology: ClusterTopology, seed: UInt64) {
         var random = SeededRandom(seed: seed ^ 0xBA2C)
-        manners = [.prompt] + Manner.allCases.filter { _ in random.oneIn(2) }
+        behaviours = [.prompt] + Behaviour.allCases.filter { _ in random.oneIn(2) }
         self.random = random
         cursor = FeedCursor(topology, from: .zero)
     }
@@ -63,17 +63,17 @@ struct SimulatedBank {
         }
     }
 
-    private mutating func asked(_ question: Instruction, _ now: UInt64) {
+    private mutating func asked(_ authorisation: Instruction, _ now: UInt64) {
         if now >= changesAt {
-            manner = random.pick(manners)
+            behaviour = random.pick(behaviours)
             changesAt = now + 1_000_000 + random.below(6_000_000)
         }
-        let isSigning = question.kind == .sign
-        let yes = isSigning ? question.accepting(agreement: 1 + random.below(1_000)) : question.accepting
-        let no = question.rejecting(random.pick(Self.reasons))
+        let isSigning = authorisation.kind == .sign
+        let yes = isSigning ? authorisation.accepting(agreement: 1 + random.below(1_000)) : authorisation.accepting
+        let no = authorisation.rejecting(random.pick(Self.reasons))
         let answer = random.oneIn(6) ? no : yes
         let soon = now + random.below(100_000)
-        switch isPrompt ? Manner.prompt : manner {
+        switch isPrompt ? Behaviour.prompt : behaviour {
         case .prompt: plan(answer, at: soon)
         case .slow: plan(answer, at: now + random.below(3_000_000))
         case .silent: plan(answer, at: changesAt)

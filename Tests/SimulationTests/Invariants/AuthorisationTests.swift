@@ -6,7 +6,7 @@ import Wire
 
 @Suite("The checker, told of payments that ask a bank")
 struct AuthorisationTests {
-    private func question(_ payments: CheckedPayments, _ number: UInt64) -> Instruction {
+    private func authorisation(_ payments: CheckedPayments, _ number: UInt64) -> Instruction {
         var payment = payments.payment(number, from: 1, to: 7)
         payment.flags = Instruction.debtorAuthorises
         payment.timeoutOrReason = 10
@@ -17,7 +17,7 @@ struct AuthorisationTests {
     func goodHistory() throws {
         let payments = try CheckedPayments()
         for number in UInt64(1)...20 {
-            let payment = question(payments, number)
+            let payment = authorisation(payments, number)
             #expect(payments.decide(payment)?.outcome == .reserved)
             #expect(payments.decide(payment)?.status == .duplicate)
             var mistake = payment.accepting
@@ -32,7 +32,7 @@ struct AuthorisationTests {
             #expect(payments.decide(payment)?.outcome == end.outcome)
             #expect(payments.query(payment.id)?.outcome == end.outcome)
         }
-        let unanswered = question(payments, 21)
+        let unanswered = authorisation(payments, 21)
         #expect(payments.decide(unanswered)?.outcome == .reserved)
         payments.cluster.run(milliseconds: 3_000)
         #expect(payments.query(unanswered.id)?.outcome == .debtorTimeout)
@@ -43,7 +43,7 @@ struct AuthorisationTests {
     @Test("finds a query that still calls a payment reserved after its end was acknowledged")
     func staleQuery() throws {
         let history = try ForgedHistory()
-        let payment = question(history.payments, 100)
+        let payment = authorisation(history.payments, 100)
         let reserved = try #require(history.payments.decide(payment))
         #expect(history.payments.decide(payment.accepting)?.outcome == .accepted)
         let later = history.payments.cluster.now + .milliseconds(5)
@@ -54,7 +54,7 @@ struct AuthorisationTests {
     @Test("finds a question that its bank does not hear, unless it is over", arguments: [false, true])
     func missingQuestion(isOver: Bool) throws {
         let payments = try CheckedPayments(shards: 1)
-        let payment = question(payments, 1)
+        let payment = authorisation(payments, 1)
         let decision = try #require(payments.decide(payment))
         if isOver { payments.decide(payment.rejecting(.debitDeclined)) }
         let bank = FeedInterest(filter: .authorisations, participants: [payment.id.debtor])
