@@ -44,8 +44,8 @@ struct AimedFaultTests {
     func strikes(_ fault: PlannedFault) {
         let result = run([fault], nodes: fault.kind == .ring ? 5 : 3, seconds: 12).result
         #expect(result.idle.isEmpty)
-        let struck = result.faults.first { $0.name == "\(fault.kind)" }?.count ?? 0
-        #expect(struck > 0)
+        let injected = result.faults.first { $0.name == "\(fault.kind)" }?.count ?? 0
+        #expect(injected > 0)
     }
 
     @Test("hits the node that leads the most shards at that moment")

@@ -9,7 +9,7 @@ extension World {
         begun[fault.number] = (until: now + fault.lasts, nodes: [])
         guard !omitted.contains(fault.number) else { return }
         trace.add(.fault, at: now, node: fault.node, UInt64(fault.number), "\(fault)")
-        let before = struck[fault.kind]
+        let before = injected[fault.kind]
         if let aim = fault.aim {
             carryOut(fault, at: aim)
         } else {
@@ -19,7 +19,7 @@ extension World {
             carryOut(fault, on: machine, &random)
         }
         let strikesLater: [FaultKind] = [.crashPoint, .hunt, .failWrite, .failSync, .diskFull, .slowReader]
-        if struck[fault.kind] == before, !strikesLater.contains(fault.kind) {
+        if injected[fault.kind] == before, !strikesLater.contains(fault.kind) {
             trace.add(.notice, at: now, node: fault.node, 0, "#\(fault.number) finds nothing to break")
             if fault.aim != nil { idle.append(fault.number) }
         }

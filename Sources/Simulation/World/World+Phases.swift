@@ -43,7 +43,7 @@ extension World {
             violation: violation, hash: trace.hash, simulated: now, steps: steps,
             coverage: checker.coverage, verdict: checker.verdict, latest: trace.latest,
             rareEvents: zip(RareEvent.allCases, rareEventsBefore).map { ($0.name, $0.count - $1) },
-            faults: FaultKind.allCases.map { ("\($0)", struck[$0, default: 0]) },
+            faults: FaultKind.allCases.map { ("\($0)", injected[$0, default: 0]) },
             idle: withoutEffect, latencies: latencies.sorted())
     }
 

@@ -158,7 +158,7 @@ extension World {
     var withoutEffect: [Int] {
         plan.filter { fault in
             fault.aim != nil && !omitted.contains(fault.number)
-                && (idle.contains(fault.number) || begun[fault.number] == nil || struck[fault.kind] == nil)
+                && (idle.contains(fault.number) || begun[fault.number] == nil || injected[fault.kind] == nil)
         }.map(\.number)
     }
 }

@@ -51,7 +51,7 @@ public final class World {
     var latencies: [UInt64] = []
     var safetyStart: UInt64 = 0
     /// For each kind, the number of faults that had an effect. A fault without an effect proves nothing.
-    var struck: [FaultKind: UInt64] = [:]
+    var injected: [FaultKind: UInt64] = [:]
     /// The functions that end the present faults, by number.
     var healing: [Int: () -> Void] = [:]
     /// The faults that have begun, by number: when each one ends, and the nodes that a scenario's fault hits.
@@ -146,7 +146,7 @@ public final class World {
     /// The counters of a node's process, by the node's position; `nil` if it does not run.
     public func metrics(of node: Int) -> EngineMetrics? { machines[node].engine?.metrics }
 
-    func strikes(_ kind: FaultKind) { struck[kind, default: 0] += 1 }
+    func strikes(_ kind: FaultKind) { injected[kind, default: 0] += 1 }
 
     // MARK: Clocks
 
