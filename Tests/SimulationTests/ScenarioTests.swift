@@ -176,7 +176,7 @@ struct ScenarioTests {
             found += story.lines("damaged records ").filter { nodes.contains($0.node) }.count
             // What the log still needs comes back from a peer.
             repaired += story.lines("entries repaired ").filter { nodes.contains($0.node) }.count
-            whole += checks("WholeAgain", story)
+            whole += checks("RepairCompletes", story)
         }
         #expect(found >= 5 && repaired >= 3 && whole > 0)
     }

@@ -112,7 +112,7 @@ extension SimulatedClient {
     }
 
     func ended(_ call: CallCompletion, in world: World) {
-        if role == .office { return world.officeEnded(call) }
+        if role == .office { return world.operatorCallEnded(call) }
         let after = readsAfter.removeValue(forKey: call.token)
         guard let intent = ended(call.token) else { return }
         switch (intent.kind, call.result) {

@@ -88,7 +88,7 @@ extension World {
     var openOrders: [String] { agent?.bank.openOrders ?? [] }
 
     /// Compares the accounts at the central bank with the ledger.
-    func lookAtMoney() {
+    func checkMoney() {
         guard let bank = agent?.bank else { return }
         for account in bank.accounts {
             let sponsored = parameters.indirect.direct == account.owner ? [parameters.indirect] : []

@@ -216,7 +216,7 @@ extension World {
         }
     }
 
-    func officeEnded(_ call: CallCompletion) {
+    func operatorCallEnded(_ call: CallCompletion) {
         if call.token == cutOffs.token { return cutOffs.observed(windowReply(call.result)) }
         if let order = simulatedOperator.replacements.removeValue(forKey: call.token) {
             if case .reply(.operateReply, let body) = call.result,

@@ -97,8 +97,8 @@ extension Checker {
                 let ordinal = shard.isDirectory ? .zero : replay.nextOrdinal(of: shard)
                 replay.apply(entry.payload, shard: shard, index: next, term: term)
                 report(LedgerModel.self, replay.problem)
-                if !shard.isDirectory { lookAtRecords(of: shard, from: ordinal) }
-                if !shard.isDirectory { lookAtTime(of: entry.payload, shard, term) }
+                if !shard.isDirectory { checkRecords(of: shard, from: ordinal) }
+                if !shard.isDirectory { checkTime(of: entry.payload, shard, term) }
             }
             references[shard.position].append(
                 ReferenceLog.Entry(term: term, committedIn: iteration.raft.term, modelHash: replay.runningHash(of: shard)))
@@ -112,7 +112,7 @@ extension Checker {
                 iteration, index, term, earlier: earlier, holding: { self.holding($0, shard, index, term) }))
     }
 
-    private func lookAtTime(of payload: UnsafeRawBufferPointer, _ shard: ShardID, _ term: Term) {
+    private func checkTime(of payload: UnsafeRawBufferPointer, _ shard: ShardID, _ term: Term) {
         guard violation == nil, let header = EntryHeader.peek(payload) else { return }
         let ids = (0..<header.recordCount).map {
             payload.loadUnaligned(fromByteOffset: EntryHeader.recordOffset($0), as: Instruction.self).id

@@ -6,7 +6,7 @@ extension Checker {
     /// The model has applied a committed entry.
     ///
     /// - Parameter first: the ordinal of the entry's first record.
-    func lookAtRecords(of shard: ShardID, from first: Ordinal) {
+    func checkRecords(of shard: ShardID, from first: Ordinal) {
         let (window, end) = (replay.windows(of: shard).open, replay.nextOrdinal(of: shard))
         var ordinal = first
         while ordinal < end, violation == nil {

@@ -8,14 +8,14 @@ extension Checker {
     /// Treats a node as undamaged again when nothing is wrong with it any more. Its process must know of no hole and no
     /// doubt, and no checkpoint may be damaged. Its log, as the audit's decoder reads it, must have every entry and
     /// every durable vote.
-    func lookForRepair(_ track: NodeTrack) {
+    func checkRepair(_ track: NodeTrack) {
         let groups = track.last.compactMap { $0 }
         guard track.isDamaged, !track.files.isHarmed, !groups.isEmpty,
             groups.allSatisfy({ $0.raft.fence.isEmpty && $0.raft.hole == nil }),
             shards.allSatisfy({ isWhole($0, track) })
         else { return }
         track.isDamaged = false
-        wholeAgain.found()
+        repairCompletes.found()
     }
 
     private func isWhole(_ shard: ShardID, _ track: NodeTrack) -> Bool {

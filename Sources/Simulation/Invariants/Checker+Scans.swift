@@ -6,11 +6,11 @@ extension Checker {
     /// of one node and the memory of every node.
     public func interval() {
         guard violation == nil else { return }
-        let running = lookAtRunning()
+        let running = checkRunningNodes()
         if !shards.isEmpty { compareStates(of: shards[intervals % shards.count], running) }
         let present = tracks.compactMap { $0 }
         if !present.isEmpty { scan(present[intervals % present.count]) }
-        for track in running { lookForRepair(track) }
+        for track in running { checkRepair(track) }
         intervals += 1
     }
 
@@ -18,7 +18,7 @@ extension Checker {
     public func finished() {
         guard violation == nil else { return }
         isOver = true
-        let running = lookAtRunning()
+        let running = checkRunningNodes()
         for shard in shards { compareStates(of: shard, running) }
         for track in tracks.compactMap({ $0 }) {
             track.log.forgetScan()
@@ -29,7 +29,7 @@ extension Checker {
     }
 
     /// Checks the money of all shards and the memory of every node that runs. Returns these nodes.
-    private func lookAtRunning() -> [NodeTrack] {
+    private func checkRunningNodes() -> [NodeTrack] {
         report(CreditConservation.self, creditConservation.balance(replay))
         let running = tracks.compactMap { $0?.engine == nil ? nil : $0 }
         for track in running {

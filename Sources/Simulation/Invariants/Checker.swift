@@ -52,7 +52,7 @@ public final class Checker {
     var voteOnce = VoteOnce()
     var durableRecords = DurableRecords()
     var keptOverRestarts = KeptOverRestarts()
-    var wholeAgain = WholeAgain()
+    var repairCompletes = RepairCompletes()
     var recoveryHasCause = RecoveryHasCause()
     var equalStates: EqualStates
     var ledgerModel = LedgerModel()
@@ -105,7 +105,7 @@ public final class Checker {
         let invariants: [any Invariant] = [
             electionSafety, electedByQuorum, leaderAppendOnly, logMatching, leaderCompleteness, membershipAfterCommit,
             stateMachineSafety, committedOnQuorum, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
-            nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, wholeAgain, recoveryHasCause, equalStates,
+            nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, repairCompletes, recoveryHasCause, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
             settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce, onlyPartiesLearn, rightsAtAcceptance,

@@ -74,7 +74,7 @@ final class NodeTrack {
     func isNew(_ iteration: GroupIteration) -> Bool {
         let (shard, raft) = (iteration.shard.position, iteration.raft)
         if iteration.before == nil, raft.term == .zero, raft.lastIndex == .zero { hasBegun[shard] = false }
-        if !raft.fence.contains(.noVote), !durableVotes[shard].isInDoubt { hasBegun[shard] = true }
+        if !raft.fence.contains(.noVote), !durableVotes[shard].isRecovering { hasBegun[shard] = true }
         return !hasBegun[shard]
     }
 

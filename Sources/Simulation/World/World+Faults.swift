@@ -268,7 +268,7 @@ extension World {
     }
 
     /// A closed business day never opens again. So no day may close too early, whatever the clocks show.
-    func lookAtDays() {
+    func checkDays() {
         let latest = WallTime(wallNow.rawValue + Limits.largestClockCorrection + 60_000_000)
         let due = topology.calendar.usualDays(at: latest).lowerBound
         for machine in machines {

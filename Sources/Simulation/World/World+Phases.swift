@@ -35,7 +35,7 @@ extension World {
         setUp()
         if violation == nil { breakThings() }
         if violation == nil, !parameters.isBeyondBudget { heal() }
-        lookAtMoney()
+        checkMoney()
         if violation == nil { checker.finished() }
         // Remove these closures, because they and the world keep each other alive.
         healing = [:]

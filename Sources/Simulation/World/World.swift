@@ -212,8 +212,8 @@ public final class World {
                 machine.isDamaged = checker.isHarmed(machine.node)
                 if !machine.isDamaged { machine.isEmptied = false }
             }
-            lookAtDays()
-            lookAtMoney()
+            checkDays()
+            checkMoney()
             continueScenario()
             queue.push(.interval, at: now + 1_000_000)
         }

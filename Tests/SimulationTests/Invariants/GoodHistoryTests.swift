@@ -15,7 +15,7 @@ struct GoodHistoryTests {
 
     private func expectValid(
         _ checker: Checker,
-        idle: [String] = ["MembershipAfterCommit", "MembershipSteps", "WholeAgain", "RefusedForGood"]
+        idle: [String] = ["MembershipAfterCommit", "MembershipSteps", "RepairCompletes", "RefusedForGood"]
     ) {
         checker.finished()
         #expect(checker.violation == nil, "\(checker.violation!)")
@@ -42,7 +42,7 @@ struct GoodHistoryTests {
             }
         }
         payments.cluster.run(milliseconds: 2_000)
-        let quiet = ["MembershipAfterCommit", "MembershipSteps", "KeptOverRestarts", "WholeAgain"]
+        let quiet = ["MembershipAfterCommit", "MembershipSteps", "KeptOverRestarts", "RepairCompletes"]
         if shards == 1 {
             payments.checker.finished()
             #expect(payments.checker.violation == nil)
@@ -99,7 +99,7 @@ struct GoodHistoryTests {
         }
         cluster.start(cluster.machines[0].node)
         cluster.run(milliseconds: 3_000)
-        expectValid(payments.checker, idle: ["WholeAgain", "RefusedForGood"])
+        expectValid(payments.checker, idle: ["RepairCompletes", "RefusedForGood"])
     }
 
     @Test("finds nothing where ids are made to share fingerprints")

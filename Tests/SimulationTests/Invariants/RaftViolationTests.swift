@@ -380,10 +380,10 @@ struct RaftViolationTests {
 
     @Test("a log that a restart has cut below what is committed, unless the replica says that it is in doubt")
     func keptOverRestarts() throws {
-        for isInDoubt in [false, true] {
+        for isRecovering in [false, true] {
             let history = try ForgedHistory()
             // Only who was harmed may be.
-            if isInDoubt { history.checker.damaged(history.follower.node) }
+            if isRecovering { history.checker.damaged(history.follower.node) }
             history.show(history.follower, restarted: true) {
                 $0.change = {
                     $0.raft.lastIndex = $0.raft.start
@@ -391,10 +391,10 @@ struct RaftViolationTests {
                     $0.raft.commit = $0.raft.start
                     $0.raft.applied = $0.raft.start
                     ($0.commit, $0.applied) = ($0.raft.start, $0.raft.start)
-                    if isInDoubt { $0.raft.fence.insert(.noVote) }
+                    if isRecovering { $0.raft.fence.insert(.noVote) }
                 }
             }
-            if isInDoubt {
+            if isRecovering {
                 #expect(history.checker.violation?.invariant != "KeptOverRestarts")
             } else {
                 history.expect("KeptOverRestarts", "which is committed")
@@ -448,13 +448,13 @@ struct RaftViolationTests {
     }
 
     @Test("what it excused while a disk was harmed, once the disk is whole")
-    func wholeAgain() throws {
+    func repairCompletes() throws {
         let history = try ForgedHistory()
         let cluster = history.payments.cluster
         for machine in cluster.machines.dropFirst() { history.checker.damaged(machine.node) }
         history.payments.decide(history.payments.payment(49, from: 1, to: 2))
         history.checker.interval()
-        let row = history.checker.coverage.rows.first { $0.invariant == "WholeAgain" }
+        let row = history.checker.coverage.rows.first { $0.invariant == "RepairCompletes" }
         #expect(row?.checks == 2)
         for machine in cluster.machines.dropFirst() { history.payments.witness.untoldSyncs.insert(machine.node) }
         history.payments.decide(history.payments.payment(50, from: 1, to: 2))
