@@ -137,7 +137,7 @@ let package = Package(
             "LogStoreTests", ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "TestKit"], settings: strict),
         tests("EngineTests", ["ClearingModel", "Wire", "LogStore", "Engine", "TestKit"]),
         tests("ClientTests", ["ClearingModel", "Wire", "Client", "TestKit"]),
-        tests("SettlementTests", ["ClearingModel", "Wire", "Ledger", "Settlement"]),
+        tests("SettlementTests", ["ClearingModel", "Text", "Wire", "Ledger", "Settlement"]),
         tests("CodesTests", ["ClearingModel", "Text", "Codes"]),
         tests("TLSTests", ["ClearingModel", "Wire", "TLS", "COpenSSL", nioCore, nioPosix, nioEmbedded]),
         tests(

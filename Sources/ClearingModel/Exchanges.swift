@@ -1,9 +1,9 @@
-// Two payments exchange one currency for another. docs/reference/protocol.md, "Exchanging currencies", lists their fields.
+// An FX payment has two legs, each a payment. docs/reference/protocol.md, "Exchanging currencies", lists their fields.
 //
-//   price      payer, in CNY ──▶ FX provider, in CNY      asks the provider, and says what the payee gets
-//   delivery   FX provider, in EUR ──▶ payee              asks the provider too, and names the price
+//   source leg        payer ──▶ FX provider, in CNY    the provider authorises it; it says what the payee gets
+//   destination leg   FX provider ──▶ payee, in EUR    the provider authorises it too; it names the source leg
 
-/// What the payment of a price orders from an FX provider.
+/// What a source leg orders from an FX provider.
 public struct ExchangeOrder: Hashable, Sendable {
     /// What the payee gets, in its own currency.
     public var amount: UInt64
@@ -19,11 +19,11 @@ public struct ExchangeOrder: Hashable, Sendable {
 }
 
 extension Instruction {
-    /// Pays an FX provider if it says yes.
+    /// The source leg of an exchange. It pays an FX provider if the provider approves.
     ///
     /// - Parameters:
-    ///   - receiver: the provider's participant that gets the price.
-    ///   - timeout: how long the provider may take, in units of 100 ms.
+    ///   - receiver: the provider's participant that is credited.
+    ///   - timeout: the provider's response timeout, in units of 100 ms.
     public static func sourceLeg(
         _ id: TransactionID, paying amount: UInt64, currency: UInt16, to receiver: ParticipantID,
         for order: ExchangeOrder, timeout: UInt16
@@ -36,7 +36,7 @@ extension Instruction {
         return sourceLeg
     }
 
-    /// What this payment orders. `nil` = it is no price.
+    /// What this payment orders. `nil` = it is not a source leg.
     public var order: ExchangeOrder? {
         guard kind == .gatewayPayment, flags == Self.creditorAuthorises, reference > 0 else { return nil }
         let payee = ParticipantID(UInt32(truncatingIfNeeded: merchant))
@@ -45,11 +45,10 @@ extension Instruction {
         return ExchangeOrder(amount: reference, payee: payee, provider: provider)
     }
 
-    /// So much longer than its price, a delivery stays reserved: 60 s, in units of 100 ms.
+    /// A destination leg stays reserved this much longer than its source leg: 60 s, in units of 100 ms.
     private static let destinationLegMargin: UInt16 = 600
 
-    /// The payment to the payee that this price orders. It follows from the price alone. So a provider that has
-    /// forgotten everything sends the same payment again, and pays once. `nil` = this payment is no price.
+    /// The destination leg of this source leg. It is derived from the source leg alone, so it is idempotent: a provider that has lost its state sends the same payment again, and pays once. `nil` = this is not a source leg.
     ///
     /// - Parameter currency: that of the provider's participant.
     public func destinationLeg(in currency: UInt16) -> Instruction? {
@@ -67,7 +66,7 @@ extension Instruction {
         return destinationLeg
     }
 
-    /// The price for which an FX provider makes this payment. `nil` = it is no delivery.
+    /// The id of this payment's source leg. `nil` = this is not a destination leg.
     public var sourceLegID: TransactionID? {
         guard kind == .payout, flags == Self.debtorAuthorises else { return nil }
         var sourceLeg = TransactionID.none
@@ -78,7 +77,7 @@ extension Instruction {
 }
 
 extension TransactionID {
-    /// The id of the delivery for the price with this id. Its highest bit is 0.
+    /// The id of the destination leg for the source leg with this id. Its highest bit is 0.
     public func destinationLeg(by provider: ParticipantID) -> TransactionID {
         let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
         let mixed = ((parties &* factor) ^ dayAndSequence) &* factor
@@ -87,7 +86,7 @@ extension TransactionID {
 }
 
 /// What one side of an exchange owes the other.
-public struct ExchangeDebt: Hashable, Sendable, CustomStringConvertible {
+public struct ExchangeDebt: Hashable, Sendable {
     public let debtor: ParticipantID
     public let creditor: ParticipantID
     public let amount: UInt64
@@ -96,11 +95,11 @@ public struct ExchangeDebt: Hashable, Sendable, CustomStringConvertible {
     /// `nil` = nobody owes anything.
     ///
     /// - Parameters:
-    ///   - paid: how much of the price the provider has, without what it has given back.
-    ///   - delivered: how much the payee has, in the same way.
+    ///   - paid: what the provider has received in the source leg, net of refunds.
+    ///   - delivered: what the payee has received in the destination leg, net of refunds.
     public init?(sourceLeg: Instruction, paid: UInt64, delivered: UInt64) {
         guard let order = sourceLeg.order else { return nil }
-        // For a part of the amount, the provider gets the same part of the price.
+        // The provider keeps the source amount pro rata to what the payee has received.
         let part = UInt128(min(delivered, order.amount))
         let due = UInt64(UInt128(sourceLeg.amount) * part / UInt128(order.amount))
         guard paid != due else { return nil }
@@ -109,9 +108,5 @@ public struct ExchangeDebt: Hashable, Sendable, CustomStringConvertible {
         creditor = isProviders ? sourceLeg.id.debtor : sourceLeg.creditor
         amount = isProviders ? paid - due : due - paid
         currency = sourceLeg.currency
-    }
-
-    public var description: String {
-        "participant \(debtor) owes \(amount) in currency \(currency) to participant \(creditor)"
     }
 }

@@ -1,11 +1,11 @@
-/// What somebody shows to pay or to be paid.
+/// The payload of a QR code, merchant-presented or consumer-presented.
 public enum Code: Hashable, Sendable {
     case merchant(MerchantCode)
     /// A merchant's code that only the wallets of other networks can pay.
     case foreign(PrintedCode)
     case payer(PayerCode)
 
-    /// Reads the text of a code. Payers' codes have only digits.
+    /// Parses a payload. Payers' codes have only digits.
     public init(_ text: String) throws(CodeError) {
         if text.isDigits {
             self = .payer(try PayerCode(text))

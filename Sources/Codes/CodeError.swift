@@ -1,9 +1,9 @@
 import ClearingModel
 import Text
 
-/// Why nobody can pay with a text. The description also says what the payer or the cashier can do.
+/// Why a QR code cannot be paid. The description also says what the payer or the cashier can do.
 public enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
-    // Codes of merchants. A payer reads them.
+    // Merchant-presented QR codes. A payer scans them.
     case wrongChecksum
     /// In this case and in those below, the checksum is right. So it does not help to scan the code again.
     case endsEarly
@@ -20,7 +20,7 @@ public enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
     case otherWallets
     case fee
 
-    // Codes of payers. A cashier reads them.
+    // Consumer-presented QR codes. A cashier scans them.
     case wrongLength
     case wrongDigit
     case unknownWallet(prefix: Int)
@@ -29,25 +29,26 @@ public enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
         let another = "ask the merchant for another one"
         let warning = "do not pay with it, and tell the merchant"
         return switch self {
-        case .wrongChecksum: "the code is damaged, because its checksum is wrong: scan it again"
-        case .endsEarly: "the code ends early: \(another)"
-        case .unreadable: "the code has characters that nobody can read: \(another)"
-        case .noNumber(let text): "the code has '\(text)' in the place of a number: \(another)"
-        case .emptyField(let id): "field \(id.zeroPadded(2)) of the code is empty: \(another)"
+        case .wrongChecksum: "the QR code is damaged, because its checksum is wrong: scan it again"
+        case .endsEarly: "the QR code ends early: \(another)"
+        case .unreadable: "the QR code has unreadable characters: \(another)"
+        case .noNumber(let text): "the QR code has '\(text)' instead of a number: \(another)"
+        case .emptyField(let id): "field \(id.zeroPadded(2)) of the QR code is empty: \(another)"
         case .fieldLength(let id, let allowed) where allowed.count == 1:
-            "field \(id.zeroPadded(2)) of the code must have \(allowed.upperBound) characters: \(another)"
+            "field \(id.zeroPadded(2)) of the QR code must have \(allowed.upperBound) characters: \(another)"
         case .fieldLength(let id, let allowed):
-            "field \(id.zeroPadded(2)) of the code has more than \(allowed.upperBound) characters: \(another)"
-        case .repeatedField(let id): "the code has field \(id.zeroPadded(2)) twice: \(warning)"
-        case .noCurrency: "the code names no currency: \(another)"
+            "field \(id.zeroPadded(2)) of the QR code has more than \(allowed.upperBound) characters: \(another)"
+        case .repeatedField(let id): "the QR code has field \(id.zeroPadded(2)) twice: \(warning)"
+        case .noCurrency: "the QR code names no currency: \(another)"
         case .noAmount(let text, let currency):
-            "the code asks for '\(text)', and that is no amount in \(currency.letters): \(another)"
-        case .noMerchant: "the code has no merchant's number: \(another)"
-        case .severalMerchants: "the code names several merchants: \(warning)"
-        case .otherWallets: "the code is for other wallets, not for those of this network: ask the merchant how to pay"
-        case .fee: "the code adds a tip or a fee, and the wallets of this network cannot pay that: \(another)"
-        case .wrongLength: "a payer's code has \(PayerCode.length) digits: scan it again"
-        case .wrongDigit: "a digit of the code is wrong: scan it again"
+            "the QR code asks for '\(text)', and that is no amount in \(currency.letters): \(another)"
+        case .noMerchant: "the QR code has no merchant id: \(another)"
+        case .severalMerchants: "the QR code names several merchants: \(warning)"
+        case .otherWallets:
+            "the QR code is for other wallets, not for those of this network: ask the merchant how to pay"
+        case .fee: "the QR code adds a tip or a fee, and the wallets of this network cannot pay that: \(another)"
+        case .wrongLength: "a payer's QR code has \(PayerCode.length) digits: scan it again"
+        case .wrongDigit: "a digit of the QR code is wrong: scan it again"
         case .unknownWallet(let prefix):
             "no wallet of this network has codes that begin with \(prefix.zeroPadded(2)): the payer must use another "
                 + "wallet"

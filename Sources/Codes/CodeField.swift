@@ -1,6 +1,7 @@
 import Text
 
-/// A field of a merchant's code: an id of two digits, a length of two digits, and a value. A value may contain fields.
+/// A TLV field of a merchant's QR code: an id of two digits, a length of two digits, and a value. A value may contain
+/// fields.
 ///
 ///     59 13 Corner Bakery
 ///

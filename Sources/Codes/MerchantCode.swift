@@ -1,7 +1,7 @@
 import ClearingModel
 import Text
 
-/// A code that a merchant shows to be paid. It follows EMVCo's specification for merchant-presented codes.
+/// A merchant-presented QR code, by the EMVCo specification.
 ///
 /// One code is for all wallets: it has a field for each group of them. Each of these fields names the merchant by its
 /// number in the directory. The code also has a name and a city, because the specification wants them. But anybody can
@@ -11,9 +11,10 @@ public struct MerchantCode: Hashable, Sendable {
     public var currency: CurrencyCode
     /// In minor units; `nil` = the payer says how much.
     public var amount: UInt64?
-    /// The number of the merchant's bill; `nil` = none.
+    /// The bill number; `nil` = none.
     public var bill: UInt64?
-    /// Whether the merchant makes a new code for each purchase. Then a payer pays only once with it.
+    /// Whether the code is dynamic: the merchant makes a new one for each purchase. Then a payer pays only once with
+    /// it.
     public var isForOnePurchase: Bool
 
     public init(merchant: MerchantID, currency: CurrencyCode, amount: UInt64? = nil, bill: UInt64? = nil) {
@@ -24,7 +25,7 @@ public struct MerchantCode: Hashable, Sendable {
         isForOnePurchase = bill != nil
     }
 
-    /// The text of the code.
+    /// The payload.
     ///
     /// - Parameter shop: what the directory says about the merchant of this code.
     public func text(for shop: Merchant) -> String {
@@ -51,7 +52,7 @@ public struct MerchantCode: Hashable, Sendable {
         return text + Self.checksum(text)
     }
 
-    /// Reads the text of a code.
+    /// Parses a payload.
     public init(_ text: String) throws(CodeError) { try self.init(PrintedCode(text)) }
 
     init(_ printed: PrintedCode) throws(CodeError) {
@@ -61,7 +62,7 @@ public struct MerchantCode: Hashable, Sendable {
         currency = printed.currency
         amount = printed.amount
         isForOnePurchase = printed.value(1) == Self.onePurchase
-        // Programs of other merchants may write words in the place of a bill's number.
+        // Programs of other merchants may write words instead of a bill number.
         if let more = printed.value(62) { bill = try CodeField.read(more).value(5)?.number }
     }
 
@@ -83,13 +84,13 @@ public struct MerchantCode: Hashable, Sendable {
         text.utf8.allSatisfy { (0x20...0x7E).contains($0) } ? String(text.prefix(count)) : nil
     }
 
-    /// In the field with the id 1. A code for many purchases has 11.
+    /// The point of initiation method, in field 1. A static code has 11.
     private static let onePurchase = "12"
 
     /// The last field has the id 63 and four characters: the checksum of everything before them.
     static let checksumHead = "6304"
 
-    /// CRC-16 with the polynomial 0x1021, beginning with 0xFFFF. It always has four digits.
+    /// CRC-16 with the polynomial 0x1021, and the initial value 0xFFFF. It always has four digits.
     static func checksum(_ text: String) -> String {
         var sum: UInt16 = 0xFFFF
         for byte in text.utf8 {

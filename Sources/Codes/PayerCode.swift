@@ -1,7 +1,7 @@
 import Text
 
-/// A code that a payer shows at the till, for one purchase. It has 24 digits: whose wallet it is (2), random digits
-/// (21), and a check digit.
+/// A consumer-presented QR code: a token that a payer shows at the till, for one purchase. It has 24 digits: whose
+/// wallet it is (2), random digits (21), and a check digit.
 ///
 ///     10 374092218500636471529 8
 ///
@@ -16,7 +16,7 @@ public struct PayerCode: Hashable, Sendable {
 
     /// A new code.
     ///
-    /// - Parameter random: a source that nobody can predict.
+    /// - Parameter random: a cryptographically secure generator.
     public init(of wallet: WalletGroup, using random: inout some RandomNumberGenerator) {
         var digits = wallet.prefixes.lowerBound.zeroPadded(2)
         while digits.utf8.count < Self.length - 1 { digits += "\(Int.random(in: 0...9, using: &random))" }
@@ -36,7 +36,8 @@ public struct PayerCode: Hashable, Sendable {
         self.text = text
     }
 
-    /// Luhn's check digit, as on bank cards. It shows every wrong digit, and almost every exchange of two neighbours.
+    /// Luhn's check digit, as on bank cards. It detects every wrong digit, and almost every transposition of two
+    /// neighbours.
     private static func checkDigit(_ digits: some StringProtocol) -> Int {
         var sum = 0
         for (index, digit) in digits.utf8.reversed().enumerated() {

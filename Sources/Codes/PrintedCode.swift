@@ -1,13 +1,13 @@
 import ClearingModel
 import Text
 
-/// What a merchant's code says to everybody. What it says to the wallets of this network is a `MerchantCode`.
+/// The network-independent fields of a merchant's QR code. Those for this network's wallets are a `MerchantCode`.
 ///
 /// Anybody can print a code with any name. So a wallet shows these words only if the directory of this network does not
 /// know the merchant.
 public struct PrintedCode: Hashable, Sendable {
     private let fields: [CodeField]
-    /// The fields for groups of wallets. Each of them has fields itself.
+    /// The merchant account templates, one for each group of wallets. They have nested fields.
     private let templates: [[CodeField]]
     public let currency: CurrencyCode
     /// In minor units; `nil` = the payer says how much.
@@ -15,7 +15,7 @@ public struct PrintedCode: Hashable, Sendable {
 
     public var name: String { value(59) ?? "-" }
     public var city: String { value(60) ?? "-" }
-    /// By these names, the wallets find their fields. Empty = the code is only for cards.
+    /// The globally unique identifiers by which wallets find their templates. Empty = the code is only for cards.
     public var wallets: [String] { templates.compactMap { $0.value(0) } }
     /// Whether the payer owes a tip or a fee besides the amount.
     var hasFee: Bool { fields.contains { (55...57).contains($0.id) } }
@@ -24,14 +24,14 @@ public struct PrintedCode: Hashable, Sendable {
         templates.filter { template in WalletGroup.all.contains { $0.name == template.value(0) } }
     }
 
-    /// Reads the text of a code. Fields that nobody here knows do not matter.
+    /// Parses a payload, and ignores unknown fields.
     init(_ text: String) throws(CodeError) {
         let covered = String(decoding: text.utf8.dropLast(4), as: UTF8.self)
         let checksum = MerchantCode.checksum(covered)
         guard covered.hasSuffix(MerchantCode.checksumHead), text.utf8.suffix(4).elementsEqual(checksum.utf8) else {
             throw .wrongChecksum
         }
-        // A terminal would obey some characters, and not show them.
+        // A terminal would interpret control characters, and not show them.
         guard Merchant.isReadable(text, atMost: .max) else { throw .unreadable }
         let fields = try CodeField.read(text)
         // The last characters may look like a checksum, but belong to another field.

@@ -1,4 +1,4 @@
-// Cameras need a light border around the code, as wide as four modules.
+// Scanners need a quiet zone around the code: a light border of four modules.
 
 extension QRCode {
     private static let border = 4
@@ -22,7 +22,7 @@ extension QRCode {
         }.joined()
     }
 
-    /// The code as a drawing. It has no size of its own.
+    /// The code as SVG. It has no size of its own.
     public var svg: String {
         let width = size + 2 * Self.border
         var path = ""

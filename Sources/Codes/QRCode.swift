@@ -4,15 +4,14 @@ public struct QRCode: Hashable, Sendable {
     public let size: Int
     /// Row by row; `true` = dark.
     private var modules: [Bool]
-    /// The modules that hold no data. They are the same in all codes of this size.
+    /// The function modules, which hold no data. They are the same in all codes of this size.
     private var isFixed: [Bool]
 
     public subscript(row: Int, column: Int) -> Bool { modules[row * size + column] }
 
     /// - Parameters:
     ///   - text: at most 560 bytes in UTF-8. With more, the result is `nil`.
-    ///   - mask: 0 to 7, a pattern that inverts some of the data. `nil` = the pattern with which cameras have the least
-    ///     trouble.
+    ///   - mask: 0 to 7, a pattern that inverts some of the data. `nil` = the pattern with the lowest penalty.
     public init?(_ text: String, mask: Int? = nil) {
         let bytes = Array(text.utf8)
         guard let version = QRVersion.all.first(where: { bytes.count <= $0.capacity }) else { return nil }
@@ -34,24 +33,24 @@ public struct QRCode: Hashable, Sendable {
         for (row, column) in [(3, 3), (3, size - 4), (size - 4, 3)] { drawSquare(row, column, radius: 4) }
         for row in version.marks {
             for column in version.marks {
-                // Three corners have a large square already.
+                // Three corners have a finder pattern already.
                 let isCorner = min(row, column) == 6 && [6, size - 7].contains(max(row, column))
                 if !isCorner { drawSquare(row, column, radius: 2) }
             }
         }
         if version.number >= 7 { drawNumber(of: version) }
-        // The mask is not known yet, but its places are.
+        // The mask is not known yet, but its modules are reserved.
         drawFormat(mask: 0)
     }
 
-    // MARK: - Fixed modules
+    // MARK: - Function patterns
 
     private mutating func fix(_ row: Int, _ column: Int, _ isDark: Bool) {
         modules[row * size + column] = isDark
         isFixed[row * size + column] = true
     }
 
-    /// Squares inside each other: dark, light and dark, and around the large one a light border.
+    /// A finder or alignment pattern: nested squares, dark, light and dark. A finder pattern has a light separator.
     private mutating func drawSquare(_ row: Int, _ column: Int, radius: Int) {
         for y in max(row - radius, 0)...min(row + radius, size - 1) {
             for x in max(column - radius, 0)...min(column + radius, size - 1) {
@@ -61,7 +60,7 @@ public struct QRCode: Hashable, Sendable {
         }
     }
 
-    /// Codes from version 7 on have their version in two places, with 12 bits that correct it.
+    /// Codes from version 7 on have their version in two places, with 12 error correction bits.
     private mutating func drawNumber(of version: QRVersion) {
         let bits = Self.corrected(version.number, with: 0x1F25, bits: 12)
         for index in 0..<18 {
@@ -71,26 +70,26 @@ public struct QRCode: Hashable, Sendable {
         }
     }
 
-    /// The correction level and the mask are in two places, with 10 bits that correct them.
+    /// The correction level and the mask are in two places, with 10 error correction bits.
     private mutating func drawFormat(mask: Int) {
         // The number of level M is 0. The last value keeps the bits from being all light.
         let bits = Self.corrected(mask, with: 0x537, bits: 10) ^ 0x5412
         for index in 0..<15 {
             let isDark = bits >> index & 1 == 1
-            // Around the square at the top left, past the lines of row 6 and column 6.
+            // Around the top-left finder pattern, past the timing patterns of row 6 and column 6.
             switch index {
             case 0...5: fix(index, 8, isDark)
             case 6, 7: fix(index + 1, 8, isDark)
             case 8: fix(8, 7, isDark)
             default: fix(8, 14 - index, isDark)
             }
-            // Below the square at the top right, and beside the one at the bottom left.
+            // Below the finder pattern at the top right, and beside the one at the bottom left.
             if index < 8 { fix(8, size - 1 - index, isDark) } else { fix(size - 15 + index, 8, isDark) }
         }
         fix(size - 8, 8, true)
     }
 
-    /// A value, and behind it the rest of its division by a polynomial.
+    /// A BCH code: the value, followed by the remainder of its division by a polynomial.
     private static func corrected(_ value: Int, with polynomial: Int, bits: Int) -> Int {
         var rest = value
         for _ in 0..<bits { rest = rest << 1 ^ (rest >> (bits - 1)) * polynomial }
@@ -145,8 +144,7 @@ public struct QRCode: Hashable, Sendable {
 
     // MARK: - The best mask
 
-    /// How much trouble a camera may have with long lines, large areas, what looks like a corner, and too much of one
-    /// colour.
+    /// The mask penalty, for long runs, large blocks, finder-like patterns, and too much of one colour.
     private var penalty: Int {
         var sum = 0
         for index in 0..<size {
@@ -167,7 +165,7 @@ public struct QRCode: Hashable, Sendable {
         return sum + abs(dark - 50) / 5 * 10
     }
 
-    /// A line through a large square, with its light border at one end.
+    /// A line through a finder pattern, with its light border at one end.
     private static let corners = ["10111010000", "00001011101"].map { line in line.map { $0 == "1" } }
 
     private static func penalty(ofLine line: [Bool]) -> Int {

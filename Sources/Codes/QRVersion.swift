@@ -1,12 +1,13 @@
-/// A size of QR codes, with the error correction level M: a code can be read if 15% of it is damaged (ISO/IEC 18004).
+/// A version (size) of QR codes, with the error correction level M: a code can be read if 15% of it is damaged (ISO/IEC
+/// 18004).
 struct QRVersion {
     let number: Int
-    /// All codewords (bytes) that fit, with those for the correction.
+    /// All codewords (bytes) that fit, including those for error correction.
     let codewords: Int
     /// The data are cut into blocks of nearly the same length. Each block has correction codewords of its own.
     let blocks: Int
     let correctionOfBlock: Int
-    /// The rows, and also the columns, in which small squares help a camera to find its way.
+    /// The rows, and also the columns, of the alignment patterns.
     let marks: [Int]
 
     /// Modules on each side.
@@ -59,7 +60,7 @@ extension QRVersion {
         return Self.interleave(parts) + Self.interleave(corrections)
     }
 
-    /// The length and the bytes, filled up with the bytes that the standard wants.
+    /// The length and the bytes, filled up with the standard's pad codewords.
     private func data(_ bytes: [UInt8]) -> [UInt8] {
         // The mode has 4 bits, so all bytes are shifted by half a byte. Mode 4 means "bytes".
         var halves: [UInt8] = [4]
@@ -74,7 +75,7 @@ extension QRVersion {
         return used + padding
     }
 
-    /// The first byte of each block, then the second byte of each block, and so on.
+    /// Interleaves: the first byte of each block, then the second byte of each block, and so on.
     private static func interleave(_ blocks: [ArraySlice<UInt8>]) -> [UInt8] {
         let longest = blocks.map(\.count).max() ?? 0
         return (0..<longest).flatMap { index in
@@ -83,9 +84,9 @@ extension QRVersion {
     }
 }
 
-/// Codewords with which a reader can repair others. The arithmetic is that of the field with 256 elements.
+/// Reed-Solomon error correction codewords, over GF(256).
 enum ReedSolomon {
-    /// The rest of the data after a division by a polynomial that has the powers of 2 as its roots.
+    /// The remainder of the data after division by the generator polynomial, whose roots are the powers of 2.
     static func correction(_ data: ArraySlice<UInt8>, count: Int) -> [UInt8] {
         let divisor = divisor(count)
         var rest = [UInt8](repeating: 0, count: count)

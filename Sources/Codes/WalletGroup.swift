@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Wallets that read the same codes, because one institution runs them.
+/// Wallets that read the same QR codes, because one institution runs them.
 ///
 /// Real networks have few such groups, and each has codes of its own. Here three are simulated: they belong to the
 /// first three institutions of a generated cluster.
@@ -12,7 +12,7 @@ public struct WalletGroup: Hashable, Sendable {
     /// The field for these wallets in a merchant's code.
     let field: Int
 
-    /// By this name, a wallet finds its field in a merchant's code.
+    /// The globally unique identifier by which a wallet finds its field in a merchant's code.
     var name: String { "example.wallet\(institution)" }
 
     public static let all = [

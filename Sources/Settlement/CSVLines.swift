@@ -10,7 +10,7 @@ struct CSVLines {
     let bytes: UnsafeRawBufferPointer
     /// The number of the present line, from 1.
     private(set) var number = 0
-    /// The fields of the present line, as places in `bytes`.
+    /// The fields of the present line, as ranges of `bytes`.
     private(set) var fields: [Range<Int>] = []
     private let separator: UInt8
     private var next: Int
@@ -77,7 +77,19 @@ extension UnsafeRawBufferPointer {
         return number
     }
 
-    /// Whether these bytes are this word of small letters. They may have capital letters.
+    /// The minor units of an amount with exactly so many decimals, as `Money.minorUnits` reads it, but without a
+    /// String. `nil` = something else, or more than 19 digits.
+    func minorUnits(places: Int) -> UInt64? {
+        if places == 0 { return wholeNumber }
+        let point = count - places - 1
+        guard point > 0, count <= 20, self[point] == UInt8(ascii: "."),
+            let whole = UnsafeRawBufferPointer(rebasing: self[..<point]).wholeNumber,
+            let fraction = UnsafeRawBufferPointer(rebasing: self[(point + 1)...]).wholeNumber
+        else { return nil }
+        return (0..<places).reduce(whole) { units, _ in units * 10 } + fraction
+    }
+
+    /// Whether these bytes are this lower-case word, ignoring case.
     func isWord(_ word: String) -> Bool {
         count == word.utf8.count && zip(self, word.utf8).allSatisfy { byte, letter in byte | 32 == letter }
     }

@@ -1,12 +1,12 @@
 import ClearingModel
 
-/// Money that a participant gives to the settlement agent, or gets back.
+/// Prefunding that a participant deposits with the settlement agent, or withdraws.
 ///
 /// ```
 ///   deposit      open: the agent has the money ──▶ ledger ──▶ done, or refused: the money goes back
 ///   withdrawal   open: it has a number         ──▶ ledger ──▶ done: the money goes back, or refused
 /// ```
-/// The id in the ledger is made from the number. So a deposit that was cut short can be repeated, and counts once.
+/// The id in the ledger is made from the number. So an interrupted deposit can be repeated, and is booked once.
 extension CentralBank {
     public struct Transfer: Codable, Hashable, Sendable {
         public enum State: String, Codable, Sendable {
@@ -24,7 +24,7 @@ extension CentralBank {
         public fileprivate(set) var day: UInt16
         public fileprivate(set) var state = State.open
 
-        /// The record with which the settlement agent tells the ledger.
+        /// The record with which the settlement agent reports the transfer to the ledger.
         public var record: Instruction {
             let id = TransactionID(
                 debtor: ParticipantID(participant), instructing: ParticipantID(agent), day: BusinessDay(day),
@@ -35,7 +35,7 @@ extension CentralBank {
     }
 
     /// Begins a transfer. If the same one was begun on this day and has not ended, that one must be continued.
-    /// Otherwise a command that was cut short, and is typed again, would move the money twice.
+    /// Otherwise a command that was interrupted, and is run again, would move the money twice.
     ///
     /// The number is the time in milliseconds, or the next one that is free. So it is new for the ledger too, even if
     /// these books were lost or older ones were restored. Under a number that it knows, the ledger books nothing.

@@ -1,4 +1,5 @@
 import ClearingModel
+import Text
 
 /// The books of a simulated central bank: the money that the settlement agent holds there for each participant.
 ///
@@ -36,9 +37,9 @@ public struct CentralBank: Codable, Hashable, Sendable {
 
     /// How the simulated central bank behaves.
     public struct Behaviour: Codable, Hashable, Sendable {
-        /// How long it takes to answer.
+        /// How long it takes to reply.
         public var delayMilliseconds = 0
-        /// Of 100 answers, so many are lost. The central bank has booked the window nevertheless.
+        /// The percentage of replies that are lost. The central bank has booked the window nevertheless.
         public var lostReplies = 0
         /// These participants have no money of their own at the central bank.
         public var short: [UInt32] = []
@@ -48,7 +49,7 @@ public struct CentralBank: Codable, Hashable, Sendable {
     public enum Refusal: Error, Hashable, Sendable, CustomStringConvertible {
         case otherDigest(WindowID, booked: String)
         case notNext(WindowID, last: UInt32)
-        case overdrawn(ParticipantID, by: Int128)
+        case overdrawn(ParticipantID, by: Money)
         case short(ParticipantID)
         /// The same transfer was begun today, and has this number.
         case notFinished(UInt64)
@@ -58,13 +59,13 @@ public struct CentralBank: Codable, Hashable, Sendable {
             switch self {
             case .otherDigest(let window, let booked):
                 "it has booked window \(window) with other positions (digest \(booked)). Nothing was changed. "
-                    + "Run 'suanpan audit', keep the data, and ask the developers"
+                    + "Run 'suanpan audit', keep the data, and report this as a bug"
             case .notNext(let window, let last):
                 "it has booked the windows up to \(last), so window \(window) is not the next one. "
                     + "Restore its file central-bank.json"
             case .overdrawn(let participant, let missing):
                 "participant \(participant) would lack \(missing) after this window, although all dues are paid. "
-                    + "Nothing was changed. Run 'suanpan audit', keep the data, and ask the developers"
+                    + "Nothing was changed. Run 'suanpan audit', keep the data, and report this as a bug"
             case .short(let participant): "participant \(participant) has no money of its own there"
             case .notFinished(let number):
                 "transfer \(number) is the same, and it was not finished. To continue it, add --transfer \(number)"
@@ -73,7 +74,8 @@ public struct CentralBank: Codable, Hashable, Sendable {
         }
     }
 
-    /// It knows the bookings of so many windows. Nobody asks for older ones, because the shards forget their reports.
+    /// The number of windows whose bookings it keeps. Nobody requests older ones, because the shards forget their
+    /// reports.
     private static let keptBookings = Limits.keptReports
 
     public var behaviour = Behaviour()
@@ -83,12 +85,12 @@ public struct CentralBank: Codable, Hashable, Sendable {
     public private(set) var bookings: [Booking] = []
     /// Ascending by number.
     public internal(set) var transfers: [Transfer] = []
-    private var answers = 0
+    private var replies = 0
 
     public init() {}
 
-    /// Books the positions of a window, and collects what is due. The same window with the same digest is booked once,
-    /// and gets the same answer each time.
+    /// Books the positions of a window, and collects what is due. It is idempotent: the same window with the same
+    /// digest is booked once, and gets the same reply each time.
     public mutating func settle(_ settlement: Settlement, at time: WallTime) throws(Refusal) -> Booking {
         if let earlier = bookings.last(where: { $0.window == settlement.window.rawValue }) {
             guard earlier.digest == settlement.digestText else {
@@ -103,7 +105,9 @@ public struct CentralBank: Codable, Hashable, Sendable {
         var inDefault: [UInt32] = []
         for position in settlement.positions {
             let money = changed.add(position.net + Int128(position.due), to: position.participant, position.currency)
-            guard money >= 0 else { throw .overdrawn(position.participant, by: -money) }
+            guard money >= 0 else {
+                throw .overdrawn(position.participant, by: Money(-money, currency: position.currency))
+            }
             let isShort = behaviour.short.contains(position.participant.rawValue)
             if isShort, position.due > 0 { inDefault.append(position.participant.rawValue) }
         }
@@ -114,13 +118,13 @@ public struct CentralBank: Codable, Hashable, Sendable {
         return booking
     }
 
-    /// Whether the next answer gets lost. The lost ones are spread evenly, beginning with the first.
+    /// Whether the next reply is lost. The lost ones are spread evenly, beginning with the first.
     public mutating func losesReply() -> Bool {
-        defer { answers += 1 }
-        return answers * behaviour.lostReplies % 100 < behaviour.lostReplies
+        defer { replies += 1 }
+        return replies * behaviour.lostReplies % 100 < behaviour.lostReplies
     }
 
-    /// Returns what is on the account afterwards.
+    /// Returns the new balance.
     @discardableResult
     mutating func add(_ amount: Int128, to participant: ParticipantID, _ currency: UInt16) -> Int128 {
         let index = accounts.partitionPoint { $0.participant < participant.rawValue }

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// An exchange of two currencies: the price that an FX provider gets, and what it delivers for that.
+/// An FX payment: the source leg pays the FX provider, and the destination leg pays the payee.
 public struct Exchange: Sendable {
     public enum State: String, Sendable, CaseIterable {
         /// The provider has got money, and the payee has nothing for it.
@@ -11,7 +11,7 @@ public struct Exchange: Sendable {
         case reserved
         /// Both payments are made, and nobody owes anything.
         case done
-        /// Nobody has got anything, or everything was given back.
+        /// Nothing was paid, or everything was refunded.
         case failed
     }
 
@@ -21,31 +21,32 @@ public struct Exchange: Sendable {
         public let payment: Instruction
         public let outcome: Outcome
         let decidedAt: WallTime
-        /// How much of it was given back.
+        /// How much of it was refunded.
         public internal(set) var refunded: UInt64
 
         /// How much of it the creditor has.
         public var rest: UInt64 { outcome == .accepted ? payment.amount - min(refunded, payment.amount) : 0 }
 
-        /// Whether the provider must answer now. After the payment's time is over, the provider would count as silent,
-        /// and be asked less often.
+        /// Whether the provider must respond now. After a timeout, the provider would count as offline, and get fewer
+        /// authorisation requests.
         func isUrgent(at time: WallTime) -> Bool {
-            // Nine tenths of the time, in units of 100 ms. Nobody may give a participant less than its answer time.
+            // Nine tenths of the time, in units of 100 ms. Nobody may give a participant less than its response
+            // timeout.
             let timeout = UInt64(max(payment.timeoutOrReason, Participant.defaultResponseTimeout)) * 90_000
             return outcome == .reserved && time.rawValue >= decidedAt.rawValue + timeout
         }
     }
 
-    /// `nil` = the provider has not heard of it. That is so if the payer has cancelled it.
+    /// `nil` = the provider was not notified of it. That is so if the payer has cancelled it.
     public internal(set) var sourceLeg: Leg?
     /// `nil` = the provider has not sent it.
     public internal(set) var destinationLeg: Leg?
     /// The next step comes no earlier.
     private(set) var nextStep = WallTime.zero
-    /// The time until a step comes again, in microseconds.
-    private var pause = Exchange.firstPause
-    private static let firstPause: UInt64 = 1_000_000
-    private static let longestPause: UInt64 = 60_000_000
+    /// The backoff before a step is retried, in microseconds.
+    private var backoff = Exchange.firstBackoff
+    private static let firstBackoff: UInt64 = 1_000_000
+    private static let longestBackoff: UInt64 = 60_000_000
 
     init() {}
 
@@ -65,19 +66,19 @@ public struct Exchange: Sendable {
 
     // MARK: - Steps of the provider
 
-    /// Something new was heard. So the next step may be possible at once.
-    mutating func changed() { (nextStep, pause) = (.zero, Self.firstPause) }
+    /// A new notification has arrived. So the next step may be possible at once.
+    mutating func changed() { (nextStep, backoff) = (.zero, Self.firstBackoff) }
 
-    /// The provider has tried the step. It repeats the step after longer and longer pauses, until it hears something
-    /// new. For example, a suspended payer may get no refund for days.
+    /// The provider has tried the step. It retries with exponential backoff until a new notification arrives. For
+    /// example, a suspended payer may get no refund for days.
     mutating func tried(at time: WallTime) {
-        nextStep = WallTime(rawValue: time.rawValue + pause)
-        pause = min(pause * 2, Self.longestPause)
+        nextStep = WallTime(rawValue: time.rawValue + backoff)
+        backoff = min(backoff * 2, Self.longestBackoff)
     }
 
     /// What the provider has to do now. `nil` = nothing.
     ///
-    /// Each step follows from outcomes that never change. So it may be repeated, also by another program.
+    /// Each step follows from outcomes that never change. So it is idempotent, also across programs.
     ///
     /// - Parameter currencies: those of the provider's participants.
     func step(at time: WallTime, _ currencies: [ParticipantID: UInt16]) -> ExchangeBook.Step? {
@@ -97,9 +98,10 @@ public struct Exchange: Sendable {
         case (.reserved, _): return .send(sourceLeg.payment.rejecting(.debitDeclined))
         case (.accepted, .reserved): return .send(destinationLeg.payment.accepting)
         case (_, .reserved): return .send(destinationLeg.payment.rejecting(.debitDeclined))
-        // If the payee has kept a part, a person must decide what to give back: this program may have sent a refund
+        // If the payee has kept a part, a person must decide what to refund: this program may have sent a refund
         // that is still on its way. Only the refund of everything can be sent twice.
-        default: return destinationLeg.rest == 0 && sourceLeg.rest > 0 ? .refund(sourceLeg.rest, of: sourceLeg.payment) : nil
+        default:
+            return destinationLeg.rest == 0 && sourceLeg.rest > 0 ? .refund(sourceLeg.rest, of: sourceLeg.payment) : nil
         }
     }
 }

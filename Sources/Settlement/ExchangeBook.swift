@@ -1,81 +1,82 @@
 import ClearingModel
 import Wire
 
-/// The exchanges of FX providers, as their subscriptions tell of them:
+/// The exchanges of FX providers, as their subscriptions report them:
 ///
 /// ```
-///   price      payer, in CNY ──▶ provider, in CNY      reserved ───────────▶ yes ──▶ accepted
-///   delivery   provider, in EUR ──▶ payee                  └──▶ reserved ─────┘         └──▶ yes ──▶ accepted
+///   source leg        payer ──▶ provider, in CNY    reserved ───────▶ approve ──▶ accepted
+///   destination leg   provider ──▶ payee, in EUR        └──▶ reserved ───┘            └──▶ approve ──▶ accepted
 /// ```
 /// So the payer pays only when the money for the payee is reserved. The book needs no file: after a failure, the
-/// subscriptions tell everything again.
+/// subscriptions replay everything.
 public struct ExchangeBook: Sendable {
     /// What a provider has to do.
     public enum Step: Hashable, Sendable {
-        /// Send this record: a delivery, or the answer to a question.
+        /// Send this record: a destination leg, or an authorisation response.
         case send(Instruction)
-        /// Give back so much of this payment.
+        /// Refund so much of this payment.
         case refund(UInt64, of: Instruction)
     }
 
-    /// A payment, and who gives money of it back. Only the refunds of its creditor count.
+    /// A payment, and who refunds it. Only the refunds of its creditor count.
     private struct Refunded: Hashable {
         var payment: TransactionID
         var participant: ParticipantID
     }
 
-    /// Those of the participants for which the subscriptions hear.
+    /// The currencies of the subscribed participants.
     private let currencies: [ParticipantID: UInt16]
-    /// In the order in which they were heard of.
+    /// In the order of their first notifications.
     public private(set) var exchanges: [Exchange] = []
-    /// The places in `exchanges`, by the ids of both payments.
+    /// Indices into `exchanges`, by the ids of both legs.
     private var indices: [TransactionID: Int] = [:]
-    /// How much was given back of a payment, and by whom. A refund may be heard of before its payment.
+    /// How much of a payment was refunded, and by whom. A refund's notification may come before the payment's.
     private var refunded: [Refunded: UInt64] = [:]
-    /// The refunds that `refunded` already includes. The provider hears of its own refunds twice.
+    /// The refunds that `refunded` already includes. The provider is notified of its own refunds twice.
     private var refunds: Set<TransactionID> = []
-    /// The places of the exchanges that may need a step.
+    /// The indices of the exchanges that may need a step.
     private var open: Set<Int> = []
-    /// Answers to questions that belong to no exchange.
-    private var refusals: [Instruction] = []
+    /// Declines for authorisation requests that belong to no exchange.
+    private var declines: [Instruction] = []
 
-    /// - Parameter providers: the participants for which the subscriptions hear.
+    /// - Parameter providers: the subscribed participants.
     public init(providers: [Participant]) {
         currencies = Dictionary(uniqueKeysWithValues: providers.map { ($0.id, $0.currency) })
     }
 
     /// The steps that are due.
     public mutating func takeSteps(at time: WallTime) -> [Step] {
-        var steps = refusals.map { Step.send($0) }
-        refusals = []
+        var steps = declines.map { Step.send($0) }
+        declines = []
         for index in open.sorted() where exchanges[index].nextStep <= time {
             if let step = exchanges[index].step(at: time, currencies) {
                 exchanges[index].tried(at: time)
                 steps.append(step)
             } else if exchanges[index].destinationLeg?.outcome != .reserved {
-                // Without news, there is never a step.
+                // Without a new notification, there is never a step.
                 open.remove(index)
             }
         }
         return steps
     }
 
-    // MARK: - What was heard
+    // MARK: - Notifications
 
-    /// Subscriptions and replies may tell the same, in any order.
+    /// Subscriptions and replies may report the same outcome, in any order.
     public mutating func receive(_ lines: [FeedLine]) {
         for line in lines {
             let payment = line.payment
             // A newer version may have outcomes that this one does not know. And `dayNotOpen` is not final, because the
-            // day may still open. `notReserved` is the reply to an answer if the sender has made the price void.
+            // day may still open. `notReserved` is the reply to an authorisation response if the sender has voided the
+            // source leg.
             guard let outcome = line.decision.outcome, outcome != .dayNotOpen else { continue }
             if let order = payment.order, currencies[payment.creditor] != nil, currencies[order.provider] != nil {
                 receive(line, outcome, of: payment.id, as: \.sourceLeg)
             } else if let sourceLeg = payment.sourceLegID, currencies[payment.id.debtor] != nil {
                 receive(line, outcome, of: sourceLeg, as: \.destinationLeg)
-            } else if outcome == .reserved, let asked = payment.authoriser, currencies[asked] != nil {
-                // A provider that leaves a question unanswered counts as silent.
-                refusals.append(payment.rejecting(.debitDeclined))
+            } else if outcome == .reserved, let authoriser = payment.authoriser, currencies[authoriser] != nil {
+                // A provider that does not respond to an authorisation request counts as offline.
+                declines.append(payment.rejecting(.debitDeclined))
             } else if payment.kind == .refund, outcome == .accepted {
                 receiveRefund(payment)
             }
@@ -89,7 +90,7 @@ public struct ExchangeBook: Sendable {
     }
 
     /// - Parameters:
-    ///   - sourceLeg: the id of the exchange's price.
+    ///   - sourceLeg: the id of the exchange's source leg.
     ///   - leg: which of its payments the line is about.
     private mutating func receive(
         _ line: FeedLine, _ outcome: Outcome, of sourceLeg: TransactionID,
@@ -115,7 +116,7 @@ public struct ExchangeBook: Sendable {
         let sum = (refunded[key] ?? 0) + refund.amount
         refunded[key] = sum
         guard let index = indices[original] else { return }
-        // The place is known as soon as one of the two payments was heard of. This may be the other one.
+        // The index is known after the first notification of either leg. This may be the other one.
         let legs: [WritableKeyPath<Exchange, Exchange.Leg?>] = [\.sourceLeg, \.destinationLeg]
         for leg in legs {
             guard let payment = exchanges[index][keyPath: leg]?.payment, payment.id == original,

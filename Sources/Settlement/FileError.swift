@@ -1,4 +1,4 @@
-/// What is wrong in a file, and where.
+/// An error in a file, with its position.
 public struct FileError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Counted from 1.
     public let line: Int

@@ -4,8 +4,8 @@ import Wire
 extension PositionReply {
     /// How much the participant can withdraw now, by the rules of docs/reference/entries.md, "Cash".
     ///
-    /// `nil` = the reply does not tell it. The participant is indirect, or it sponsors others. Their payments count
-    /// too, and are in other replies.
+    /// `nil` = the reply is not enough to compute it. The participant is indirect, or it sponsors others. Their
+    /// payments count too, and are in other replies.
     public var withdrawable: Int128? {
         if isInDefault { return 0 }
         let free = available - Int128(netDebitCap)

@@ -1,11 +1,13 @@
 import ClearingModel
+import Text
 
-/// A participant's own list of the payments of a window: a CSV file with the columns `id` and `amount`. If it has the
-/// column `type` too, this says `debit` or `credit`. It may have other columns.
+/// A participant's own list of the payments of a window: a CSV file with the column `id`, and either `amountMinorUnits`
+/// (5200) or `amountDecimal` (52.00). If it has the column `type` too, this says `debit` or `credit`. It may have other
+/// columns.
 public struct OwnPayments: Sendable {
-    /// What is wrong in a file.
+    /// The errors of a file.
     public struct Errors: Error, Hashable, Sendable {
-        /// The first 20 faults.
+        /// The first 20 errors.
         public fileprivate(set) var list: [FileError] = []
         public fileprivate(set) var count = 0
 
@@ -18,18 +20,29 @@ public struct OwnPayments: Sendable {
     /// In the order of a statement.
     public let payments: [BookedPayment]
 
-    /// - Parameter participant: whose list it is.
-    public init(csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID) throws(Errors) {
+    private static let amountNames = ["amountMinorUnits", "amountDecimal"]
+
+    /// - Parameters:
+    ///   - participant: whose list it is.
+    ///   - currency: that of the participant.
+    public init(
+        csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID, currency: CurrencyCode
+    ) throws(Errors) {
         var lines = CSVLines(bytes)
         var errors = Errors()
         var names: [String] = []
         if lines.advance() { names = lines.fields.indices.map { lines.text($0).lowercased() } }
-        guard let idColumn = names.firstIndex(of: "id"), let amountColumn = names.firstIndex(of: "amount") else {
-            errors.add(FileError(line: 1, reason: "the first line must name the columns 'id' and 'amount'"))
+        let amountColumns = Self.amountNames.map { names.firstIndex(of: $0.lowercased()) }
+        guard let idColumn = names.firstIndex(of: "id"), let amountColumn = amountColumns[0] ?? amountColumns[1],
+            amountColumns.contains(nil), !names.contains("amount")
+        else {
+            errors.add(Self.headerError(names, currency))
             throw errors
         }
+        let isDecimal = amountColumns[0] == nil
+        let amountName = Self.amountNames[isDecimal ? 1 : 0]
         let typeColumn = names.firstIndex(of: "type")
-        for name in ["id", "amount", "type"] where names.count(where: { $0 == name }) > 1 {
+        for name in ["id", amountName, "type"] where names.count(where: { $0 == name.lowercased() }) > 1 {
             errors.add(FileError(line: 1, field: name, reason: "several columns have this name"))
         }
         guard errors.count == 0 else { throw errors }
@@ -43,14 +56,15 @@ public struct OwnPayments: Sendable {
                 errors.add(FileError(line: lines.number, reason: reason))
                 continue
             }
-            let (id, amount) = (ids.id(lines.field(idColumn)), lines.field(amountColumn).wholeNumber)
+            let id = ids.id(lines.field(idColumn))
+            let amount = lines.field(amountColumn).minorUnits(places: isDecimal ? currency.places : 0)
             if id == nil {
                 let reason = "'\(lines.text(idColumn))' is no transaction id as in 104-7-20261123-42"
                 errors.add(FileError(line: lines.number, field: "id", reason: reason))
             }
             if amount == nil {
-                let reason = "'\(lines.text(amountColumn))' is no whole number; money is in minor units"
-                errors.add(FileError(line: lines.number, field: "amount", reason: reason))
+                let reason = Self.amountError(lines.text(amountColumn), isDecimal: isDecimal, currency)
+                errors.add(FileError(line: lines.number, field: amountName, reason: reason))
             }
             // Without the column, the id alone says who has paid.
             var isCredit = id.map { $0.debtor != participant }
@@ -73,6 +87,25 @@ public struct OwnPayments: Sendable {
         payments.sort { $0.key < $1.key }
         self.payments = payments
     }
+
+    private static func headerError(_ names: [String], _ currency: CurrencyCode) -> FileError {
+        let decimal = Money(5_200, currency: currency.number).decimal
+        let choices = "'amountMinorUnits' (as in 5200) or 'amountDecimal' (as in \(decimal))"
+        if names.contains("amount") {
+            return FileError(line: 1, field: "amount", reason: "the name does not say the unit: call it \(choices)")
+        }
+        return FileError(line: 1, reason: "the header needs the column 'id', and either \(choices)")
+    }
+
+    private static func amountError(_ text: String, isDecimal: Bool, _ currency: CurrencyCode) -> String {
+        guard isDecimal else { return "'\(text)' is not a whole number of minor units" }
+        do {
+            _ = try Money.minorUnits(text, in: currency)
+            return "'\(text)' has too many digits"
+        } catch {
+            return "'\(text)': \(error)"
+        }
+    }
 }
 
 /// How a participant's own list differs from its statement: the findings, in the order of the ids.
@@ -86,11 +119,11 @@ public struct Reconciliation: Sequence, Sendable {
             /// The list has a payment that the cluster has not booked in this window.
             case extra
             /// An earlier line of the list has the same payment.
-            case twice
+            case duplicate
             /// The amounts differ.
-            case different
+            case wrongAmount
             /// The list has a debit, and the payment is a credit. Or the other way round.
-            case opposite
+            case wrongDirection
         }
 
         public let kind: Kind
@@ -131,9 +164,9 @@ public struct Reconciliation: Sequence, Sendable {
                 if line.key < payment.key { return surplus(line) }
                 if payment.key < line.key { return Finding(.missing, own: nil, booked: payment) }
                 if (line.creditor == participant) == (payment.id.debtor == participant) {
-                    return Finding(.opposite, own: line, booked: payment)
+                    return Finding(.wrongDirection, own: line, booked: payment)
                 }
-                if line.amount != payment.amount { return Finding(.different, own: line, booked: payment) }
+                if line.amount != payment.amount { return Finding(.wrongAmount, own: line, booked: payment) }
             }
             if ownIndex < own.count {
                 ownIndex += 1
@@ -148,7 +181,7 @@ public struct Reconciliation: Sequence, Sendable {
         private func surplus(_ line: BookedPayment) -> Finding {
             let last = bookedIndex > 0 ? booked[bookedIndex - 1] : nil
             return last?.key == line.key
-                ? Finding(.twice, own: line, booked: last) : Finding(.extra, own: line, booked: nil)
+                ? Finding(.duplicate, own: line, booked: last) : Finding(.extra, own: line, booked: nil)
         }
     }
 

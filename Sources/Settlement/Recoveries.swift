@@ -22,15 +22,15 @@ public struct Recoveries: Sendable {
     }
 
     private var failures: [(id: TransactionID, reason: Outcome)] = []
-    /// The payment that has taken the place of each of these.
+    /// The payment that has replaced each of these.
     private var successors: [TransactionID: TransactionID] = [:]
     private var named: Set<TransactionID> = []
-    /// Nobody tries a purchase so often. Wrong notes may form a circle.
+    /// Nobody tries a purchase so often. Wrong notes may form a cycle.
     private static let longestChain = 1_000
 
     public init() {}
 
-    /// Takes what the shards tell a regulator of everybody's payments, in any order of the shards.
+    /// Takes a regulator's notifications of all payments, in any order of the shards.
     public mutating func receive(_ lines: [FeedLine]) {
         for line in lines where line.decision.outcomeCode != Outcome.accepted.rawValue {
             guard let outcome = line.decision.outcome else { continue }
@@ -43,7 +43,7 @@ public struct Recoveries: Sendable {
         }
     }
 
-    /// The last payment for each purchase that was resumed. Ask for their outcomes.
+    /// The last payment for each purchase that was resumed. The caller queries their outcomes.
     public var lastPayments: [TransactionID] {
         failures.filter { !named.contains($0.id) && successors[$0.id] != nil }.map { lastPayment(after: $0.id) }
     }
@@ -81,7 +81,6 @@ public struct Recoveries: Sendable {
 }
 
 extension Instruction {
-    /// Whether somebody pays for something. A refund gives money back, and with a delivery an FX provider does its part
-    /// of an exchange.
+    /// Whether somebody pays for something. A refund is no purchase, and neither is the destination leg of an exchange.
     fileprivate var isPurchase: Bool { kind?.isPayment == true && kind != .refund && sourceLegID == nil }
 }

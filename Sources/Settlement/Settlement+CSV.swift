@@ -3,11 +3,12 @@ import Wire
 
 extension Settlement {
     fileprivate static let columns = [
-        "window", "participant", "currency", "debits", "credits", "net", "due", "debitCount", "creditCount", "digest",
+        "window", "participant", "currency", "debitsMinorUnits", "creditsMinorUnits", "netMinorUnits", "dueMinorUnits",
+        "debitCount", "creditCount", "digest",
     ]
     fileprivate static let sumName = "sum"
 
-    /// The settlement as CSV. Money is in minor units. At the end are the sums, one line for each currency.
+    /// The settlement as CSV. At the end are the totals, one line for each currency.
     ///
     /// All replicas give the same bytes.
     public var csv: String {

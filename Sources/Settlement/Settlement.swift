@@ -3,10 +3,10 @@ import Ledger
 import Text
 import Wire
 
-/// What the participants have to pay and to get for one closed window, over all shards.
+/// The multilateral net positions of one closed window, over all shards.
 public struct Settlement: Hashable, Sendable {
     public let window: WindowID
-    /// Stands for exactly these rows: the hash of the reports of all shards.
+    /// Identifies exactly these rows: the hash of the reports of all shards.
     public let digest: UInt64
     /// Ascending by participant.
     public let rows: [SettlementRow]
@@ -111,7 +111,7 @@ public enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible 
     /// A shard that has not closed the window.
     public struct Wait: Hashable, Sendable, CustomStringConvertible {
         public let shard: ShardID
-        /// The shards whose credits it lacks. `nil` = it does not answer.
+        /// The shards whose credits it lacks. `nil` = it does not reply.
         public let waitsFor: [ShardID]?
 
         public init(shard: ShardID, waitsFor: [ShardID]?) {
@@ -121,7 +121,7 @@ public enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible 
 
         public var description: String {
             guard let waitsFor else { return "shard \(shard) has no leader" }
-            if waitsFor.isEmpty { return "shard \(shard) has not heard of the cut-off yet" }
+            if waitsFor.isEmpty { return "shard \(shard) has not applied the cut-off yet" }
             let shards = waitsFor.map(\.description).joined(separator: ", ")
             return "shard \(shard) waits for credits of shard \(shards)"
         }
@@ -143,14 +143,14 @@ public enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible 
         case .forgotten(let window):
             "the shards no longer keep the reports of window \(window): they keep the last \(Limits.keptReports)"
         case .damaged(let window, let shard):
-            "the report of shard \(shard) for window \(window) does not fit its own hash: \(Self.help)"
+            "the report of shard \(shard) for window \(window) does not match its own hash: \(Self.help)"
         case .unbalanced(let window, let currency, let difference):
-            "the net positions of window \(window) add up to \(difference) in currency \(currency), and not to 0: "
+            "the net positions of window \(window) add up to \(Money(difference, currency: currency)), not to 0: "
                 + Self.help
         case .noLetters(let currency):
             "ISO 4217 has no letters for currency \(currency), so there is no ISO 20022 message: write CSV instead"
         }
     }
 
-    private static let help = "nothing was settled. Run 'suanpan audit', keep the data, and ask the developers"
+    private static let help = "nothing was settled. Run 'suanpan audit', keep the data, and report this as a bug"
 }

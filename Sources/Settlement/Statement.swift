@@ -37,15 +37,15 @@ public struct Statement: Sendable {
     /// In the order of their ids.
     public let payments: [BookedPayment]
 
-    private static let pieceSize = 1 << 20
+    private static let chunkSize = 1 << 20
 
     /// CSV with a line for each payment, or a JSON object for each. All replicas give the same bytes.
     ///
-    /// - Parameter write: gets the text in pieces of whole lines. So a long statement needs no memory for its text.
+    /// - Parameter write: gets the text in chunks of whole lines. So a long statement needs no memory for its text.
     public func write(asJSON isJSON: Bool, to write: ([UInt8]) -> Void) {
         var bytes: [UInt8] = []
         var ids = IDWriter()
-        if !isJSON { bytes.append(contentsOf: "id,type,amount,creditor\n".utf8) }
+        if !isJSON { bytes.append(contentsOf: "id,type,amountMinorUnits,creditor\n".utf8) }
         let (idEnd, typeEnd) = isJSON ? ("\", \"type\": \"", "\", \"amount\": ") : (",", ",")
         let amountEnd = isJSON ? ", \"creditor\": " : ","
         for payment in payments {
@@ -58,7 +58,7 @@ public struct Statement: Sendable {
             bytes.append(contentsOf: amountEnd.utf8)
             bytes.append(number: UInt64(payment.creditor.rawValue))
             bytes.append(contentsOf: (isJSON ? "}\n" : "\n").utf8)
-            if bytes.count >= Self.pieceSize {
+            if bytes.count >= Self.chunkSize {
                 write(bytes)
                 bytes.removeAll(keepingCapacity: true)
             }
@@ -75,7 +75,7 @@ public struct StatementCollector: Sendable {
     private let participant: ParticipantID
     private let window: WindowID
     private var payments: [BookedPayment] = []
-    /// What was heard so far.
+    /// The sums of the payments received so far.
     public private(set) var sums: SettlementRow
 
     public init(participant: ParticipantID, window: WindowID) {

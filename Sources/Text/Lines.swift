@@ -49,7 +49,7 @@ extension String {
         return words
     }
 
-    /// The columns that the text takes on a terminal. The codes of colours take none.
+    /// The columns that the text takes on a terminal. ANSI colour codes take none.
     fileprivate var width: Int {
         var (width, isCode) = (0, false)
         for character in self {

@@ -105,3 +105,14 @@ public struct MoneyError: Error, Hashable, Sendable, CustomStringConvertible {
 
     private func money(_ minorUnits: some BinaryInteger) -> Money { Money(minorUnits, currency: currency.number) }
 }
+
+extension Instruction {
+    /// The amount, for people.
+    public var money: Money { Money(amount, currency: currency) }
+}
+
+extension ExchangeDebt: CustomStringConvertible {
+    public var description: String {
+        "participant \(debtor) owes \(Money(amount, currency: currency)) to participant \(creditor)"
+    }
+}

@@ -1,69 +1,75 @@
 import ClearingModel
 
-// Somebody at a till, or on the phone with a customer, has a rejected payment and asks: what now?
+// Failure guidance: somebody at a till, or on the phone with a customer, has a rejected payment and needs the next
+// step.
 
 extension Outcome {
-    /// What the payer can do after a rejection, who must help, and until when. If the payer can do nothing, it says who
-    /// else can do something. `nil` = no payment was rejected.
+    /// Why the payment was rejected, its ISO 20022 reason code, and what to do. `nil` = this outcome is no rejection.
+    ///
+    ///     unknown creditor 99999 (AC05): correct it, and use a new id
     ///
     /// - Parameters:
     ///   - id: the rejected payment.
-    ///   - command: goes on with the purchase.
-    ///   - end: until when the purchase can go on. `nil` = its business day is over.
-    public func advice(on id: TransactionID, resuming command: String, until end: WallTime?) -> String? {
-        guard let party = repairedBy else { return nil }
-        let name =
-            switch party {
-            case .payer: "the payer"
-            case .debtor: "participant \(id.debtor)"
-            case .creditor: "the payee's side"
-            case .instructing: "participant \(id.instructing)"
-            case .operator: "the operator"
-            }
-        let step = payerStep(name).map { "The payer can \($0)." }
-        let text = step ?? "The payer can do nothing about it, but \(name) can \(otherStep(id))."
-        if canBeResumed, let end { return "\(text) Then '\(command)' goes on, until \(end.minute)." }
+    ///   - creditor: `nil` = the caller knows only the id.
+    ///   - command: resumes the purchase.
+    ///   - end: until when the purchase can be resumed. `nil` = its business day is over.
+    public func advice(
+        on id: TransactionID, to creditor: ParticipantID? = nil, resuming command: String, until end: WallTime?
+    ) -> String? {
+        let name = creditor.map { "creditor \($0)" } ?? "creditor"
+        guard let (cause, remedy) = explanation(id, creditor: name) else { return nil }
+        let text = "\(cause)\(isoReason.map { " (\($0))" } ?? ""): \(remedy)"
+        if canBeResumed, let end { return "\(text), then run '\(command)' before \(end.minute)" }
         // An outcome that is kept for the id is the only one that this id ever gets.
-        return isKept ? "\(text) A new try needs a new id." : text
+        return isKept ? "\(text), and use a new id" : text
     }
 
-    /// The end of the sentence "The payer can …"; `nil` = the payer can do nothing.
-    ///
-    /// - Parameter helper: who must act first.
-    private func payerStep(_ helper: String) -> String? {
-        switch row.guidance {
-        case .fund: "put money into the account, or pay from another one"
-        case .raiseLimit: "have the limit raised by \(helper), or pay less"
-        case .sign: "sign an agreement with the bank"
-        case .rebind: "pay from another account"
-        case .verify: "prove to the bank who they are"
-        case .unlock: "have the account unlocked by \(helper)"
-        case .wait: repairedBy == .payer ? "try again later" : "try again later. It depends on \(helper)"
-        case .confirm: "confirm the payment at the bank"
-        case .none: nil
-        }
-    }
-
-    /// What the party of `repairedBy` can do if the payer can do nothing.
-    private func otherStep(_ id: TransactionID) -> String {
-        switch self {
-        case .amountZero: "send the payment with an amount"
-        case .amountOverLimit: "divide the payment into smaller ones"
+    private func explanation(_ id: TransactionID, creditor: String) -> (cause: String, remedy: String)? {
+        let (bank, sender) = ("bank \(id.debtor)", "instructing participant \(id.instructing)")
+        let declined = "declined by \(bank)"
+        let offline = "it has missed recent authorisation requests, or too many are pending"
+        return switch self {
+        case .accepted, .reserved, .noted, .notReserved, .notFailed: nil
+        case .voided: ("voided", "submit the payment again if it is still wanted")
+        case .insufficientFunds:
+            ("debtor \(id.debtor) has insufficient liquidity", "wait until it has credits or deposits money")
+        case .amountZero: ("the amount is zero", "give an amount")
+        case .amountOverLimit: ("the amount is over the limit", "split the payment")
         case .currencyNotAccepted:
-            "send the payment in the currency of both sides. If they have two, an FX provider must exchange the money"
-        case .noPermission: "permit participant \(id.instructing) to debit participant \(id.debtor)"
-        case .debtorUnknown: "correct the payer's bank, because there is no participant \(id.debtor)"
-        case .creditorUnknown: "correct the payee's side, because there is no such participant"
-        case .instructingUnknown: "add participant \(id.instructing), which has sent the payment"
-        case .sameParticipant: "move the money in its own books, because it also has the payee's account"
-        case .unsupported: "correct its program, because the cluster cannot read the payment"
-        case .dayClosed: "send the payment with an id of today"
-        case .creditorAccountClosed: "name another account of the payee"
-        case .debitDeclined: "say why it has refused the payment"
-        case .refundExceeded: "give back less"
-        case .notRefundable: "still give the money back with a payout"
-        // It was cancelled.
-        default: "send the payment again"
+            ("wrong currency", "pay in the currency of both parties, or through an FX provider if they have two")
+        case .permissionLimitExceeded:
+            ("over a limit of the permission of \(sender)", "pay less, or have the operator raise it")
+        case .noPermission: ("\(sender) may not debit \(id.debtor)", "have the operator add a permission")
+        case .debtorSuspended: ("debtor \(id.debtor) is suspended", "wait until the operator reinstates it")
+        case .creditorSuspended: ("\(creditor) is suspended", "wait until the operator reinstates it")
+        case .instructingSuspended: ("\(sender) is suspended", "wait until the operator reinstates it")
+        case .debtorUnknown: ("unknown debtor \(id.debtor)", "correct it")
+        case .creditorUnknown: ("unknown \(creditor)", "correct it")
+        case .instructingUnknown: ("unknown \(sender)", "have the operator add it")
+        case .sameParticipant:
+            ("participant \(id.debtor) is debtor and creditor", "let it book this on-us, or correct a party")
+        case .dayNotOpen: ("business day \(id.day.compactText) is not open yet", "try again later")
+        case .dayClosed: ("business day \(id.day.compactText) is closed", "use an id of today")
+        case .acceptByPassed: ("the payment's deadline has passed", "let the payer try again")
+        case .unsupported: ("unsupported instruction", "correct the program of \(sender)")
+        case .confirmationRequired: ("the amount needs authorisation by \(bank)", "let the payer confirm it there")
+        case .debtorTimeout: ("no authorisation response from \(bank) in time", "wait a moment")
+        case .creditorTimeout: ("no authorisation response from \(creditor) in time", "wait a moment")
+        case .debtorOffline: ("\(bank) is offline", "wait a moment, because \(offline)")
+        case .creditorOffline: ("\(creditor) is offline", "wait a moment, because \(offline)")
+        case .refundExceeded: ("the refunds would exceed the original payment", "refund less")
+        case .notRefundable:
+            ("the payment is \(Limits.refundDays) days old, or the shard's refund table is full", "send a payout")
+        case .accountInsufficientFunds: ("\(declined), insufficient funds", "fund the account or choose another")
+        case .debtorAccountClosed: ("\(declined), account closed", "choose another account")
+        case .accountBlocked: ("\(declined), account blocked", "have the bank unblock it")
+        case .creditorAccountClosed: ("declined, the payee's account is closed", "name another account")
+        case .accountLimitExceeded: ("\(declined), account limit exceeded", "pay less, or have the bank raise it")
+        case .agreementMissing: ("\(declined), no agreement", "sign one")
+        case .agreementExpired: ("\(declined), agreement expired", "sign a new one")
+        case .payerNotVerified: ("\(declined), payer not verified", "prove the payer's identity to the bank")
+        // The creditor's side gives this reason too, so the text names nobody.
+        case .debitDeclined: ("authorisation declined without a reason", "contact the authoriser")
         }
     }
 }

@@ -2,7 +2,7 @@ import ClearingModel
 
 /// Lines about decided payments in one buffer, for people or as JSON.
 ///
-/// A subscriber may catch up with millions of payments. So a line needs no new String and no `JSONObject`, and
+/// A subscriber may catch up with millions of payments. So a JSON line needs no new String and no `JSONObject`, and
 /// texts that many lines share are kept.
 public struct PaymentLines: Sendable {
     /// Every line ends with a line feed.
@@ -32,7 +32,7 @@ public struct PaymentLines: Sendable {
     /// Begins again with an empty buffer, in the same memory.
     public mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
 
-    /// Appends a line for people: `20:05:11.177  17-1-20261218-42  5200 to 2  accepted; 17: yes`.
+    /// Appends a line for people: `20:05:11.177  17-1-20261218-42  CNY 52.00 to 2  accepted; approved by 17`.
     public mutating func appendText(_ payment: Instruction, _ decision: Decision) {
         append(timeOf: decision)
         append("  ")
@@ -42,17 +42,14 @@ public struct PaymentLines: Sendable {
         case .note:
             append("  resumed by ")
             ids.append(payment.relatedID, to: &bytes)
-        case .deposit: append("  deposit of ", payment.amount)
-        case .withdrawal: append("  withdrawal of ", payment.amount)
-        default:
-            append("  ", payment.amount)
-            append(" to ", UInt64(payment.creditor.rawValue))
+        case .deposit: append("  deposit of \(payment.money)")
+        case .withdrawal: append("  withdrawal of \(payment.money)")
+        default: append("  \(payment.money) to ", UInt64(payment.creditor.rawValue))
         }
         append("  ")
         bytes.append(contentsOf: outcomes[Int(decision.outcomeCode)])
-        if let asked = payment.authoriser, let answer = Self.answer(payment, decision.outcome) {
-            append("; ", UInt64(asked.rawValue))
-            append(answer)
+        if let authoriser = payment.authoriser, let state = Self.authorisation(payment, decision.outcome) {
+            append(state, UInt64(authoriser.rawValue))
         }
         append("\n")
     }
@@ -67,10 +64,10 @@ public struct PaymentLines: Sendable {
         bytes.append(contentsOf: outcomeFields[Int(decision.outcomeCode)])
         append(", ")
         bytes.append(contentsOf: kindFields[Int(payment.kindCode)])
-        if let asked = payment.authoriser {
-            append(", \"asked\": ", UInt64(asked.rawValue))
+        if let authoriser = payment.authoriser {
+            append(", \"authoriser\": ", UInt64(authoriser.rawValue))
         } else {
-            append(", \"asked\": null")
+            append(", \"authoriser\": null")
         }
         append(", \"amount\": ", payment.amount)
         append(", \"currency\": ", UInt64(payment.currency))
@@ -111,15 +108,15 @@ public struct PaymentLines: Sendable {
         bytes.append(number: milliseconds, width: 3)
     }
 
-    /// What the asked participant has said; `nil` if there is no answer to tell.
-    private static func answer(_ payment: Instruction, _ outcome: Outcome?) -> String? {
-        if outcome == .reserved { return " is asked" }
-        // A payment that was refused at once has asked nobody.
-        // After a time-out, the outcome says already who has not answered.
+    /// The state of the authorisation, as the words before the authoriser's number. `nil` = there is no response.
+    private static func authorisation(_ payment: Instruction, _ outcome: Outcome?) -> String? {
+        if outcome == .reserved { return "; awaiting " }
+        // A payment that was rejected at once has requested no authorisation.
+        // After a timeout, the outcome already says who has not responded.
         guard outcome != .debtorTimeout, outcome != .creditorTimeout else { return nil }
         return switch payment.act {
-        case .accept: ": yes"
-        case .reject: ": no"
+        case .accept: "; approved by "
+        case .reject: "; declined by "
         default: nil
         }
     }

@@ -13,8 +13,8 @@ public struct Spelling {
         return mistakes.firstIndex(of: fewest).map { candidates[$0] }
     }
 
-    /// The number of mistakes if `meant` was meant. A mistake is a missing, extra or wrong letter, or two letters in
-    /// the wrong order.
+    /// The edit distance to `meant` (Damerau-Levenshtein). A mistake is a missing, extra or wrong letter, or two
+    /// letters in the wrong order.
     private func mistakes(if meant: String) -> Int {
         let wanted = Array(meant)
         // Entry `j` of a row compares the first letters of the typed word with the first `j` letters of the other.

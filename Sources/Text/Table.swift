@@ -1,7 +1,7 @@
-/// Columns of text, padded to their widest value; numbers to the right.
+/// Columns of text, padded to their widest value; numbers and amounts to the right.
 public struct Table: Sendable {
     /// The header first, where there is one.
-    private let lines: [[String]]
+    private var lines: [[String]]
     private let isRight: [Bool]
 
     /// - Parameters:
@@ -13,20 +13,31 @@ public struct Table: Sendable {
         isRight = (lines.first ?? []).indices.map { column -> Bool in
             if right.contains(column) { return true }
             if rows.isEmpty || left.contains(column) { return false }
-            return rows.allSatisfy { $0[column] == "-" || $0[column].allSatisfy(\.isNumber) }
+            return rows.allSatisfy { $0[column].allSatisfy { $0.isNumber || "-,.".contains($0) } }
         }
     }
 
     public var text: String {
-        let widths = isRight.indices.map { column in lines.map { $0[column].count }.max() ?? 0 }
+        let widths = widths
         return lines.map { row in
             let cells = row.indices.map { column -> String in
-                let pad = String(repeating: " ", count: widths[column] - row[column].count)
+                let pad = String(repeating: " ", count: widths[column] - row[column].displayWidth)
                 return isRight[column] ? pad + row[column] : row[column] + pad
             }
             let line = cells.joined(separator: "  ")
             return String(line.reversed().drop { $0 == " " }.reversed()) + "\n"
         }.joined()
+    }
+
+    private var widths: [Int] { isRight.indices.map { column in lines.map { $0[column].displayWidth }.max() ?? 0 } }
+
+    /// The same table, with the cells of one column shortened until it fits 80 columns. They keep at least 12.
+    public func shortening(column: Int) -> Table {
+        let widths = widths
+        let room = max(80 - (widths.reduce(0, +) - widths[column] + 2 * (widths.count - 1)), 12)
+        var table = self
+        for row in lines.indices { table.lines[row][column] = lines[row][column].shortened(to: room) }
+        return table
     }
 
     /// One row of a table that is printed row by row. All columns but the first are aligned to the right.

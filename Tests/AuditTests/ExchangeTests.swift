@@ -41,13 +41,13 @@ struct ExchangeTests {
         let destinationLeg = try #require(sourceLeg.destinationLeg(in: 978))
         #expect(decide(sourceLeg) == .reserved && debts() == [])
         #expect(decide(sourceLeg.accepting) == .accepted)
-        #expect(debts() == ["participant 902 owes 7750 in currency 156 to participant \(payer)"])
+        #expect(debts() == ["participant 902 owes CNY 77.50 to participant \(payer)"])
         #expect([destinationLeg, destinationLeg.accepting].map(decide) == [.reserved, .accepted] && debts() == [])
 
         // The shop gives back a quarter, and then the provider gives back everything.
         #expect(decide(.refund(250, of: destinationLeg, id: id(destinationLeg.creditor))) == .accepted)
-        #expect(debts() == ["participant 902 owes 1938 in currency 156 to participant \(payer)"])
+        #expect(debts() == ["participant 902 owes CNY 19.38 to participant \(payer)"])
         #expect(decide(.refund(7_750, of: sourceLeg, id: id(sourceLeg.creditor))) == .accepted)
-        #expect(debts() == ["participant \(payer) owes 5812 in currency 156 to participant 902"])
+        #expect(debts() == ["participant \(payer) owes CNY 58.12 to participant 902"])
     }
 }

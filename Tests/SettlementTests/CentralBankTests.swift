@@ -2,6 +2,7 @@ import ClearingModel
 import Foundation
 import Settlement
 import Testing
+import Text
 
 /// The books of the simulated central bank.
 struct CentralBankTests {
@@ -44,7 +45,7 @@ struct CentralBankTests {
         let settlement = try Settlement(WindowID(1), reports: [report(1, rows, window: 1)], cluster: testCluster)
         var bank = CentralBank()
         let refusal = #expect(throws: CentralBank.Refusal.self) { try bank.settle(settlement, at: Self.time) }
-        #expect(refusal == .overdrawn(ParticipantID(104), by: 1))
+        #expect(refusal == .overdrawn(ParticipantID(104), by: Money(1, currency: 156)))
         #expect(bank == CentralBank())
     }
 
@@ -123,9 +124,9 @@ struct CentralBankTests {
     func lostRepliesAreSpread(share: Int, lost: Int) {
         var bank = CentralBank()
         bank.behaviour.lostReplies = share
-        let answers = (0...100).map { _ in bank.losesReply() }
-        #expect(answers.dropLast().count { $0 } == lost)
+        let replies = (0...100).map { _ in bank.losesReply() }
+        #expect(replies.dropLast().count { $0 } == lost)
         // The first of each hundred is lost.
-        #expect(answers[0] == (share > 0) && answers[100] == answers[0])
+        #expect(replies[0] == (share > 0) && replies[100] == replies[0])
     }
 }

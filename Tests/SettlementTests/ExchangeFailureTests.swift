@@ -35,7 +35,7 @@ private struct Trial {
         /// It sends its next record and ends. The record arrives later.
         case deathAndDelay
         case arrival
-        /// 40 seconds pass: more than the time of the price. The time of the delivery is 70 seconds.
+        /// 40 seconds pass: more than the timeout of the source leg. That of the destination leg is 70 seconds.
         case wait
         case payerCancels
         case payeeGivesBack
@@ -55,7 +55,7 @@ private struct Trial {
 
     init() {
         ledger.decide(Self.sourceLeg)
-        book.receive(ledger.told)
+        book.receive(ledger.notifications)
     }
 
     /// Returns `false` if the event is not possible now.
@@ -70,7 +70,7 @@ private struct Trial {
                 for record in records { book.receive([FeedLine(record, ledger.decide(record), at: ledger.time)]) }
             }
             if event != .step { book = ExchangeBook(providers: ExchangeTests.providers) }
-            book.receive(ledger.told)
+            book.receive(ledger.notifications)
             return !records.isEmpty
         case .arrival:
             guard !underWay.isEmpty else { return false }
@@ -86,7 +86,7 @@ private struct Trial {
             guard ledger.rest(of: Self.destinationLeg) > 0 else { return false }
             ledger.decide(refund(ledger.rest(of: Self.destinationLeg), of: Self.destinationLeg))
         }
-        book.receive(ledger.told)
+        book.receive(ledger.notifications)
         return true
     }
 
@@ -115,7 +115,7 @@ private struct Trial {
         if !isPaid, ledger.outcome(of: Self.destinationLeg) == .accepted { return "the provider gets nothing" }
         // As 'suanpan exchange list' does it.
         var list = ExchangeBook(providers: ExchangeTests.providers)
-        list.receive(ledger.told)
+        list.receive(ledger.notifications)
         let isEven = (ledger.rest(of: Self.sourceLeg) > 0) == (ledger.rest(of: Self.destinationLeg) > 0)
         return (list.exchanges.first?.debt == nil) == isEven ? nil : "the list does not say who owes"
     }
@@ -127,7 +127,7 @@ private struct Trial {
         for _ in 0..<5 {
             while trial.happen(.step) {}
             trial.ledger.pass(40)
-            trial.book.receive(trial.ledger.told)
+            trial.book.receive(trial.ledger.notifications)
         }
         return switch (trial.ledger.rest(of: Self.sourceLeg), trial.ledger.rest(of: Self.destinationLeg)) {
         case (Self.sourceLeg.amount, Self.destinationLeg.amount): .bothArePaid
@@ -195,8 +195,8 @@ private struct ModelLedger {
             .reduce(0) { $0 + $1.record.amount }
     }
 
-    /// What a provider hears that subscribes from the start. It does not hear that a payer has cancelled a payment.
-    var told: [FeedLine] {
+    /// What a provider receives if it subscribes from the start. It is not notified of a payer's cancellation.
+    var notifications: [FeedLine] {
         payments.filter { $0.record.kind != .queryOrVoid }.map { FeedLine($0.record, $0.outcome, at: $0.decidedAt) }
     }
 }

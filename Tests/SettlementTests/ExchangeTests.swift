@@ -3,7 +3,7 @@ import Settlement
 import Testing
 import Wire
 
-/// What FX providers hear of, and what they have to do. Provider 31 has euros, and 32 is its participant for yuan.
+/// The notifications of FX providers, and their steps. Provider 31 has euros, and 32 is its participant for yuan.
 struct ExchangeTests {
     static let providers = [
         Participant(id: ParticipantID(31), kind: .fxProvider, currency: 978, netDebitCap: 0),
@@ -27,11 +27,13 @@ struct ExchangeTests {
         return .refund(amount, of: payment, id: id)
     }
 
-    @Test func aPriceSaysWhatIsDelivered() {
-        #expect(sourceLeg.error == nil && destinationLeg.error == nil && destinationLeg.accepting.sourceLegID == sourceLeg.id)
+    @Test func theSourceLegDefinesTheDestinationLeg() {
+        #expect(
+            sourceLeg.error == nil && destinationLeg.error == nil
+                && destinationLeg.accepting.sourceLegID == sourceLeg.id)
         #expect(destinationLeg.id.debtor == ParticipantID(31) && destinationLeg.creditor == ParticipantID(33))
         #expect(destinationLeg.amount == 8_000 && destinationLeg.currency == 978)
-        // The money for the payee must be there until the price is paid.
+        // The money for the payee must be there until the source leg is paid.
         #expect(destinationLeg.timeoutOrReason > sourceLeg.timeoutOrReason)
         // The highest time-outs also fit.
         var patient = sourceLeg
@@ -43,9 +45,9 @@ struct ExchangeTests {
         var other = destinationLeg
         other.id.dayAndSequence += 1 << 16
         #expect(other.sourceLegID == nil && sourceLeg.sourceLegID == nil && destinationLeg.order == nil)
-        var unasked = sourceLeg
-        (unasked.flags, unasked.timeoutOrReason) = (0, 0)
-        #expect(unasked.order == nil)
+        var withoutAuthorisation = sourceLeg
+        (withoutAuthorisation.flags, withoutAuthorisation.timeoutOrReason) = (0, 0)
+        #expect(withoutAuthorisation.order == nil)
     }
 
     @Test func thePayerPaysWhenTheMoneyForThePayeeIsReserved() {
@@ -82,21 +84,21 @@ struct ExchangeTests {
         #expect(provider.steps(at: 9) == [.send(sourceLeg.rejecting(.debitDeclined))])
     }
 
-    /// No subscription tells a provider of this. But after a restart, the provider does not hear of the price.
-    @Test func thePayerCancelsThePrice() {
-        let (told, restarted) = (Provider(), Provider())
+    /// No subscription notifies a provider of this. But after a restart, it is not notified of the source leg.
+    @Test func thePayerCancelsTheSourceLeg() {
+        let (notified, restarted) = (Provider(), Provider())
         let no = ExchangeBook.Step.send(destinationLeg.rejecting(.debitDeclined))
-        for provider in [told, restarted] { provider.receive(destinationLeg, .reserved) }
-        told.receive(sourceLeg.accepting, .voided)
-        #expect(told.steps(at: 1) == [no])
+        for provider in [notified, restarted] { provider.receive(destinationLeg, .reserved) }
+        notified.receive(sourceLeg.accepting, .voided)
+        #expect(notified.steps(at: 1) == [no])
         #expect(restarted.steps(at: 62) == [] && restarted.steps(at: 63) == [no])
     }
 
-    @Test func theProviderGivesThePriceBack() {
+    @Test func theProviderRefundsTheSourceLeg() {
         let provider = Provider()
         provider.receive(sourceLeg.accepting, .accepted)
         provider.receive(destinationLeg.expiring, .debtorTimeout, at: 70)
-        #expect(provider.debt == "participant 32 owes 62000 in currency 156 to participant 17")
+        #expect(provider.debt == "participant 32 owes CNY 620.00 to participant 17")
         #expect(provider.states == [.owed] && provider.steps(at: 71) == [.refund(62_000, of: sourceLeg.accepting)])
         provider.receive(refund(62_000, of: sourceLeg), .accepted, at: 71)
         #expect(provider.states == [.failed] && provider.debt == nil && provider.steps(at: 90) == [])
@@ -111,8 +113,8 @@ struct ExchangeTests {
         #expect(tries.prefix(4) == [10, 11, 13, 17] && tries.count < 70)
     }
 
-    /// After a restart, only the shard of the price still keeps the business day. The payee may have its money.
-    @Test func theDeliveryIsForgotten() {
+    /// After a restart, only the shard of the source leg still keeps the business day. The payee may have its money.
+    @Test func theDestinationLegHasExpired() {
         let provider = Provider()
         provider.receive(sourceLeg.accepting, .accepted)
         #expect(provider.steps(at: 1) == [.send(destinationLeg)])
@@ -122,12 +124,12 @@ struct ExchangeTests {
 
     @Test func thePayeeGivesEverythingBack() {
         let provider = Provider()
-        // After a restart, one shard may tell of the refund before another one tells of the payment.
+        // After a restart, one shard may report the refund before another one reports the payment.
         provider.receive(refund(8_000, of: destinationLeg), .accepted)
         provider.receive(destinationLeg.accepting, .accepted)
         provider.receive(sourceLeg.accepting, .accepted)
         #expect(provider.states == [.owed] && provider.steps(at: 1) == [.refund(62_000, of: sourceLeg.accepting)])
-        // The reply and the subscription tell of the same refund.
+        // The reply and the subscription report the same refund.
         for _ in 0..<2 { provider.receive(refund(62_000, of: sourceLeg), .accepted) }
         #expect(provider.states == [.failed] && provider.steps(at: 60) == [])
     }
@@ -138,16 +140,17 @@ struct ExchangeTests {
         provider.receive(sourceLeg.accepting, .accepted)
         provider.receive(destinationLeg.accepting, .accepted)
         provider.receive(refund(2_000, of: destinationLeg), .accepted)
-        #expect(provider.debt == "participant 32 owes 15500 in currency 156 to participant 17")
+        #expect(provider.debt == "participant 32 owes CNY 155.00 to participant 17")
         #expect(provider.states == [.owed] && provider.steps(at: 1) == [])
         provider.receive(refund(15_500, of: sourceLeg), .accepted)
         #expect(provider.states == [.done] && provider.debt == nil)
         provider.receive(refund(46_500, of: sourceLeg, 2), .accepted)
-        #expect(provider.debt == "participant 17 owes 46500 in currency 156 to participant 32")
+        #expect(provider.debt == "participant 17 owes CNY 465.00 to participant 32")
         #expect(provider.states == [.unpaid] && provider.steps(at: 1) == [])
     }
 
-    /// After a restart, the shards tell in any order. The refund of the price does not count for the payee's money.
+    /// After a restart, the shards notify in any order. The refund of the source leg does not count for the payee's
+    /// money.
     @Test func aRefundIsToldBeforeItsPayment() {
         let provider = Provider()
         provider.receive(refund(2_000, of: destinationLeg), .accepted)
@@ -170,12 +173,12 @@ struct ExchangeTests {
     }
 
     /// A payment that orders nothing, and an order from somebody else.
-    @Test func otherQuestionsGetANo() {
+    @Test func otherAuthorisationRequestsAreDeclined() {
         var (stranger, other) = (sourceLeg, Self.sourceLeg(2))
         stranger.reference = 0
         other.merchant = 41 << 32 | 33
         let provider = Provider()
-        for question in [stranger, other] { provider.receive(question, .reserved) }
+        for request in [stranger, other] { provider.receive(request, .reserved) }
         let refusals = [stranger, other].map { ExchangeBook.Step.send($0.rejecting(.debitDeclined)) }
         #expect(provider.steps(at: 1) == refusals && provider.states == [])
     }

@@ -19,8 +19,8 @@ struct RandomListTests {
             let own = Self.list(of: booked, &random)
             var collector = StatementCollector(participant: Self.bank, window: WindowID(7))
             collector.receive(booked.map { feedLine($0.id, $0.amount, to: Self.bank) })
-            let text = "note,amount,id\n" + own.map { "\"a, b\",\($0.amount),\($0.id)\n" }.joined()
-            let list = try Array(text.utf8).withUnsafeBytes { try OwnPayments(csv: $0, of: Self.bank) }
+            let text = "note,amountMinorUnits,id\n" + own.map { "\"a, b\",\($0.amount),\($0.id)\n" }.joined()
+            let list = try Array(text.utf8).withUnsafeBytes { try OwnPayments(csv: $0, of: Self.bank, currency: yuan) }
             let findings = Array(Reconciliation(list, collector.take()))
             let texts = findings.map { Self.text($0.kind, $0.id, $0.line, $0.ownAmount, $0.bookedAmount) }
             #expect(texts.sorted() == Self.model(own, booked).sorted(), "seed \(seed)")
@@ -47,7 +47,7 @@ struct RandomListTests {
             sequence: random.below(2) == 0 ? sequence : TransactionID.maximumSequence - sequence)
     }
 
-    /// The bank's own list: payments are missing, stand there twice, have other amounts, or were never booked.
+    /// The bank's own list: payments are missing, are duplicated, have other amounts, or were never booked.
     private static func list(of booked: [Payment], _ random: inout SeededRandom) -> [Payment] {
         var own: [Payment] = []
         for payment in booked {
@@ -78,9 +78,9 @@ struct RandomListTests {
             if amount == nil {
                 texts.append(text(.extra, payment.id, line, payment.amount, nil))
             } else if !isFirst {
-                texts.append(text(.twice, payment.id, line, payment.amount, amount))
+                texts.append(text(.duplicate, payment.id, line, payment.amount, amount))
             } else if amount != payment.amount {
-                texts.append(text(.different, payment.id, line, payment.amount, amount))
+                texts.append(text(.wrongAmount, payment.id, line, payment.amount, amount))
             }
         }
         return texts + open.map { text(.missing, $0.key, nil, nil, $0.value) }

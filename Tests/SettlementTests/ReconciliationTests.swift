@@ -1,6 +1,7 @@
 import ClearingModel
 import Settlement
 import Testing
+import Text
 import Wire
 
 /// A participant's statement, and its own list beside it.
@@ -8,7 +9,7 @@ struct ReconciliationTests {
     private static let day = BusinessDay(20_780)
     private static let bank = ParticipantID(104)
 
-    /// What a subscriber hears of a payment.
+    /// The notification of a payment.
     private static func line(
         _ debtor: UInt32, _ creditor: UInt32, _ amount: UInt64, sequence: UInt64, window: UInt32 = 7,
         _ outcome: Outcome = .accepted, kind: InstructionKind = .agreementDebit
@@ -24,8 +25,8 @@ struct ReconciliationTests {
         return collector
     }
 
-    private static func own(_ text: String) throws -> OwnPayments {
-        try Array(text.utf8).withUnsafeBytes { try OwnPayments(csv: $0, of: bank) }
+    private static func own(_ text: String, in currency: CurrencyCode = yuan) throws -> OwnPayments {
+        try Array(text.utf8).withUnsafeBytes { try OwnPayments(csv: $0, of: bank, currency: currency) }
     }
 
     @Test func aStatementHasThePaymentsOfItsWindow() {
@@ -43,7 +44,7 @@ struct ReconciliationTests {
         let statement = collector.take()
         let day = Self.day.compactText
         let csv = """
-            id,type,amount,creditor
+            id,type,amountMinorUnits,creditor
             9-2-\(day)-3,credit,7,104
             104-2-\(day)-2,debit,20,5
             104-2-\(day)-12,debit,30,9
@@ -71,7 +72,7 @@ struct ReconciliationTests {
         lines[4] = "104-2-\(day)-5,credit,50,9"
         let result = Reconciliation(try Self.own(lines.joined(separator: "\n")), statement)
         let findings = Array(result)
-        #expect(findings.map(\.kind) == [.different, .missing, .opposite, .twice, .extra])
+        #expect(findings.map(\.kind) == [.wrongAmount, .missing, .wrongDirection, .duplicate, .extra])
         #expect(findings.map(\.id.sequence) == [2, 4, 5, 6, 99])
         #expect(findings.map(\.ownAmount) == [21, nil, 50, 60, 5])
         #expect(findings.map(\.bookedAmount) == [20, 40, 50, 60, nil])
@@ -86,9 +87,9 @@ struct ReconciliationTests {
             return collector.take()
         }()
         for text in [
-            "\u{FEFF}amount;name;id\r\n20;\"Li; Wang\";\"104-2-\(day)-2\"\r\n10;;104-2-\(day)-1\r\n;;\r\n",
-            "name,id,amount\n\"a, b\", 104-2-\(day)-1 ,\"10\"\n\n,104-2-\(day)-2,20",
-            "ID;Amount;Type\n104-2-\(day)-1;10;Debit\n104-2-\(day)-2;20;DEBIT\n",
+            "\u{FEFF}amountMinorUnits;name;id\r\n20;\"Li; Wang\";\"104-2-\(day)-2\"\r\n10;;104-2-\(day)-1\r\n;;\r\n",
+            "name,id,amountMinorUnits\n\"a, b\", 104-2-\(day)-1 ,\"10\"\n\n,104-2-\(day)-2,20",
+            "ID;AmountDecimal;Type\n104-2-\(day)-1;0.10;Debit\n104-2-\(day)-2;0.20;DEBIT\n",
         ] {
             let own = try Self.own(text)
             #expect(own.payments.count == 2 && Array(Reconciliation(own, statement)).isEmpty, "\(text)")
@@ -98,7 +99,7 @@ struct ReconciliationTests {
     @Test func brokenLines() throws {
         let day = Self.day.compactText
         let text = """
-            id,amount
+            id,amountMinorUnits
             104-2-\(day)-1,5.00
             104-2-20261399-1,5
             104-2-\(day)-1
@@ -107,23 +108,41 @@ struct ReconciliationTests {
         let errors = #expect(throws: OwnPayments.Errors.self) { try Self.own(text) }
         #expect(
             errors?.list.map(\.description) == [
-                "line 2 (amount): '5.00' is no whole number; money is in minor units",
+                "line 2 (amountMinorUnits): '5.00' is not a whole number of minor units",
                 "line 3 (id): '104-2-20261399-1' is no transaction id as in 104-7-20261123-42",
                 "line 4: 1 fields where the first line has 2",
                 "line 5 (id): '104-2-\(day)-1-' is no transaction id as in 104-7-20261123-42",
-                "line 5 (amount): 'x' is no whole number; money is in minor units",
+                "line 5 (amountMinorUnits): 'x' is not a whole number of minor units",
             ])
-        for text in ["", "payment,amount\n1,2\n"] {
+        for text in ["", "payment,amountDecimal\n1,2\n", "id,amountDecimal,amountMinorUnits\n"] {
             let errors = #expect(throws: OwnPayments.Errors.self) { try Self.own(text) }
-            #expect(errors?.list.first?.reason == "the first line must name the columns 'id' and 'amount'")
+            #expect(errors?.list.first?.reason.hasPrefix("the header needs the column 'id', and either") == true)
         }
-        let twice = #expect(throws: OwnPayments.Errors.self) { try Self.own("id,amount,Amount\n") }
-        #expect(twice?.list.map(\.description) == ["line 1 (amount): several columns have this name"])
-        let card = #expect(throws: OwnPayments.Errors.self) { try Self.own("id,amount,type\n104-2-\(day)-1,5,card\n") }
+        let twice = #expect(throws: OwnPayments.Errors.self) { try Self.own("id,amountDecimal,AmountDecimal\n") }
+        #expect(twice?.list.map(\.description) == ["line 1 (amountDecimal): several columns have this name"])
+        let card = #expect(throws: OwnPayments.Errors.self) {
+            try Self.own("id,amountMinorUnits,type\n104-2-\(day)-1,5,card\n")
+        }
         #expect(card?.list.map(\.description) == ["line 2 (type): 'card' is neither 'debit' nor 'credit'"])
-        let many = "id,amount\n" + String(repeating: "x,1\n", count: 1_000)
+        let many = "id,amountMinorUnits\n" + String(repeating: "x,1\n", count: 1_000)
         let all = #expect(throws: OwnPayments.Errors.self) { try Self.own(many) }
         #expect(all?.count == 1_000 && all?.list.count == 20)
+    }
+
+    @Test func anAmountColumnMustNameItsUnit() {
+        let errors = #expect(throws: OwnPayments.Errors.self) { try Self.own("id,amount\n104-2-20261123-1,5200\n") }
+        let choices = "'amountMinorUnits' (as in 5200) or 'amountDecimal' (as in 52.00)"
+        #expect(
+            errors?.list.map(\.description) == ["line 1 (amount): the name does not say the unit: call it \(choices)"])
+    }
+
+    @Test(arguments: ["CNY", "JPY", "KWD"])
+    func decimalAmountsAreReadLikeOptions(letters: String) throws {
+        let currency = try #require(CurrencyCode(letters: letters))
+        for text in ["5200", "52.0", "52.00", "5.200", "0.05", ".05", "52.", "-52.00", "5.2.00", "99999999999999.99"] {
+            let own = try? Self.own("id,amountDecimal\n104-2-20261123-1,\(text)\n", in: currency)
+            #expect(own?.payments.first?.amount == (try? Money.minorUnits(text, in: currency)), "\(text)")
+        }
     }
 
     @Test func oneWrongLineAmongMany() throws {

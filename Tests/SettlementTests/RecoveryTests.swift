@@ -23,7 +23,7 @@ struct RecoveryTests {
     @Test func aPurchaseCountsForItsFirstFailure() {
         let ids = (1...9).map { Self.id($0 < 5 ? 17 : 18, $0) }
         var recoveries = Recoveries()
-        // The shard of bank 18 tells first.
+        // The shard of bank 18 notifies first.
         recoveries.receive([
             Self.failure(ids[4], .accountBlocked), Self.note(ids[4], ids[5]), Self.failure(ids[6], .accountBlocked),
             feedLine(ids[5], 5_200, to: ParticipantID(2)), Self.failure(ids[7], .debitDeclined),

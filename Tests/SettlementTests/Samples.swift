@@ -34,7 +34,7 @@ func sample(window: UInt32 = 7) throws -> Settlement {
     return try Settlement(WindowID(window), reports: reports, cluster: testCluster)
 }
 
-/// What a subscriber hears of a payment.
+/// The notification of a payment.
 func feedLine(
     _ id: TransactionID, _ amount: UInt64, to creditor: ParticipantID, window: WindowID = WindowID(7),
     _ outcome: Outcome = .accepted, kind: InstructionKind = .agreementDebit
@@ -54,3 +54,5 @@ extension Statement {
         return String(decoding: bytes, as: UTF8.self)
     }
 }
+
+let yuan = CurrencyCode(number: 156)!

@@ -7,7 +7,8 @@ struct SettlementFileTests {
     @Test func theLastLineHasTheSums() throws {
         let settlement = try sample()
         let expected = """
-            window,participant,currency,debits,credits,net,due,debitCount,creditCount,digest
+            window,participant,currency,debitsMinorUnits,creditsMinorUnits,netMinorUnits,dueMinorUnits,\
+            debitCount,creditCount,digest
             7,9,156,0,5300,5300,0,0,1,
             7,104,156,5200,0,-5200,5300,1,0,
             7,1048680,156,100,0,-100,0,1,0,
@@ -21,13 +22,13 @@ struct SettlementFileTests {
 
     @Test(arguments: [
         ("window,participant", "participant,window", "line 1: this is no settlement file"),
-        ("7,104,156,5200,", "7,104,156,52.00,", "line 3 (debits): '52.00' is no whole number"),
-        ("7,104,156,5200,", "7,104,156,5201,", "line 3 (net): the net amount is not credits − debits"),
+        ("7,104,156,5200,", "7,104,156,52.00,", "line 3 (debitsMinorUnits): '52.00' is no whole number"),
+        ("7,104,156,5200,", "7,104,156,5201,", "line 3 (netMinorUnits): the net amount is not credits − debits"),
         ("7,104,", "8,104,", "line 3 (window): another window than above"),
         ("7,104,", "7,8,", "line 3 (participant): the participants are not in ascending order"),
         ("7,104,156,5200,0,-5200,5300,1,0,\n", "", "line 4: the sums are not those of the lines above"),
         ("5300,1,0,", "5300,1,0", "line 3: 9 fields where the first line has 10"),
-        ("5300,1,0,", "99999999999999999999999999999999,1,0,", "line 3 (due): '9999"),
+        ("5300,1,0,", "99999999999999999999999999999999,1,0,", "line 3 (dueMinorUnits): '9999"),
     ])
     func brokenCSV(old: String, new: String, expected: String) throws {
         let text = try sample().csv.replacing(old, with: new)

@@ -35,7 +35,7 @@ struct SettlementTests {
     @Test func sumsThatAreNotZero() {
         let missing = error([report(1, [row(104, debits: 5_200)]), report(2, [row(9, credits: 5_199)])])
         #expect(missing == .unbalanced(WindowID(7), currency: 156, difference: -1))
-        #expect("\(missing, default: "")".contains("add up to -1 in currency 156, and not to 0"))
+        #expect("\(missing, default: "")".contains("add up to CNY -0.01, not to 0"))
         // Each currency counts by itself.
         let mixed = error([report(1, [row(104, debits: 5), row(9, credits: 5, currency: 978)])])
         #expect(mixed == .unbalanced(WindowID(7), currency: 156, difference: -5))

@@ -19,7 +19,8 @@ struct WithdrawableTests {
         return PositionReply(
             participant: ParticipantID(participant), shard: ShardID(1), status: .active, currency: 156,
             applied: LogIndex(1), directoryVersion: DirectoryVersion(1), settled: 10, prefunded: prefunded - 10,
-            netDebitCap: netDebitCap, reserved: reserved, available: prefunded + net - reserved + Int128(netDebitCap) + sponsored,
+            netDebitCap: netDebitCap, reserved: reserved,
+            available: prefunded + net - reserved + Int128(netDebitCap) + sponsored,
             rows: rows)
     }
 

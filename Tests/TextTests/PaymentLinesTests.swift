@@ -37,22 +37,22 @@ struct PaymentLinesTests {
     }
 
     @Test func twoPayments() {
-        let asking = payment(kindCode: Act.accept.rawValue << 5 | 1, flags: Instruction.debtorAuthorises, number: 1)
-        let void = Instruction.queryOrVoid(asking.id)
+        let authorised = payment(kindCode: Act.accept.rawValue << 5 | 1, flags: Instruction.debtorAuthorises, number: 1)
+        let void = Instruction.queryOrVoid(authorised.id)
         let text = written {
-            $0.appendText(asking, decision(Outcome.accepted.rawValue))
+            $0.appendText(authorised, decision(Outcome.accepted.rawValue))
             $0.appendText(void, decision(Outcome.voided.rawValue))
         }
         let expectedText = """
-            20:05:11.177  17-1-20261218-43  5200 to 2  accepted; 17: yes
+            20:05:11.177  17-1-20261218-43  CNY 52.00 to 2  accepted; approved by 17
             20:05:11.177  17-1-20261218-43  voided
 
             """
         #expect(text == expectedText)
-        let json = written { $0.appendJSON(asking, decision(Outcome.accepted.rawValue), cursor: "c:5.now") }
+        let json = written { $0.appendJSON(authorised, decision(Outcome.accepted.rawValue), cursor: "c:5.now") }
         let expectedJSON = """
             {"id": "17-1-20261218-43", "outcome": "accepted", "isoReason": null, "kind": "agreementDebit", \
-            "act": "accept", "asked": 17, "amount": 5200, "currency": 156, "creditor": 2, \
+            "act": "accept", "authoriser": 17, "amount": 5200, "currency": 156, "creditor": 2, \
             "reference": 18446744073709551614, "agreement": 1, "related": null, "shard": 2, "index": 7, "slot": 3, \
             "window": 9, "ledgerTime": 1797624311177000, "cursor": "c:5.now"}
 
@@ -89,19 +89,20 @@ struct PaymentLinesTests {
             switch payment.kind {
             case .queryOrVoid: ""
             case .note: "  resumed by \(payment.relatedID)"
-            case .deposit: "  deposit of \(payment.amount)"
-            case .withdrawal: "  withdrawal of \(payment.amount)"
-            default: "  \(payment.amount) to \(payment.creditor)"
+            case .deposit: "  deposit of \(payment.money)"
+            case .withdrawal: "  withdrawal of \(payment.money)"
+            default: "  \(payment.money) to \(payment.creditor)"
             }
         let name = decision.outcome?.name ?? "unknown outcome \(decision.outcomeCode)"
-        return "\(decision.ledgerTime.timeOfDay)  \(payment.id)\(money)  \(name)\(answer(payment, decision))"
+        return "\(decision.ledgerTime.timeOfDay)  \(payment.id)\(money)  \(name)\(authorisation(payment, decision))"
     }
 
-    private func answer(_ payment: Instruction, _ decision: Decision) -> String {
-        guard let asked = payment.authoriser else { return "" }
-        if decision.outcome == .reserved { return "; \(asked) is asked" }
+    private func authorisation(_ payment: Instruction, _ decision: Decision) -> String {
+        guard let authoriser = payment.authoriser else { return "" }
+        if decision.outcome == .reserved { return "; awaiting \(authoriser)" }
         if [.debtorTimeout, .creditorTimeout].contains(decision.outcome) { return "" }
-        return [Act.accept: "; \(asked): yes", .reject: "; \(asked): no"][payment.act ?? .payment] ?? ""
+        return [Act.accept: "; approved by \(authoriser)", .reject: "; declined by \(authoriser)"][
+            payment.act ?? .payment] ?? ""
     }
 
     private func json(_ payment: Instruction, _ decision: Decision, cursor: String) -> String {
@@ -109,7 +110,7 @@ struct PaymentLinesTests {
         let fields: JSONObject = [
             "id": "\(payment.id)", "outcome": name, "isoReason": decision.outcome?.isoReason,
             "kind": payment.kind.map { "\($0)" }, "act": payment.act.map { "\($0)" },
-            "asked": payment.authoriser?.rawValue, "amount": payment.amount, "currency": payment.currency,
+            "authoriser": payment.authoriser?.rawValue, "amount": payment.amount, "currency": payment.currency,
             "creditor": payment.creditor.rawValue, "reference": payment.reference, "agreement": payment.agreement,
             "related": payment.relatedPayment.map { "\($0)" }, "shard": decision.shard.rawValue,
             "index": decision.index, "slot": decision.slot, "window": decision.window.rawValue,
