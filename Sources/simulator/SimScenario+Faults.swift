@@ -20,7 +20,7 @@ extension SimScenario {
     private func translated(_ fault: Fault) throws(ConfigurationError) -> (FaultKind, FaultAim) {
         switch fault {
         case .kill(let target): return (.kill, try aim(target))
-        case .pause(let target): return (.freeze, try aim(target))
+        case .pause(let target): return (.pause, try aim(target))
         case .powerOff(let target): return (.powerOff, try aim(target))
         case .restart(let target): return (.restart, try aim(target))
         case .wipe(let target): return (.wipe, try aim(target))

@@ -26,7 +26,7 @@ struct AimedFaultTests {
 
     /// Every kind of fault that a scenario can have.
     static let faults: [PlannedFault] = [
-        fault(.kill, FaultAim(.busiest)), fault(.freeze, FaultAim(.leader(ShardID(1)))),
+        fault(.kill, FaultAim(.busiest)), fault(.pause, FaultAim(.leader(ShardID(1)))),
         fault(.powerOff, FaultAim(.these([NodeID(1), NodeID(2)]))),
         fault(.isolate, FaultAim(.busiest, peers: .others)), fault(.pair, FaultAim(node(1), peers: .nodes(node(2)))),
         fault(.oneWay, FaultAim(node(1), peers: .nodes(node(2)), isOneWay: true)),
@@ -61,7 +61,7 @@ struct AimedFaultTests {
     @Test("can wait until another one is over and its nodes are back", arguments: [[], [1]] as [[Int]])
     func waits(omitted: [Int]) throws {
         let first = PlannedFault(number: 1, kind: .kill, at: 2_000_000, lasts: 4_000_000, aim: FaultAim(Self.node(2)))
-        let second = PlannedFault(number: 2, kind: .freeze, at: 0, after: 1, lasts: 500_000, aim: FaultAim(.busiest))
+        let second = PlannedFault(number: 2, kind: .pause, at: 0, after: 1, lasts: 500_000, aim: FaultAim(.busiest))
         let story = run([first, second], seconds: 15, omitting: omitted)
         let phase = try #require(story.lines("safety phase").first)
         let begun = try #require(story.lines("#2 freeze of ").first)

@@ -75,11 +75,11 @@ struct ScenarioTests {
     func pausedLeader(node: Int) {
         // One after the other: each leads what it had taken over from the one before.
         let story = run(
-            (0..<4).map { Fault(kind: .freeze, at: 2 + 4 * Double($0), lasts: 1.5, node: 1 + (node - 1 + $0) % 3) })
+            (0..<4).map { Fault(kind: .pause, at: 2 + 4 * Double($0), lasts: 1.5, node: 1 + (node - 1 + $0) % 3) })
         expectValid(story)
         #expect(checks("RealTimeOrder", story) > 500)
         var (queries, refusals) = (0, UInt64(0))
-        for (at, node) in times(.freeze, story) {
+        for (at, node) in times(.pause, story) {
             let woken = at + 1_500_000
             let led = story.led(by: node, at: at)
             let taken = story.lines("leader ").filter { $0.node != node && (at...woken).contains($0.at) }

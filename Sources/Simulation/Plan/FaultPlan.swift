@@ -6,7 +6,7 @@ import ClearingModel
 /// The order of the cases decides what a seed draws.
 public enum FaultKind: String, CaseIterable, Sendable {
     case kill, killAll, powerOff, powerOffAll, crashPoint
-    case freeze, slowNode
+    case pause, slowNode
     case isolate, split, ring, oneWay, pair, dataCentre, hunt
     case resetLinks, halfOpen, slow
     case clock, clocksLeap, clockDrift

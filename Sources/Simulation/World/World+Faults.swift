@@ -30,7 +30,7 @@ extension World {
     func strikesAnyhow(_ fault: PlannedFault, _ machine: Machine) -> Bool {
         switch fault.kind {
         case .kill, .powerOff, .slowNode, .clock, .clockDrift, .slowDisk, .garbage: machine.isUp
-        case .freeze: machine.isUp && now + fault.lasts > machine.pausedUntil
+        case .pause: machine.isUp && now + fault.lasts > machine.pausedUntil
         case .killAll, .powerOffAll, .restart, .clocksBack: machines.contains(where: \.isUp)
         case .clocksLeap: machines.contains { $0.isUp && !$0.mayDoubtClock }
         case .burst, .days: true
@@ -50,7 +50,7 @@ extension World {
                 random.pick(Machine.CrashPoint.allCases + [.sync, .sync]), 1 + Int(random.below(20)), random.oneIn(2),
                 fault.lasts
             )
-        case .freeze: machine.pausedUntil = max(machine.pausedUntil, now + fault.lasts)
+        case .pause: machine.pausedUntil = max(machine.pausedUntil, now + fault.lasts)
         case .slowNode:
             machine.slowness = random.pick([3, 10])
             heal(fault) { machine.slowness = 1 }
