@@ -124,7 +124,7 @@ final class BankEngine: ClientDriverOwner {
             guard desk.waiting == 0 || told > stops else { return }
             var result = desk.result
             result.interrupted = told > 0
-            result.troubles = driver.errors
+            result.errors = driver.errors
             end(.success(result))
         case .ended: break
         }
@@ -134,8 +134,8 @@ final class BankEngine: ClientDriverOwner {
         second += 1
         guard phase != .subscribing else {
             let shards = Set(unheard.map { $0 % configuration.topology.shardCount }).count
-            let trouble = driver.errors.last.map { ": \($0)" } ?? ""
-            return configuration.live("no node tells the questions of \(shards) shards yet\(trouble)")
+            let error = driver.errors.last.map { ": \($0)" } ?? ""
+            return configuration.live("no node tells the questions of \(shards) shards yet\(error)")
         }
         // Bookings have no column, so they alone get no line.
         var news = desk.result

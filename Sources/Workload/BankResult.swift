@@ -19,7 +19,7 @@ public struct BankResult: Hashable, Sendable {
     /// Whether somebody has stopped the banks.
     public var interrupted = false
     /// Problems with connections, as text.
-    public var troubles: [String] = []
+    public var errors: [String] = []
     /// How often each code was the reason of a no, and the outcome of an answered payment.
     private var reasons = [UInt64](repeating: 0, count: 256)
     private var outcomes = [UInt64](repeating: 0, count: 256)

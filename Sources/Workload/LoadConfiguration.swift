@@ -120,7 +120,7 @@ public enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .noIdentity:
             "no certificate of an instructing participant: the load plays only identities whose certificates it has"
-        case .notConnected(let troubles): "no node can be reached" + (troubles.last.map { ": \($0)" } ?? "")
+        case .notConnected(let errors): "no node can be reached" + (errors.last.map { ": \($0)" } ?? "")
         case .file(let path, let code): "\(path) cannot be written: errno \(code)"
         case .invalid(let what): what
         }

@@ -47,7 +47,7 @@ extension LoadEngine {
         report(now)
         var result = statistics.result(now: now, open: outstanding)
         result.payers = payers?.figures
-        result.troubles = driver.errors
+        result.errors = driver.errors
         result.refusal = driver.refusal
         end(.success(result))
     }

@@ -50,7 +50,7 @@ public struct LoadResult: Hashable, Sendable {
     /// The payments that make up `unknown`, without those that were open when somebody ended the wait for answers.
     public var unanswered: [TransactionID] = []
     /// Problems with connections, as text.
-    public var troubles: [String] = []
+    public var errors: [String] = []
     /// Why connections with one of the certificates were refused at the end. `nil` = none was.
     public var refusal: String?
 

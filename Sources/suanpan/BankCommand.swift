@@ -67,7 +67,7 @@ struct BankCommand: ParsableCommand {
         Interrupts.install()
         configuration.stops = { Interrupts.count }
         let result = try BankRunner.run(configuration)
-        for trouble in result.troubles.suffix(5) { Terminal.note("connection: \(trouble)") }
+        for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         Terminal.out(json ? result.json : result.table)
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
     }

@@ -205,7 +205,7 @@ final class BenchRun {
         }
         if figures.load.unknown > 0 { texts.append("\(figures.load.unknown) payments have an unknown outcome") }
         // If the case kills nodes, connections break. Do not report them then.
-        if figures.failover == nil { texts += figures.load.troubles.suffix(3).map { "connection: \($0)" } }
+        if figures.failover == nil { texts += figures.load.errors.suffix(3).map { "connection: \($0)" } }
         return texts
     }
 }

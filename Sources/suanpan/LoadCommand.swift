@@ -107,7 +107,7 @@ struct LoadCommand: ParsableCommand {
         configuration.stops = { Interrupts.count }
         Terminal.note(LoadInterval.heading)
         let result = try LoadRunner.run(configuration)
-        for trouble in result.troubles.suffix(5) { Terminal.note("connection: \(trouble)") }
+        for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         Terminal.out(json ? result.json : result.table)
         if let undecided = result.undecided {
             let reason = result.refusal ?? "'suanpan cluster status\(directory.flag)' shows what is wrong now"
