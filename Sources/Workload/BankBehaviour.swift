@@ -3,7 +3,7 @@ import Glibc
 
 /// How simulated banks answer questions. The same question always gets the same answers.
 public struct BankBehaviour: Hashable, Sendable {
-    public struct Rejection: Hashable, Sendable {
+    public struct Decline: Hashable, Sendable {
         /// One of `Outcome.declineReasons`.
         public var reason: Outcome
         /// The share of all questions that get this answer, from 0 to 1.
@@ -18,7 +18,7 @@ public struct BankBehaviour: Hashable, Sendable {
     public var medianMilliseconds = 0.0
     public var tailMilliseconds = 0.0
     /// All other answers are yes.
-    public var rejections: [Rejection] = []
+    public var declines: [Decline] = []
     /// In seconds from the start of the banks. A question that comes in this time gets no answer.
     public var silence: Range<Double>?
     /// The share of answers that come after the time of their payment.
@@ -33,10 +33,10 @@ public struct BankBehaviour: Hashable, Sendable {
     public static let usual: BankBehaviour = {
         var behaviour = BankBehaviour()
         (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (60, 200)
-        behaviour.rejections = [
-            Rejection(.accountInsufficientFunds, share: 0.025), Rejection(.accountLimitExceeded, share: 0.005),
-            Rejection(.accountBlocked, share: 0.003), Rejection(.payerNotVerified, share: 0.003),
-            Rejection(.agreementMissing, share: 0.003), Rejection(.debitDeclined, share: 0.001),
+        behaviour.declines = [
+            Decline(.accountInsufficientFunds, share: 0.025), Decline(.accountLimitExceeded, share: 0.005),
+            Decline(.accountBlocked, share: 0.003), Decline(.payerNotVerified, share: 0.003),
+            Decline(.agreementMissing, share: 0.003), Decline(.debitDeclined, share: 0.001),
         ]
         return behaviour
     }()
@@ -48,7 +48,7 @@ public struct BankBehaviour: Hashable, Sendable {
 
     /// Whether all questions get a yes at once.
     private var isPlain: Bool {
-        medianMilliseconds == 0 && late == 0 && contradicting == 0 && repeated == 0 && rejections.isEmpty
+        medianMilliseconds == 0 && late == 0 && contradicting == 0 && repeated == 0 && declines.isEmpty
     }
 
     /// - Parameter seconds: when the question came, in seconds from the start of the banks.
@@ -60,7 +60,7 @@ public struct BankBehaviour: Hashable, Sendable {
         var random = SeededRandom(seed: seed ^ parties ^ id.dayAndSequence)
         let drawn = reason(random.fraction())
         var first = BankResponse(
-            reason: drawn.flatMap { $0.canRefuse(request) ? $0 : nil }, delayMilliseconds: delay(&random))
+            reason: drawn.flatMap { $0.canDecline(request) ? $0 : nil }, delayMilliseconds: delay(&random))
         if random.fraction() < late { first.delayMilliseconds = Self.tooLate(request) }
         let dice = random.fraction()
         guard dice < contradicting + repeated else { return BankResponses(first: first) }
@@ -72,9 +72,9 @@ public struct BankBehaviour: Hashable, Sendable {
 
     private func reason(_ dice: Double) -> Outcome? {
         var rest = dice
-        for rejection in rejections {
-            if rest < rejection.share { return rejection.reason }
-            rest -= rejection.share
+        for decline in declines {
+            if rest < decline.share { return decline.reason }
+            rest -= decline.share
         }
         return nil
     }
@@ -100,7 +100,7 @@ public struct BankBehaviour: Hashable, Sendable {
 extension Outcome {
     /// Whether a bank may refuse a payment for this reason. Only a debit by agreement needs an agreement, and the bank
     /// looks up those that it keeps. Whoever signs an agreement needs no money if nothing is paid.
-    fileprivate func canRefuse(_ request: Instruction) -> Bool {
+    fileprivate func canDecline(_ request: Instruction) -> Bool {
         switch self {
         case .agreementMissing, .agreementExpired: request.kind == .agreementDebit && !request.needsAgreement
         case .accountInsufficientFunds, .accountLimitExceeded: request.kind != .sign || request.amount > 0

@@ -133,16 +133,16 @@ struct BankResponseOptions: ParsableArguments {
                 throw FlagError("--tail \(tail): needs a --latency that is not longer")
             }
         }
-        if !reject.isEmpty { behaviour.rejections = [] }
+        if !reject.isEmpty { behaviour.declines = [] }
         for text in reject {
-            let rejection = try Self.rejection(text)
-            if rejection.share != 0 { behaviour.rejections.append(rejection) }
+            let decline = try Self.decline(text)
+            if decline.share != 0 { behaviour.declines.append(decline) }
         }
         if let silent { behaviour.silence = try Self.span(silent) }
         (behaviour.late, behaviour.contradicting, behaviour.repeated) = (late, contradict, repeated)
         let rejectFlags = reject.count > 1 ? "all --reject together" : "--reject"
         let shares: [(String, Double)] = [
-            (rejectFlags, behaviour.rejections.reduce(0) { $0 + $1.share }), ("--late", late),
+            (rejectFlags, behaviour.declines.reduce(0) { $0 + $1.share }), ("--late", late),
             ("--contradict", contradict), ("--repeat", repeated),
             ("--contradict and --repeat together", contradict + repeated),
         ]
@@ -169,7 +169,7 @@ struct BankResponseOptions: ParsableArguments {
         return from..<to
     }
 
-    private static func rejection(_ text: String) throws(FlagError) -> BankBehaviour.Rejection {
+    private static func decline(_ text: String) throws(FlagError) -> BankBehaviour.Decline {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         let reasons = Outcome.allCases.filter { Outcome.declineReasons.contains($0) }
         let name = parts.count == 1 ? Outcome.accountInsufficientFunds.name : parts[1]

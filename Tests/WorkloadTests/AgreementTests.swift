@@ -109,7 +109,7 @@ struct AgreementTests {
     func kinds() {
         func reason(_ kind: InstructionKind) -> Outcome? {
             var behaviour = BankBehaviour()
-            behaviour.rejections = [.init(.agreementMissing, share: 1)]
+            behaviour.declines = [.init(.agreementMissing, share: 1)]
             var question = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).asking()
             (question.debtorAccount, question.agreement) = (9, Agreement.earlierNumber(account: 9))
             return behaviour.answers(to: question, at: 0).first?.reason
@@ -121,7 +121,7 @@ struct AgreementTests {
     func signings() {
         func reason(_ outcome: Outcome, _ amount: UInt64) -> Outcome? {
             var behaviour = BankBehaviour()
-            behaviour.rejections = [.init(outcome, share: 1)]
+            behaviour.declines = [.init(outcome, share: 1)]
             let signing = Instruction.sign(
                 debit().id, paying: amount, currency: 156, to: ParticipantID(1), maximumAmount: 0, validUntil: .none,
                 timeout: 10)

@@ -22,7 +22,7 @@ struct BankTests {
     func shares() {
         var behaviour = BankBehaviour()
         (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (50, 200)
-        behaviour.rejections = [.init(.accountInsufficientFunds, share: 0.03), .init(.accountBlocked, share: 0.01)]
+        behaviour.declines = [.init(.accountInsufficientFunds, share: 0.03), .init(.accountBlocked, share: 0.01)]
         (behaviour.contradicting, behaviour.repeated) = (0.02, 0.05)
         let count = 100_000
         let all = (0..<count).map { behaviour.responses(to: request(UInt64($0)), at: 1) }
