@@ -73,7 +73,7 @@ extension ClearingNode {
 
     private func endInPortions(_ distrusted: ArraySlice<(id: ConnectionID, why: Distrust)>) {
         for (id, why) in distrusted.prefix(Self.endsAtOnce) { engine.distrust(id, why: "\(why)") }
-        scheduleTurn()
+        scheduleIteration()
         let rest = distrusted.dropFirst(Self.endsAtOnce)
         guard !rest.isEmpty else { return }
         let node = NIOLoopBound(self, eventLoop: loop)

@@ -43,7 +43,7 @@ extension ClearingNode: SecureConnectionDelegate {
                 places.turnAway(refused)?.abort()
             }
         }
-        scheduleTurn()
+        scheduleIteration()
     }
 
     public func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
@@ -54,8 +54,8 @@ extension ClearingNode: SecureConnectionDelegate {
     }
 
     public func connectionReadComplete(_ connection: SecureConnection) {
-        scheduleTurn()
-        if connection.isInLine { endLongTurn() }
+        scheduleIteration()
+        if connection.isInLine { endLongIteration() }
     }
 
     public func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
@@ -80,8 +80,8 @@ extension ClearingNode: SecureConnectionDelegate {
             removeGate(of: id)
         }
         dial?.ended(refusal: connection.peer == nil ? reason : nil)
-        scheduleTurn()
-        endLongTurn()
+        scheduleIteration()
+        endLongIteration()
     }
 
     /// Looks up the other nodes while they are not connected. A node may have moved. When it calls, its new address

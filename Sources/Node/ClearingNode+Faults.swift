@@ -126,7 +126,7 @@ extension ClearingNode {
             }
             awaitRelease(of: gate)
         }
-        scheduleTurn()
+        scheduleIteration()
     }
 }
 

@@ -27,8 +27,8 @@ extension ClearingNode {
         case .clockOffset: if let offset = engine.clockOffsetMicros { text.add(Double(offset) / 1e6) }
         case .clockJump: text.add(engine.clockLeapSeconds)
         case .activeFaults: for fault in faults.kinds { text.add(1, fault.kind, fault.peer) }
-        case .loopBusy: text.add(Double(turnTime.sum) / 1e9)
-        case .loopIterations: text.add(turnTime.count)
+        case .loopBusy: text.add(Double(iterationTime.sum) / 1e9)
+        case .loopIterations: text.add(iterationTime.count)
         case .longestIteration: text.add(longestIteration.span.milliseconds / 1e3)
 
         case .connections: text.add(connections.count)

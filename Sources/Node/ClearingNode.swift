@@ -11,7 +11,7 @@ import Wire
 ///                     ▲                          │
 ///                     └────────── output ◀───────┘
 /// ```
-/// In each turn, NIO reads every socket that is ready, and then `endTurn` runs once. All code of this class runs on the
+/// In each turn, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this class runs on the
 /// event loop.
 public final class ClearingNode {
     let configuration: NodeConfiguration
@@ -30,16 +30,16 @@ public final class ClearingNode {
     var memory = ClientMemory()
     var refusedHandshakes: UInt64 = 0
     /// Times of the ends of turns.
-    var turnTime = DurationHistogram()
+    var iterationTime = DurationHistogram()
     var commitTime = DurationHistogram()
     /// How long shards stood still when this node became their leader.
     var pauseTime = DurationHistogram()
-    var longestIteration = LongestTurn()
-    private var turnEnded = MonotonicTime(0)
+    var longestIteration = LongestIteration()
+    private var iterationEnded = MonotonicTime(0)
     /// True while the node itself works, and not the event loop.
-    private var isInTurn = false
+    private var isInIteration = false
     /// The timer ends a turn every 5 ms, if the loop comes to it.
-    private static let longTurn = MonotonicTime.Span.milliseconds(10)
+    private static let longIteration = MonotonicTime.Span.milliseconds(10)
     var listener: Listener?
     /// Has the node's certificate.
     var tls: TLSContext?
@@ -61,7 +61,7 @@ public final class ClearingNode {
     var gates: [ConnectionID: LinkGate] = [:]
     /// The timer for what waits in the gates.
     var nextRelease: (due: MonotonicTime, timer: Scheduled<Void>)?
-    private var turnIsScheduled = false
+    private var iterationIsScheduled = false
     private var isEnding = false
     var ended: ((NodeEnd) -> Void)?
 
@@ -96,30 +96,30 @@ public final class ClearingNode {
         carryOut(engine.takeEffects())
     }
 
-    /// Runs `endTurn` after all ready sockets have been read.
-    func scheduleTurn() {
-        guard !turnIsScheduled else { return }
-        turnIsScheduled = true
+    /// Runs `endIteration` after all ready sockets have been read.
+    func scheduleIteration() {
+        guard !iterationIsScheduled else { return }
+        iterationIsScheduled = true
         let node = NIOLoopBound(self, eventLoop: loop)
-        loop.execute { node.value.endScheduledTurn() }
+        loop.execute { node.value.endScheduledIteration() }
     }
 
     /// Ends a turn that has already lasted long. Thousands of connections may end, or send something, in one pass of
     /// the event loop. Without this function, the other nodes would hear nothing until the pass is over.
-    func endLongTurn() {
-        guard !isInTurn, clock.monotonic - turnEnded >= Self.longTurn else { return }
+    func endLongIteration() {
+        guard !isInIteration, clock.monotonic - iterationEnded >= Self.longIteration else { return }
         tick(hasReadSockets: false)
-        endTurn()
+        endIteration()
     }
 
-    private func endScheduledTurn() {
-        turnIsScheduled = false
-        endTurn()
+    private func endScheduledIteration() {
+        iterationIsScheduled = false
+        endIteration()
     }
 
-    private func endTurn() {
-        isInTurn = true
-        defer { isInTurn = false }
+    private func endIteration() {
+        isInIteration = true
+        defer { isInIteration = false }
         while let connection = shares.next(now: clock.monotonic) { connection.goOn() }
         let start = clock.monotonic
         engine.endIteration(now: start, wall: clock.wall)
@@ -128,40 +128,40 @@ public final class ClearingNode {
         engine.reuse(effects)
         for span in engine.takeCommitTimes() { commitTime.add(span) }
         let end = clock.monotonic
-        turnTime.add(end - start)
+        iterationTime.add(end - start)
         longestIteration.ended(now: end)
-        turnEnded = end
-        shares.endTurn()
-        if !shares.nobodyWaits { scheduleNextTurn() }
+        iterationEnded = end
+        shares.endIteration()
+        if !shares.nobodyWaits { scheduleNextIteration() }
     }
 
     /// Clients wait for their share of the next turn. The short pause lets the loop read its sockets first, because NIO
     /// runs a task without a pause before it looks at them.
-    private func scheduleNextTurn() {
-        guard !turnIsScheduled else { return }
-        turnIsScheduled = true
+    private func scheduleNextIteration() {
+        guard !iterationIsScheduled else { return }
+        iterationIsScheduled = true
         let node = NIOLoopBound(self, eventLoop: loop)
-        loop.scheduleTask(in: .microseconds(200)) { node.value.endScheduledTurn() }
+        loop.scheduleTask(in: .microseconds(200)) { node.value.endScheduledIteration() }
     }
 
     /// The timer calls this every 5 ms. The loop has then read all ready sockets in this pass.
     func tick(hasReadSockets: Bool = true) {
-        isInTurn = true
-        defer { isInTurn = false }
+        isInIteration = true
+        defer { isInIteration = false }
         limitClientMemory()
         for id in engine.slowReaders {
             engine.unsent((connections[id]?.queuedBytes ?? 0) + (gates[id]?.unsentBytes ?? 0), on: id)
         }
         engine.tick(now: clock.monotonic, wall: clock.wall, hasReadSockets: hasReadSockets)
         for pause in engine.takeFailoverTimes() { pauseTime.add(pause) }
-        scheduleTurn()
+        scheduleIteration()
     }
 
     func completed(_ batch: DiskBatch) {
         diskStatistics.add(batch)
         let now = clock.monotonic
         for completion in batch.completions { engine.completed(completion, now: now) }
-        scheduleTurn()
+        scheduleIteration()
     }
 
     private func carryOut(_ effects: EngineEffects) {
@@ -189,7 +189,7 @@ public final class ClearingNode {
         guard !isEnding, engine.isRunning else { return end(.stopped) }
         log.write(.stopping)
         engine.stop()
-        scheduleTurn()
+        scheduleIteration()
         // If all nodes stop at the same time, no other node can take over the leadership. So the wait is short.
         awaitDrained(until: clock.monotonic + .seconds(1))
     }

@@ -65,7 +65,7 @@ struct FairScheduler {
         return chosen
     }
 
-    mutating func endTurn() {
+    mutating func endIteration() {
         work = nil
         chosen = nil
     }
@@ -158,7 +158,7 @@ extension FairScheduler {
 
 /// The longest turn of the event loop in the last minute or two, in processor time of its thread. A turn is everything
 /// that the loop does between two ends of turns.
-struct LongestTurn {
+struct LongestIteration {
     private static let window = MonotonicTime.Span.seconds(60)
     private var cpu: UInt64 = 0
     private var (current, previous) = (MonotonicTime.Span.zero, MonotonicTime.Span.zero)

@@ -101,7 +101,7 @@ struct SecureConnectionTests {
         #expect(server.connection.peer?.roles(in: cluster) == [.participant(ParticipantID(1))])
     }
 
-    @Test func everythingQueuedInOneTurnIsOneWrite() throws {
+    @Test func everythingQueuedInOneIterationIsOneWrite() throws {
         let (client, server) = try joined()
         for index in 0..<100 { client.connection.send([.bytes([UInt8](repeating: UInt8(index), count: 100))]) }
         #expect(client.connection.queuedBytes == 10_000)
