@@ -144,10 +144,10 @@ extension ClearingNode {
             accept: { [unowned self] address in
                 let connection = try SecureConnection(context: server, buffers: buffers, delegate: self)
                 let node = addresses.node(at: address?.plainIPAddress)
-                connection.account = FairScheduler.Account.greeting(from: address, node: node).rawValue
+                connection.account = FairScheduler.Account.handshake(from: address, node: node).rawValue
                 if let oldest = places.begin(connection, isFromNode: node != nil) {
                     log.write(.handshakeEvicted,
-                        ["others": "\(places.greetings)"])
+                        ["others": "\(places.handshakes)"])
                     oldest.abort()
                 }
                 return connection

@@ -16,14 +16,14 @@ public struct ConnectionLimits {
     }
 
     let clients: Int
-    public let greetings: Int
+    public let handshakes: Int
     private var waiting: [ObjectIdentifier: Handshake] = [:]
-    private var greeted: UInt64 = 0
+    private var handshakeCount: UInt64 = 0
     /// Clients without a place that are being told so, the oldest first.
     private var leaving: [SecureConnection] = []
 
     /// The part of the places for greetings that is taken.
-    var handshakeFill: Double { Double(waiting.count) / Double(greetings) }
+    var handshakeFill: Double { Double(waiting.count) / Double(handshakes) }
 
     /// For log files, checkpoints, connections to other nodes, and for those who read metrics. A node that cannot open
     /// its next log file stops. Without this reserve, anybody could stop the node by opening many connections.
@@ -33,15 +33,15 @@ public struct ConnectionLimits {
     private static let turnedAway = 64
     /// If all callers hang up at the same time, the event loop closes this many connections in one pass. Each takes up
     /// to 0.1 ms, and payments wait for it.
-    private static let mostGreetings = 128
+    private static let maximumHandshakes = 128
     /// For each node: its connection, the connection that replaces it, and the greetings of both.
     private static let perNode = 4
 
     /// - Parameter descriptors: how many files and sockets the process may have open.
     public init(descriptors: Int, nodes: Int) {
         let free = max(Self.fewest, descriptors - Self.reserved - Self.perNode * nodes)
-        greetings = min(Self.mostGreetings, free / 4)
-        clients = free - greetings - Limits.operatorConnections
+        handshakes = min(Self.maximumHandshakes, free / 4)
+        clients = free - handshakes - Limits.operatorConnections
     }
 
     /// Adds a connection whose handshake begins.
@@ -49,9 +49,9 @@ public struct ConnectionLimits {
     /// - Returns: an earlier greeting that must be closed now, if there are too many.
     public mutating func begin(_ connection: SecureConnection, isFromNode: Bool) -> SecureConnection? {
         // Never the new one: it is not in its channel yet, so it could not close the socket.
-        let closed = waiting.count < greetings ? nil : leastWanted
-        greeted += 1
-        waiting[ObjectIdentifier(connection)] = Handshake(connection: connection, order: greeted, isFromNode: isFromNode)
+        let closed = waiting.count < handshakes ? nil : leastWanted
+        handshakeCount += 1
+        waiting[ObjectIdentifier(connection)] = Handshake(connection: connection, order: handshakeCount, isFromNode: isFromNode)
         return closed
     }
 

@@ -17,10 +17,10 @@ struct FairScheduler {
     static let handshakeTime = MonotonicTime.Span(nanoseconds: 500_000)
 
     private let passes: LoopPasses
-    /// The pass in which the times of `clients` and `greetings` were used.
+    /// The pass in which the times of `clients` and `handshakes` were used.
     private var pass = 0
     private var clients = Line(time: clientTime)
-    private var greetings = Line(time: handshakeTime)
+    private var handshakes = Line(time: handshakeTime)
     /// What the loop is working on: since when, and whether it is a client or a handshake.
     private var work: (since: MonotonicTime, isHandshaking: Bool)?
     /// The connection whose turn it is.
@@ -28,7 +28,7 @@ struct FairScheduler {
 
     init(passes: LoopPasses) { self.passes = passes }
 
-    var nobodyWaits: Bool { clients.isEmpty && greetings.isEmpty }
+    var nobodyWaits: Bool { clients.isEmpty && handshakes.isEmpty }
 
     /// Whether a connection may have its next piece handled now. If not, the connection joins the line.
     mutating func mayReceive(_ connection: SecureConnection, now: MonotonicTime) -> Bool {
@@ -40,7 +40,7 @@ struct FairScheduler {
         if !isChosen {
             if connection.isInLine { return false }
             guard isOpen(to: account) else {
-                if account.isHandshaking { greetings.join(connection) } else { clients.join(connection) }
+                if account.isHandshaking { handshakes.join(connection) } else { clients.join(connection) }
                 return false
             }
         }
@@ -55,13 +55,13 @@ struct FairScheduler {
     }
 
     private func isOpen(to account: Account) -> Bool {
-        account == .node || (account.isHandshaking ? greetings.isOpen : clients.isOpen)
+        account == .node || (account.isHandshaking ? handshakes.isOpen : clients.isOpen)
     }
 
     /// The connection whose turn it is, if there is time left in this turn. The caller lets it go on.
     mutating func next(now: MonotonicTime) -> SecureConnection? {
         stopWork(now)
-        chosen = clients.next() ?? greetings.next()
+        chosen = clients.next() ?? handshakes.next()
         return chosen
     }
 
@@ -74,11 +74,11 @@ struct FairScheduler {
         if pass != passes.count {
             pass = passes.count
             clients.used = .zero
-            greetings.used = .zero
+            handshakes.used = .zero
         }
         guard let work else { return }
         if work.isHandshaking {
-            greetings.used = greetings.used + (now - work.since)
+            handshakes.used = handshakes.used + (now - work.since)
         } else {
             clients.used = clients.used + (now - work.since)
         }
@@ -109,7 +109,7 @@ extension FairScheduler {
         /// A connection whose TLS handshake is not complete, so only its address is known.
         ///
         /// - Parameter node: the node that has this address. Strangers in the same network have another account.
-        static func greeting(from address: SocketAddress?, node: NodeID?) -> Account {
+        static func handshake(from address: SocketAddress?, node: NodeID?) -> Account {
             let caller = node?.hashValue ?? (address?.machine).hashValue
             return Account(rawValue: UInt64(UInt(bitPattern: caller)) | handshakeBit)
         }

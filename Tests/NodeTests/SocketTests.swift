@@ -12,7 +12,7 @@ private let cluster = ClusterID(high: 1, low: 2)
 private final class Echo: SecureConnectionDelegate {
     let events: Collector<String>
     let echoes: Bool
-    var greeting: [UInt8] = []
+    var handshake: [UInt8] = []
     var reads = true
     var onClosed: () -> Void = {}
 
@@ -27,7 +27,7 @@ private final class Echo: SecureConnectionDelegate {
         if echoes { events.add("from \(from)") }
         // No queue is that short, so the connection stops reading.
         if !reads { connection.queueLimit = -2 }
-        connection.send([.bytes(greeting)])
+        connection.send([.bytes(handshake)])
         connection.flush()
     }
     func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
@@ -63,14 +63,14 @@ private final class World {
     }
 
     func listen(
-        _ address: String, _ port: Int, greeting: [UInt8] = [], timeout: TimeAmount = socketTimeout,
+        _ address: String, _ port: Int, handshake: [UInt8] = [], timeout: TimeAmount = socketTimeout,
         _ events: Collector<String>
     ) {
         Listener.bind(
             on: loop, address: address, port: port, timeout: timeout,
             accept: { [self] _ in
                 let echo = Echo(events, echoes: true)
-                echo.greeting = greeting
+                echo.handshake = handshake
                 let made = try SecureConnection(context: server, buffers: buffers, delegate: echo)
                 accepted.append(made)
                 return made
@@ -86,14 +86,14 @@ private final class World {
     }
 
     func connect(
-        _ address: String, _ port: Int, from local: String, greeting: [UInt8] = [], reads: Bool = true,
+        _ address: String, _ port: Int, from local: String, handshake: [UInt8] = [], reads: Bool = true,
         _ events: Collector<String>
     ) {
         connector = Connector(
             on: loop, address: address, port: port, from: local, seed: 1,
             make: { [self] in
                 let echo = Echo(events, echoes: false)
-                echo.greeting = greeting
+                echo.handshake = handshake
                 echo.reads = reads
                 echo.onClosed = { [weak self] in self?.connector?.ended() }
                 return try SecureConnection(context: client, buffers: buffers, delegate: echo)
@@ -134,9 +134,9 @@ struct SocketTests {
             let (atServer, atClient) = (Collector<String>(), Collector<String>())
             try loop.submit { world.value.listen("127.77.1.1", 0, atServer) }.wait()
             let port = try port(atServer)
-            let greeting = [UInt8](repeating: 7, count: 3_000_000)
+            let handshake = [UInt8](repeating: 7, count: 3_000_000)
             try loop.submit {
-                world.value.connect("127.77.1.1", port, from: "127.77.2.5", greeting: greeting, atClient)
+                world.value.connect("127.77.1.1", port, from: "127.77.2.5", handshake: handshake, atClient)
             }.wait()
             func received(_ events: [String]) -> Int {
                 events.compactMap { Int($0.dropFirst("received ".count)) }.reduce(0, +)
@@ -154,7 +154,7 @@ struct SocketTests {
             try loop.submit { world.value.listen("127.77.1.1", 0, atServer) }.wait()
             let port = try port(atServer)
             try loop.submit {
-                world.value.connect("127.77.1.1", port, from: "127.77.1.2", greeting: [], atClient)
+                world.value.connect("127.77.1.1", port, from: "127.77.1.2", handshake: [], atClient)
             }.wait()
             _ = atServer.wait { $0.filter { $0.hasPrefix("established") }.count == 1 }
             try loop.submit { world.value.accepted[0].abort(reset: true) }.wait()
@@ -191,9 +191,9 @@ struct SocketTests {
     @Test func aPeerThatTakesNothingLosesItsConnection() throws {
         try onLoop { world, loop in
             let (atServer, atClient) = (Collector<String>(), Collector<String>())
-            let greeting = [UInt8](repeating: 7, count: 64 << 20)
+            let handshake = [UInt8](repeating: 7, count: 64 << 20)
             try loop.submit {
-                world.value.listen("127.77.1.1", 0, greeting: greeting, timeout: .seconds(1), atServer)
+                world.value.listen("127.77.1.1", 0, handshake: handshake, timeout: .seconds(1), atServer)
             }.wait()
             let port = try port(atServer)
             try loop.submit {
@@ -233,7 +233,7 @@ struct SocketTests {
             let port = try port(atServer)
             try loop.submit { world.value.listener?.close() }.wait()
             try loop.submit {
-                world.value.connect("127.77.1.9", port, from: "127.77.1.2", greeting: [], atClient)
+                world.value.connect("127.77.1.9", port, from: "127.77.1.2", handshake: [], atClient)
             }.wait()
             let failures = atClient.wait(for: 3)
             let expected = "failed 127.77.1.9:\(port) refuses connections: no process listens there"
@@ -248,7 +248,7 @@ struct SocketTests {
         try onLoop { world, loop in
             try loop.submit { () throws -> Void in
                 var places = ConnectionLimits(descriptors: 0, nodes: 2)
-                let count = places.greetings
+                let count = places.handshakes
                 var callers: [SecureConnection] = []
                 /// Returns the number of the caller that has to go; the first one has the number 0.
                 func call(_ account: UInt64, isFromNode: Bool = false) throws -> Int? {
