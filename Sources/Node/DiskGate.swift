@@ -33,7 +33,7 @@ public final class DiskGate: Sendable {
     }
 
     private struct State {
-        var trouble = NodeFaults.Disk()
+        var faults = NodeFaults.Disk()
         var writes = Countdown()
         var syncs = Countdown()
 
@@ -50,7 +50,7 @@ public final class DiskGate: Sendable {
 
     private let state = Mutex(State())
     /// While there is no trouble, an operation only looks at this value, and takes no lock.
-    private let hasTrouble = Atomic<Bool>(false)
+    private let hasFaults = Atomic<Bool>(false)
     /// Each disk thread sleeps at its own mailbox. Every change of the trouble wakes all of them.
     private let changes: [DiskOperation.Lane: Mailbox<Void>] = [
         .write: Mailbox(), .read: Mailbox(), .background: Mailbox(),
@@ -69,13 +69,13 @@ public final class DiskGate: Sendable {
 
     /// Changes the trouble. An operation that waits goes on at once if the new trouble allows it. Only the event loop
     /// may call this.
-    public func set(_ trouble: NodeFaults.Disk) {
+    public func set(_ faults: NodeFaults.Disk) {
         state.withLock { state in
-            state.trouble = trouble
-            state.writes.set(trouble.failingWrite)
-            state.syncs.set(trouble.failingSync)
+            state.faults = faults
+            state.writes.set(faults.failingWrite)
+            state.syncs.set(faults.failingSync)
         }
-        hasTrouble.store(!trouble.isClear, ordering: .relaxed)
+        hasFaults.store(!faults.isClear, ordering: .relaxed)
         for mailbox in changes.values { mailbox.post([()]) }
     }
 
@@ -88,8 +88,8 @@ public final class DiskGate: Sendable {
 
     /// Throws the error with which the operation has to fail. Call this before the operation is performed.
     func check(_ operation: DiskOperation, in directory: DataDirectory) throws(DiskError) {
-        guard hasTrouble.load(ordering: .relaxed) else { return }
-        let (breaks, isFull) = state.withLock { state in (state.breaks(operation), state.trouble.isFull) }
+        guard hasFaults.load(ordering: .relaxed) else { return }
+        let (breaks, isFull) = state.withLock { state in (state.breaks(operation), state.faults.isFull) }
         guard breaks || isFull && operation.kind.needsSpace(in: directory) else { return }
         failed.add(1, ordering: .relaxed)
         throw directory.error(breaks ? EIO : ENOSPC, "fault on purpose in")
@@ -97,27 +97,27 @@ public final class DiskGate: Sendable {
 
     /// The free space that the node sees, on a disk that has so many free bytes.
     func freeSpace(of bytes: UInt64) -> UInt64 {
-        guard state.withLock({ state in state.trouble.isFull }) else { return bytes }
+        guard state.withLock({ state in state.faults.isFull }) else { return bytes }
         failed.add(1, ordering: .relaxed)
         return 0
     }
 
     /// Waits until an operation that was performed may end.
     func hold(_ operation: DiskOperation) {
-        guard hasTrouble.load(ordering: .relaxed), let mailbox = changes[operation.lane] else { return }
+        guard hasFaults.load(ordering: .relaxed), let mailbox = changes[operation.lane] else { return }
         let isSync = operation.kind.work == .sync
         let clock = ProcessClock()
         let start = clock.monotonic
         var isCounted = false
         while true {
-            let trouble = state.withLock { state in state.trouble }
+            let faults = state.withLock { state in state.faults }
             let waited = Int((clock.monotonic - start).nanoseconds / 1_000_000)
-            let rest = isSync ? Int(trouble.syncDelayMilliseconds) - waited : 0
-            guard trouble.stalls || rest > 0 else { return }
+            let rest = isSync ? Int(faults.syncDelayMilliseconds) - waited : 0
+            guard faults.stalls || rest > 0 else { return }
             if !isCounted { delayed.add(1, ordering: .relaxed) }
             isCounted = true
             // The mailbox is closed when the threads are about to end.
-            if mailbox.take(milliseconds: trouble.stalls ? nil : rest) == nil { return }
+            if mailbox.take(milliseconds: faults.stalls ? nil : rest) == nil { return }
         }
     }
 }

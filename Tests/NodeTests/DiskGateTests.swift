@@ -12,9 +12,9 @@ struct DiskGateTests {
 
     @Test func noOperationEndsDuringAStall() throws {
         let disk = try Disk(temporary.path, gate: gate)
-        var trouble = NodeFaults.Disk()
-        trouble.stalls = true
-        gate.set(trouble)
+        var faults = NodeFaults.Disk()
+        faults.stalls = true
+        gate.set(faults)
         let lanes: [DiskOperation.Lane] = [.write, .read, .background]
         let operations = lanes.flatMap { disk.begin([.list, .freeSpace], lane: $0) }
         _ = disk.batches.wait { _ in gate.delayedOperations == 3 }
@@ -28,9 +28,9 @@ struct DiskGateTests {
         let directory = try DataDirectory(path: temporary.path)
         let batches = Collector<DiskBatch>()
         let threads = DiskThreads(directory: directory, gate: gate) { batches.add($0) }
-        var trouble = NodeFaults.Disk()
-        trouble.stalls = true
-        gate.set(trouble)
+        var faults = NodeFaults.Disk()
+        faults.stalls = true
+        gate.set(faults)
         let ids: [UInt64] = Array(1...9)
         threads.submit(ids.map { DiskOperation(id: $0, lane: .write, kind: .syncDirectory) })
         _ = batches.wait { _ in gate.delayedOperations == 1 }
@@ -43,9 +43,9 @@ struct DiskGateTests {
         let disk = try Disk(temporary.path, gate: gate)
         let page = Slab([UInt8](repeating: 1, count: 4_096))
         _ = disk.perform([.open(.segment(1), create: true), .preallocate(.segment(1), bytes: 8_192)])
-        var trouble = NodeFaults.Disk()
-        trouble.isFull = true
-        gate.set(trouble)
+        var faults = NodeFaults.Disk()
+        faults.isFull = true
+        gate.set(faults)
         #expect(disk.perform(.freeSpace).number == 0)
         let growing: [DiskOperation.Kind] = [
             .open(.spareSegment, create: true), .preallocate(.segment(1), bytes: 12_288),
@@ -73,29 +73,29 @@ struct DiskGateTests {
         let disk = try Disk(temporary.path, gate: gate)
         let operation: DiskOperation.Kind = isSync ? .sync(.segment(1)) : .write(.segment(1), offset: 0, [Slab([1])])
         _ = disk.perform([.open(.segment(1), create: true), operation])
-        var trouble = NodeFaults.Disk()
-        if isSync { trouble.failingSync = 3 } else { trouble.failingWrite = 3 }
-        gate.set(trouble)
+        var faults = NodeFaults.Disk()
+        if isSync { faults.failingSync = 3 } else { faults.failingWrite = 3 }
+        gate.set(faults)
         #expect(disk.perform([operation, operation]).allSatisfy { $0.isDone })
         // The gate does not count the operations of other threads. The same trouble does not start a new count.
         #expect(disk.perform(operation, lane: .background).isDone)
-        gate.set(trouble)
+        gate.set(faults)
         #expect(disk.perform(operation).error?.code == EIO)
         #expect(gate.failedOperations == 1)
     }
 
-    @Test func syncsTakeLongerUntilTheTroubleEnds() throws {
+    @Test func syncsTakeLongerUntilTheFaultEnds() throws {
         let disk = try Disk(temporary.path, gate: gate)
-        var trouble = NodeFaults.Disk()
-        trouble.syncDelayMilliseconds = 20
-        gate.set(trouble)
+        var faults = NodeFaults.Disk()
+        faults.syncDelayMilliseconds = 20
+        gate.set(faults)
         _ = disk.perform([.open(.segment(1), create: true), .sync(.segment(1)), .list])
         let syncs = disk.batches.all.flatMap(\.timings).filter { $0.work == .sync }
         #expect(syncs.count == 1 && syncs.allSatisfy { $0.span >= .milliseconds(20) })
         #expect(gate.delayedOperations == 1)
         // The next sync would take an hour.
-        trouble.syncDelayMilliseconds = 3_600_000
-        gate.set(trouble)
+        faults.syncDelayMilliseconds = 3_600_000
+        gate.set(faults)
         let sync = disk.begin([.sync(.segment(1))])
         _ = disk.batches.wait { _ in gate.delayedOperations == 2 }
         gate.set(NodeFaults.Disk())

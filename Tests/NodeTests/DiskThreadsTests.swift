@@ -96,9 +96,9 @@ struct DiskThreadsTests {
         let disk = try Disk(temporary.path, gate: gate)
         _ = disk.perform([.open(.segment(1), create: true), .open(.segment(2), create: true)])
         _ = disk.perform(.write(.segment(1), offset: 0, [Slab([1])]))
-        var trouble = NodeFaults.Disk()
-        trouble.failingSync = 1
-        gate.set(trouble)
+        var faults = NodeFaults.Disk()
+        faults.failingSync = 1
+        gate.set(faults)
         let results = disk.perform([
             .write(.segment(1), offset: 1, [Slab([2])]), .sync(.segment(1)), .sync(.segment(1)),
             .rename(from: .segment(1), to: .segment(2)),
