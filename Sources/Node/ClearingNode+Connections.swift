@@ -6,15 +6,15 @@ import TLS
 /// Passes bytes and events from the TLS connections to the engine.
 extension ClearingNode: SecureConnectionDelegate {
     public func mayReceive(_ connection: SecureConnection) -> Bool {
-        shares.mayReceive(connection, now: clock.monotonic)
+        scheduler.mayReceive(connection, now: clock.monotonic)
     }
 
     public func mayReadMuch(_ connection: SecureConnection) -> Bool {
-        shares.isOpen(to: connection, now: clock.monotonic)
+        scheduler.isOpen(to: connection, now: clock.monotonic)
     }
 
     public func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
-        _ = places.end(connection)
+        _ = connectionLimits.end(connection)
         let authority = peer.authority(in: cluster)
         guard !authority.isEmpty else {
             refusedHandshakes += 1
@@ -39,8 +39,8 @@ extension ClearingNode: SecureConnectionDelegate {
         if authority.node == nil {
             // Raft limits how much is sent to another node. For a client that never reads, only this limits the queue.
             connection.queueLimit = Limits.connectionWindowBytes * 2
-            if let refused = engine.admit(id, limit: places.clients).flatMap({ connections[$0] }) {
-                places.turnAway(refused)?.abort()
+            if let refused = engine.admit(id, limit: connectionLimits.clients).flatMap({ connections[$0] }) {
+                connectionLimits.turnAway(refused)?.abort()
             }
         }
         scheduleIteration()
@@ -62,7 +62,7 @@ extension ClearingNode: SecureConnectionDelegate {
 
     public func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd) {
         let dial = dials.first { $0.connection === connection }
-        if places.end(connection) {
+        if connectionLimits.end(connection) {
             refusedHandshakes += 1
             log.write(.handshakeFailed,
                 ["from": "\(caller(connection))", "reason": "\(reason)"])

@@ -42,8 +42,8 @@ extension ClearingNode {
         case .clientMemory: text.add(memory.bytes)
         case .limitFill:
             for (name, fill) in engine.limitFills { text.add(fill, name) }
-            text.add(Double(engine.clientCount) / Double(places.clients), "connections")
-            text.add(places.handshakeFill, "handshakes")
+            text.add(Double(engine.clientCount) / Double(connectionLimits.clients), "connections")
+            text.add(connectionLimits.handshakeFill, "handshakes")
             text.add(Double(memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
             text.add(pageServers.map(\.fill).max() ?? 0, "http_connections")
 
@@ -93,7 +93,7 @@ extension ClearingNode {
         case .settledWindow: text.add(engine.windows.settled.rawValue)
 
         case .electionsWon: text.add(counts.elections)
-        case .failoverTime: text.add(pauseTime)
+        case .failoverTime: text.add(failoverTime)
         case .shardLeader: each { $0.isLeader ? 1 : 0 }
         case .shardTerm: each { Int(clamping: $0.term.rawValue) }
         case .shardCommitIndex: each { Int(clamping: $0.commit.rawValue) }

@@ -145,9 +145,9 @@ extension ClearingNode {
                 let connection = try SecureConnection(context: server, buffers: buffers, delegate: self)
                 let node = addresses.node(at: address?.plainIPAddress)
                 connection.account = FairScheduler.Account.handshake(from: address, node: node).rawValue
-                if let oldest = places.begin(connection, isFromNode: node != nil) {
+                if let oldest = connectionLimits.begin(connection, isFromNode: node != nil) {
                     log.write(.handshakeEvicted,
-                        ["others": "\(places.handshakes)"])
+                        ["others": "\(connectionLimits.handshakes)"])
                     oldest.abort()
                 }
                 return connection

@@ -24,16 +24,16 @@ public final class ClearingNode {
     var diskStatistics = DiskStatistics()
     /// Connections whose TLS handshake has succeeded, by the engine's id.
     var connections: [ConnectionID: SecureConnection] = [:]
-    var places: ConnectionLimits
+    var connectionLimits: ConnectionLimits
     var addresses = NodeAddresses()
-    var shares: FairScheduler
+    var scheduler: FairScheduler
     var memory = ClientMemory()
     var refusedHandshakes: UInt64 = 0
     /// Times of the ends of turns.
     var iterationTime = DurationHistogram()
     var commitTime = DurationHistogram()
     /// How long shards stood still when this node became their leader.
-    var pauseTime = DurationHistogram()
+    var failoverTime = DurationHistogram()
     var longestIteration = LongestIteration()
     private var iterationEnded = MonotonicTime(0)
     /// True while the node itself works, and not the event loop.
@@ -71,9 +71,9 @@ public final class ClearingNode {
         passes: LoopPasses, log: EventLog
     ) {
         self.configuration = configuration
-        places = ConnectionLimits(descriptors: descriptors, nodes: configuration.topology.nodes.count)
+        connectionLimits = ConnectionLimits(descriptors: descriptors, nodes: configuration.topology.nodes.count)
         self.loop = loop
-        shares = FairScheduler(passes: passes)
+        scheduler = FairScheduler(passes: passes)
         self.log = log
         self.diskGate = diskGate
         // The engine compares later times with its first one. So a wrong clock must be wrong from the beginning.
@@ -120,7 +120,7 @@ public final class ClearingNode {
     private func endIteration() {
         isInIteration = true
         defer { isInIteration = false }
-        while let connection = shares.next(now: clock.monotonic) { connection.goOn() }
+        while let connection = scheduler.next(now: clock.monotonic) { connection.goOn() }
         let start = clock.monotonic
         engine.endIteration(now: start, wall: clock.wall)
         let effects = engine.takeEffects()
@@ -131,8 +131,8 @@ public final class ClearingNode {
         iterationTime.add(end - start)
         longestIteration.ended(now: end)
         iterationEnded = end
-        shares.endIteration()
-        if !shares.nobodyWaits { scheduleNextIteration() }
+        scheduler.endIteration()
+        if !scheduler.nobodyWaits { scheduleNextIteration() }
     }
 
     /// Clients wait for their share of the next turn. The short pause lets the loop read its sockets first, because NIO
@@ -153,7 +153,7 @@ public final class ClearingNode {
             engine.unsent((connections[id]?.queuedBytes ?? 0) + (gates[id]?.unsentBytes ?? 0), on: id)
         }
         engine.tick(now: clock.monotonic, wall: clock.wall, hasReadSockets: hasReadSockets)
-        for pause in engine.takeFailoverTimes() { pauseTime.add(pause) }
+        for pause in engine.takeFailoverTimes() { failoverTime.add(pause) }
         scheduleIteration()
     }
 

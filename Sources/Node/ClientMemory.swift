@@ -58,7 +58,7 @@ struct ClientMemory {
 extension ClearingNode {
     func limitClientMemory() {
         let traffic = engine.metrics.bytesReceived + engine.metrics.bytesSent
-        guard memory.isDue(clock.monotonic, traffic: traffic, someoneWaits: !shares.nobodyWaits) else { return }
+        guard memory.isDue(clock.monotonic, traffic: traffic, someoneWaits: !scheduler.nobodyWaits) else { return }
         var taken: [(connection: SecureConnection, bytes: Int)] = []
         for (id, connection) in connections where connection.account != FairScheduler.Account.node.rawValue {
             let bytes = connection.waitingBytes + engine.unfinishedBytes(on: id)
