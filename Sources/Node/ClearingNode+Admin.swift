@@ -40,13 +40,13 @@ extension ClearingNode {
         status.ready = engine.isRunning
         status.peers = configuration.peers.filter { engine.isConnected(to: $0) }.map(\.rawValue)
         status.damagedRecords = engine.metrics.damagedRecords
-        for place in status.shards.indices {
-            let shard = ShardID(status.shards[place].id)
-            status.shards[place].notVoting = engine.notVoting(shard)
-            status.shards[place].windows = engine.windowStatus(of: shard)
-            status.shards[place].failoverMs = engine.failoverTime(of: shard)?.milliseconds
+        for index in status.shards.indices {
+            let shard = ShardID(status.shards[index].id)
+            status.shards[index].notVoting = engine.notVoting(shard)
+            status.shards[index].windows = engine.windowStatus(of: shard)
+            status.shards[index].failoverMs = engine.failoverTime(of: shard)?.milliseconds
             let blockers = engine.blockers(of: shard)
-            if !blockers.isEmpty { status.shards[place].blockers = blockers }
+            if !blockers.isEmpty { status.shards[index].blockers = blockers }
         }
         status.repairedEntries = engine.metrics.repairedEntries
         status.missingEntries = engine.missingEntries.map { .init(shard: $0.shard, entries: $0.entries) }

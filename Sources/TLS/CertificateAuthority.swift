@@ -116,8 +116,8 @@ public final class CertificateAuthority {
         var others: [RevocationList] = []
         if let lists { others = try RevocationList.read(pem: lists) }
         let own: RevocationList
-        if let place = others.firstIndex(where: { $0.isSigned(by: certificate) }) {
-            own = others.remove(at: place)
+        if let index = others.firstIndex(where: { $0.isSigned(by: certificate) }) {
+            own = others.remove(at: index)
         } else {
             own = try RevocationList(of: certificate)
         }

@@ -153,7 +153,7 @@ extension SocketAddress {
         guard case .v6(let full) = self, plainIPAddress == ipAddress else { return plainIPAddress }
         var network = full.address
         withUnsafeMutableBytes(of: &network.sin6_addr) { bytes in
-            for place in 8..<16 { bytes[place] = 0 }
+            for index in 8..<16 { bytes[index] = 0 }
         }
         return SocketAddress(network, host: "").ipAddress
     }

@@ -48,9 +48,9 @@ final class RevocationList {
 
     /// The serial numbers of the revoked certificates.
     var serials: [[UInt8]] {
-        (0..<max(suanpan_list_count(pointer), 0)).map { place in
+        (0..<max(suanpan_list_count(pointer), 0)).map { index in
             var count: Int32 = 0
-            let bytes = suanpan_list_serial(pointer, place, &count)
+            let bytes = suanpan_list_serial(pointer, index, &count)
             return Array(UnsafeBufferPointer(start: bytes, count: Int(count)))
         }
     }
