@@ -55,7 +55,7 @@ extension ClearingNode: SecureConnectionDelegate {
 
     public func connectionReadComplete(_ connection: SecureConnection) {
         scheduleIteration()
-        if connection.isInLine { endLongIteration() }
+        if connection.isQueued { endLongIteration() }
     }
 
     public func connectionInputEnded(_ connection: SecureConnection) { connection.close() }

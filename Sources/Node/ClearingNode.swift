@@ -120,7 +120,7 @@ public final class ClearingNode {
     private func endIteration() {
         isInIteration = true
         defer { isInIteration = false }
-        while let connection = scheduler.next(now: clock.monotonic) { connection.goOn() }
+        while let connection = scheduler.next(now: clock.monotonic) { connection.resume() }
         let start = clock.monotonic
         engine.endIteration(now: start, wall: clock.wall)
         let effects = engine.takeEffects()

@@ -38,7 +38,7 @@ struct FairScheduler {
         let isChosen = chosen === connection
         chosen = nil
         if !isChosen {
-            if connection.isInLine { return false }
+            if connection.isQueued { return false }
             guard isOpen(to: account) else {
                 if account.isHandshaking { handshakes.join(connection) } else { clients.join(connection) }
                 return false
@@ -141,14 +141,14 @@ extension FairScheduler {
         var isOpen: Bool { waiting.isEmpty && used < time }
 
         mutating func join(_ connection: SecureConnection) {
-            connection.isInLine = true
+            connection.isQueued = true
             waiting.join(connection, of: connection.account)
         }
 
         /// The connection whose turn it is, if there is time left.
         mutating func next() -> SecureConnection? {
             while used < time, let connection = waiting.next() {
-                connection.isInLine = false
+                connection.isQueued = false
                 if !connection.isClosed { return connection }
             }
             return nil

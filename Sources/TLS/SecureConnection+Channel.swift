@@ -56,7 +56,7 @@ extension SecureConnection {
     }
 
     /// Handles the bytes that had to wait, as far as the delegate allows it now and the peer reads its answers.
-    public func goOn() {
+    public func resume() {
         guard heldBytes > 0, held.readableBytes > 0, phase != .closed, !receiving else { return }
         // While this function works on the bytes, `held` is empty, so a call from inside does nothing.
         var bytes = ByteBuffer()
@@ -97,7 +97,7 @@ extension SecureConnection {
     /// Reads again when the peer has read enough of its answers. Bytes that are held come first.
     private func readOn() {
         applyReading()
-        if isKeepingUp, !isInLine { goOn() }
+        if isKeepingUp, !isQueued { resume() }
     }
 
     public func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {

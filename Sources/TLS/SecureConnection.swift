@@ -9,7 +9,7 @@ public protocol SecureConnectionDelegate: AnyObject {
     /// The handshake is done and the peer's certificate is verified. Bytes may be sent from now on.
     func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity)
     /// Asked before each piece of what the peer sent is handled. After `false` the connection keeps its bytes and reads
-    /// no more. The delegate calls `goOn` later, and is asked again.
+    /// no more. The delegate calls `resume` later, and is asked again.
     func mayReceive(_ connection: SecureConnection) -> Bool
     /// Asked before each read from the socket. After `false` the connection reads only what fits into one piece. What
     /// has to wait should wait in the socket, because it would cost memory here.
@@ -65,9 +65,9 @@ public final class SecureConnection: ChannelInboundHandler {
 
     /// For the owner's use: the number of the connection in its tables.
     public var token: UInt64 = 0
-    /// For the owner's use: who the connection's work is counted for, and whether the connection waits for `goOn`.
+    /// For the owner's use: who the connection's work is counted for, and whether the connection waits for `resume`.
     public var account: UInt64 = 0
-    public var isInLine = false
+    public var isQueued = false
     /// When more plaintext than this waits for the socket, the connection stops reading until half of it has left. So a
     /// peer that sends requests but reads no answers has to wait. Set this on one side only: if both sides stopped
     /// reading, they would wait for ever.
@@ -94,7 +94,7 @@ public final class SecureConnection: ChannelInboundHandler {
     var pieces = TLSPieces()
     /// Ciphertext that has arrived and is not handled yet.
     var held = ByteBuffer()
-    /// Number of bytes in `held`. It stays while `goOn` works on them.
+    /// Number of bytes in `held`. It stays while `resume` works on them.
     var heldBytes = 0
     /// The peer has ended its stream behind the bytes in `held`.
     var endsAfterHeld = false

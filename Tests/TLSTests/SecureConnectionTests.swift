@@ -156,7 +156,7 @@ struct SecureConnectionTests {
         while server.connection.waitingBytes > 0 {
             let before = server.recorder.received.count
             server.recorder.turns = 1
-            server.connection.goOn()
+            server.connection.resume()
             pieces += 1
             #expect(server.recorder.received.count - before <= 80 << 10)
         }
@@ -177,7 +177,7 @@ struct SecureConnectionTests {
         try server.channel.writeInbound(bytes)
         #expect(server.recorder.received.count == 80 && server.recorder.turns == 0)
         server.recorder.turns = .max
-        server.connection.goOn()
+        server.connection.resume()
         #expect(server.recorder.received.count == 2_000)
     }
 
@@ -197,7 +197,7 @@ struct SecureConnectionTests {
                 server.channel.isWritable.toggle()
                 server.channel.pipeline.fireChannelWritabilityChanged()
             }
-            if random.below(2) == 0 { server.connection.goOn() }
+            if random.below(2) == 0 { server.connection.resume() }
             server.connection.flush()
             try pump(client, server)
         }
@@ -212,7 +212,7 @@ struct SecureConnectionTests {
         server.recorder.turns = .max
         server.channel.isWritable = true
         server.channel.pipeline.fireChannelWritabilityChanged()
-        server.connection.goOn()
+        server.connection.resume()
         server.connection.flush()
         try pump(client, server)
         #expect(server.recorder.received == sent && client.recorder.received == sent)
