@@ -19,8 +19,8 @@ struct FairScheduler {
     private let passes: LoopPasses
     /// The pass in which the times of `clients` and `handshakes` were used.
     private var pass = 0
-    private var clients = Line(time: clientTime)
-    private var handshakes = Line(time: handshakeTime)
+    private var clients = Queue(time: clientTime)
+    private var handshakes = Queue(time: handshakeTime)
     /// What the loop is working on: since when, and whether it is a client or a handshake.
     private var work: (since: MonotonicTime, isHandshaking: Bool)?
     /// The connection whose turn it is.
@@ -129,7 +129,7 @@ extension FairScheduler {
     }
 
     /// The connections that wait, and the time that their kind has used in this turn.
-    private struct Line {
+    private struct Queue {
         let time: MonotonicTime.Span
         var used = MonotonicTime.Span.zero
         private var waiting = FairQueue<UInt64, SecureConnection>()
