@@ -10,7 +10,7 @@ final class Dial {
     private(set) var connector: Connector!
     private let failed: (_ reason: String, _ isNew: Bool) -> Void
     /// The last reason that was reported as new. It is not new again before a connection has succeeded.
-    private var told: String?
+    private var reported: String?
     /// Failures in a row before one is new. When a whole cluster starts, the first attempts always fail.
     private static let timeout = 6
 
@@ -38,12 +38,12 @@ final class Dial {
                 return made
             },
             failed: { [unowned self] error in
-                tell("\(error)", isLasting: connector.failures >= Self.timeout)
+                report("\(error)", isLasting: connector.failures >= Self.timeout)
             })
     }
 
     /// A TLS handshake with the other node has succeeded.
-    func established() { told = nil }
+    func established() { reported = nil }
 
     /// The connection has closed. The connector tries again by itself.
     ///
@@ -52,12 +52,12 @@ final class Dial {
         connection = nil
         connector.ended()
         // This side aborts a handshake only to begin another one.
-        if let refusal, refusal != .aborted { tell("\(refusal)") }
+        if let refusal, refusal != .aborted { report("\(refusal)") }
     }
 
-    private func tell(_ reason: String, isLasting: Bool = true) {
-        let isNew = isLasting && reason != told
-        if isNew { told = reason }
+    private func report(_ reason: String, isLasting: Bool = true) {
+        let isNew = isLasting && reason != reported
+        if isNew { reported = reason }
         failed(reason, isNew)
     }
 }
