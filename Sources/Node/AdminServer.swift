@@ -17,7 +17,7 @@ public final class AdminServer {
     /// The oldest comes first.
     private var connections: [AdminConnection] = []
     /// Whether the server has made pages in this round.
-    private var hasAnswered = false
+    private var hasResponded = false
 
     public var port: Int { listener?.port ?? 0 }
     /// The part of the places for connections that is taken.
@@ -68,7 +68,7 @@ public final class AdminServer {
     }
 
     private func beginRound() {
-        hasAnswered = false
+        hasResponded = false
         answer()
         for connection in connections { connection.read(timeout: timeout) }
         listener?.accept()
@@ -84,14 +84,14 @@ public final class AdminServer {
 
     /// Answers the first request of a round at once. All others wait for the next round.
     func requestArrived() {
-        if !hasAnswered { answer() }
+        if !hasResponded { answer() }
     }
 
     private func answer() {
         var made: [AdminRequest?: ByteBuffer] = [:]
         for connection in connections {
             connection.answer { request in
-                hasAnswered = true
+                hasResponded = true
                 let response = made[request] ?? page(request).response
                 made[request] = response
                 return response

@@ -114,7 +114,7 @@ struct AdminServerTests {
         #expect(server.ask("\u{16}\u{3}\u{1}").hasPrefix("HTTP/1.1 400"))
     }
 
-    @Test func aConnectionGetsOneAnswer() throws {
+    @Test func aConnectionGetsOneResponse() throws {
         let server = try Server(pages: Self.health)
         let answer = server.ask(String(repeating: Self.request, count: 10_000))
         #expect(answer.hasPrefix("HTTP/1.1 200") && answer.hasSuffix("\r\n\r\nok\n"))
@@ -157,7 +157,7 @@ struct AdminServerTests {
         #expect(server.made.all.count <= rounds + 2)
     }
 
-    @Test func aSlowReaderGetsItsWholeAnswer() throws {
+    @Test func aSlowReaderGetsItsWholeResponse() throws {
         let timeout = TimeAmount.seconds(2)
         let server = try Server(timeout: timeout, pages: Self.large)
         let caller = Caller(server.port)

@@ -66,7 +66,7 @@ struct LinkGateTests {
     }
 
     /// A stream arrives byte by byte. The cut begins at each place, and ends at each later one.
-    @Test func aCutHoldsTheStreamAndLosesNothing() {
+    @Test func aPartitionHoldsTheStreamAndLosesNothing() {
         let stream = frame(1) + frame(2, bytes: 0)
         for begin in 0...stream.count {
             for end in begin...stream.count {
@@ -88,7 +88,7 @@ struct LinkGateTests {
         }
     }
 
-    @Test func aCutInOneDirection() {
+    @Test func aOneWayPartition() {
         let gate = LinkGate(to: nil)
         set(gate, outgoing: .cut)
         #expect(send(gate, [.bytes(frame(1)), .slab(Slab(frame(2)))]).isEmpty)

@@ -283,7 +283,7 @@ struct SecureConnectionTests {
         #expect(server.recorder.events == ["closed"] && !server.channel.isActive)
     }
 
-    @Test func aRefusedClientHearsWhy() throws {
+    @Test func aRefusedClientLearnsWhy() throws {
         let (ours, theirs) = (try makeAuthority(), try makeAuthority("another"))
         let client = try Side(context(.client, credentials(theirs, [.operator("eve")], trusting: ours)))
         let server = try Side(context(.server, credentials(ours, [.node(NodeID(1))])))

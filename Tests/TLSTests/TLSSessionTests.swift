@@ -38,7 +38,7 @@ struct TLSSessionTests {
     }
 
     @Test(arguments: [1, 2, 3] as [UInt64])
-    func bulkBothWaysWithRandomCuts(seed: UInt64) throws {
+    func bulkBothWaysInRandomPieces(seed: UInt64) throws {
         var random = SeededRandom(seed: seed)
         let pair = try joined()
         var sent: (client: [UInt8], server: [UInt8]) = ([], [])
