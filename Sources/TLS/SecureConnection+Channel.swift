@@ -154,7 +154,7 @@ extension SecureConnection {
         buffers.reply.putBack(reply)
         if let failure, phase != .closed { return end(.tls(failure)) }
         if flushWanted { pump() }
-        closeIfBothSaidGoodbye()
+        closeIfBothNotified()
     }
 
     private func handle(_ event: TLSSession.Event) {
@@ -200,29 +200,29 @@ extension SecureConnection {
         pumping = false
         guard phase != .closed else { return }
         readOn()
-        if phase == .closing, queue.isEmpty { sayGoodbye() }
+        if phase == .closing, queue.isEmpty { sendCloseNotify() }
     }
 
-    private func sayGoodbye() {
+    private func sendCloseNotify() {
         guard let context, session.canSend else { return }
         var ciphertext = buffers.ciphertext.take()
         session.finish(into: &ciphertext)
         let written = context.eventLoop.makePromise(of: Void.self)
-        written.futureResult.assumeIsolated().whenSuccess { [weak self] in self?.goodbyeHasLeft() }
+        written.futureResult.assumeIsolated().whenSuccess { [weak self] in self?.closeNotifyHasLeft() }
         context.writeAndFlush(wrapOutboundOut(ciphertext), promise: written)
         buffers.ciphertext.putBack(ciphertext)
     }
 
-    private func goodbyeHasLeft() {
-        goodbyeLeft = true
-        closeIfBothSaidGoodbye()
+    private func closeNotifyHasLeft() {
+        closeNotifyLeft = true
+        closeIfBothNotified()
         // This closes only the output, so that the last bytes arrive. A full close with unread input would send a TCP
         // reset, which may overtake them. The socket is closed when the peer ends its stream, or at the deadline.
         if phase == .closing { context?.close(mode: .output, promise: nil) }
     }
 
-    private func closeIfBothSaidGoodbye() {
-        if phase == .closing, goodbyeLeft, session.state == .inputEnded { end(.goodbye) }
+    private func closeIfBothNotified() {
+        if phase == .closing, closeNotifyLeft, session.state == .inputEnded { end(.goodbye) }
     }
 
     /// Closes the socket at once and tells the delegate the reason.

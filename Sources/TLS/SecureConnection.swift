@@ -90,7 +90,7 @@ public final class SecureConnection: ChannelInboundHandler {
     var receiving = false
     var pumping = false
     var flushWanted = false
-    var goodbyeLeft = false
+    var closeNotifyLeft = false
     var pieces = TLSPieces()
     /// Ciphertext that has arrived and is not handled yet.
     var held = ByteBuffer()

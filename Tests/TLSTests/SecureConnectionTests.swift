@@ -236,7 +236,7 @@ struct SecureConnectionTests {
         #expect(server.recorder.received.count == 1 << 20)
     }
 
-    @Test func closeSendsWhatIsQueuedAndSaysGoodbye() throws {
+    @Test func closeSendsWhatIsQueuedAndThenCloseNotify() throws {
         let (client, server) = try joined()
         server.recorder.onInputEnded = { connection in
             connection.send([.bytes([7])])
@@ -251,7 +251,7 @@ struct SecureConnectionTests {
         #expect(!server.channel.isActive && !client.channel.isActive)
     }
 
-    @Test func aVanishedPeerIsNotAGoodbye() throws {
+    @Test func aVanishedPeerIsNoCleanClose() throws {
         let (_, server) = try joined()
         try server.channel.close().wait()
         #expect(server.recorder.end == .tls(.truncated) && server.connection.isClosed)

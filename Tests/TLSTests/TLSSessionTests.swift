@@ -114,7 +114,7 @@ struct TLSSessionTests {
         try pair.client.session.endOfStream()
     }
 
-    @Test func anEndWithoutGoodbyeIsAnError() throws {
+    @Test func anEndWithoutCloseNotifyIsAnError() throws {
         let pair = try joined()
         #expect(throws: TLSError.truncated) { try pair.server.session.endOfStream() }
     }
