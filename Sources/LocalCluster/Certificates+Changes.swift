@@ -28,7 +28,7 @@ extension Certificates {
         var file = "\(authority), \(revoked)"
         do {
             let trust = try Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists())
-            for stored in try trust.lookAtAuthorities() {
+            for stored in try trust.inspectAuthorities() {
                 entries.append(Entry(name: "ca", holders: [], stored: stored))
             }
             for name in names {
@@ -49,10 +49,10 @@ extension Certificates {
     func refusal(of node: NodeID) -> NodeStatus.NotVoting? {
         let name = Self.name(of: node)
         guard let trust = try? Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()),
-            let stored = try? trust.look(at: FileStore.bytes(certificate(name))), stored.standing != .valid
+            let stored = try? trust.look(at: FileStore.bytes(certificate(name))), stored.status != .valid
         else { return nil }
         return NodeStatus.NotVoting(
-            "its certificate is \(stored.standing.rawValue)", do: "suanpan cluster certificates --renew \(name)")
+            "its certificate is \(stored.status.rawValue)", do: "suanpan cluster certificates --renew \(name)")
     }
 
     /// So `node-2` comes before `node-10`.
@@ -199,7 +199,7 @@ extension Certificates {
     /// only if somebody names it.
     func renewable(_ entries: [Entry]) -> [Entry] {
         entries.filter { entry in
-            let isRefused = entry.stored.standing == .revoked || entry.stored.standing == .refused
+            let isRefused = entry.stored.status == .revoked || entry.stored.status == .refused
             return !entry.holders.isEmpty && !isRefused
         }
     }

@@ -107,7 +107,7 @@ extension Launcher {
         }
         if revoked.contains(where: { !$0.nodes.isEmpty }) {
             // Some may have been revoked before. Only all of them together show whether a majority is left.
-            let cut = all.filter { $0.stored.standing == .revoked && !$0.nodes.isEmpty }
+            let cut = all.filter { $0.stored.status == .revoked && !$0.nodes.isEmpty }
             let nodes = cut.flatMap(\.nodes)
             progress(
                 "\(nodes.named) \(nodes.count == 1 ? "is" : "are") cut off from the other nodes and from new clients. "
@@ -116,7 +116,7 @@ extension Launcher {
             if let warning = status.warning(without: nodes) { progress(warning) }
         }
         let operators = revoked.filter(\.isOperator)
-        if !operators.isEmpty, !all.contains(where: { $0.isOperator && $0.stored.standing == .valid }) {
+        if !operators.isEmpty, !all.contains(where: { $0.isOperator && $0.stored.status == .valid }) {
             progress("no operator is left, so nobody can change the cluster. \(remedy(operators))")
         }
     }

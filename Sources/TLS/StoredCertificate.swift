@@ -3,7 +3,7 @@ import ClearingModel
 
 /// What a certificate says, and whether it is accepted now. For people who look after certificates.
 public struct StoredCertificate: Hashable, Sendable {
-    public enum Standing: String, Hashable, Sendable {
+    public enum Status: String, Hashable, Sendable {
         case valid
         case revoked
         case expired
@@ -19,7 +19,7 @@ public struct StoredCertificate: Hashable, Sendable {
     public let end: WallTime
     /// A short name of the authority that issued it. `nil` = that authority is not trusted.
     public let authority: String?
-    public let standing: Standing
+    public let status: Status
 }
 
 extension Trust {
@@ -29,7 +29,7 @@ extension Trust {
     }
 
     /// The certificates of the authorities themselves.
-    public func lookAtAuthorities() throws(TLSError) -> [StoredCertificate] {
+    public func inspectAuthorities() throws(TLSError) -> [StoredCertificate] {
         var found: [StoredCertificate] = []
         for authority in authorities { found.append(try look(at: authority)) }
         return found
@@ -37,7 +37,7 @@ extension Trust {
 
     private func look(at certificate: Certificate) throws(TLSError) -> StoredCertificate {
         let error = try verify(certificate)
-        let standing: StoredCertificate.Standing =
+        let status: StoredCertificate.Status =
             switch error {
             case X509_V_OK: .valid
             case X509_V_ERR_CERT_REVOKED: .revoked
@@ -48,7 +48,7 @@ extension Trust {
         return StoredCertificate(
             uris: certificate.uris, issued: WallTime(rawValue: certificate.begin.rawValue + CertificateValidity.hour),
             end: certificate.end, authority: authorities.first { certificate.isSigned(by: $0) }?.shortName,
-            standing: standing)
+            status: status)
     }
 }
 

@@ -85,14 +85,14 @@ struct ClusterCertificates: ParsableCommand {
         [
             "name": entry.name, "holders": entry.holders.map(\.description), "issued": issued(entry),
             "ends": entry.stored.end.date, "daysLeft": daysLeft(entry), "authority": entry.stored.authority,
-            "state": entry.stored.standing.rawValue,
+            "state": entry.stored.status.rawValue,
         ]
     }
 
     private static func row(_ entry: Certificates.Entry) -> [String] {
         [
             entry.name, issued(entry), entry.stored.end.date, "\(daysLeft(entry))", entry.stored.authority ?? "-",
-            entry.stored.standing.rawValue,
+            entry.stored.status.rawValue,
         ]
     }
 

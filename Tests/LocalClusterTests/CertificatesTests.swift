@@ -26,9 +26,9 @@ struct CertificatesTests {
     }
 
     /// What a node thinks of these certificates.
-    private func standings(_ certificates: [UInt8]...) throws -> [StoredCertificate.Standing] {
+    private func statuses(_ certificates: [UInt8]...) throws -> [StoredCertificate.Status] {
         let trust = try Trust(authorityPEM: certificate("ca"), revokedPEM: certificate("revoked"))
-        return try certificates.map { try trust.look(at: $0).standing }
+        return try certificates.map { try trust.look(at: $0).status }
     }
 
     @Test func theListShowsWhenACertificateWasIssued() throws {
@@ -55,11 +55,11 @@ struct CertificatesTests {
         let first = try certificate("regulator")
         _ = try launcher.renewCertificates(["regulator"])
         let second = try certificate("regulator")
-        #expect(try standings(first, second) == [.valid, .valid])
+        #expect(try statuses(first, second) == [.valid, .valid])
         try launcher.revokeCertificates(["regulator"])
-        #expect(try standings(first, second) == [.revoked, .revoked])
+        #expect(try statuses(first, second) == [.revoked, .revoked])
         _ = try launcher.renewCertificates(["regulator"])
-        #expect(try standings(first, second, certificate("regulator")) == [.revoked, .revoked, .valid])
+        #expect(try statuses(first, second, certificate("regulator")) == [.revoked, .revoked, .valid])
         #expect(directory.certificates.names == names)
     }
 
@@ -71,7 +71,7 @@ struct CertificatesTests {
         for _ in 1...2 { try launcher.replaceAuthority() }
         let new = try certificate("regulator")
         _ = try launcher.renewCertificates(["regulator"])
-        #expect(try standings(old, new) == [.valid, .valid])
+        #expect(try statuses(old, new) == [.valid, .valid])
 
         notes = []
         try launcher.revokeCertificates(["operator"])
@@ -86,7 +86,7 @@ struct CertificatesTests {
 
         notes = []
         try launcher.revokeCertificates(["regulator"])
-        #expect(try standings(old, new, certificate("regulator")) == [.refused, .revoked, .revoked])
+        #expect(try statuses(old, new, certificate("regulator")) == [.refused, .revoked, .revoked])
         #expect(!notes.contains { $0.contains("old authority") }, "\(notes)")
     }
 
@@ -99,6 +99,6 @@ struct CertificatesTests {
         try FileManager.default.removeItem(atPath: directory.certificates.revoked)
         let error = #expect(throws: LaunchError.self) { try launcher().revokeCertificates(["regulator"]) }
         #expect(error?.exitCode == 78 && error?.description.hasPrefix("node 1 would not read") == true)
-        #expect(try standings(certificate("regulator")) == [.valid])
+        #expect(try statuses(certificate("regulator")) == [.valid])
     }
 }

@@ -160,19 +160,19 @@ struct RevocationTests {
         let (authority, stranger) = (try makeAuthority(), try makeAuthority())
         let revoked = try credentials(authority, participant)
         let trust = try Trust(authorityPEM: authority.certificatePEM, revokedPEM: try revoke(authority, revoked))
-        let cases: [(TLSCredentials, StoredCertificate.Standing)] = [
+        let cases: [(TLSCredentials, StoredCertificate.Status)] = [
             (try credentials(authority, node), .valid), (revoked, .revoked),
             (try credentials(authority, node, validity: past), .expired),
             (try credentials(authority, node, validity: future), .early), (try credentials(stranger, node), .refused),
         ]
-        for (credentials, standing) in cases {
+        for (credentials, status) in cases {
             let stored = try trust.look(at: credentials.certificatePEM)
-            #expect(stored.standing == standing)
-            #expect(stored.authority == (standing == .refused ? nil : authority.shortName))
+            #expect(stored.status == status)
+            #expect(stored.authority == (status == .refused ? nil : authority.shortName))
         }
         let stored = try trust.look(at: cases[0].0.certificatePEM)
         #expect(stored.uris == [node[0].uri(cluster: cluster)] && stored.end == always.notAfter)
-        #expect(try trust.lookAtAuthorities().map(\.authority) == [authority.shortName])
+        #expect(try trust.inspectAuthorities().map(\.authority) == [authority.shortName])
     }
 
     @Test func noCertificateOutlivesItsAuthority() throws {
