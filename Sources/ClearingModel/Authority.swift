@@ -55,8 +55,8 @@ public struct Authority: Hashable, Sendable {
         self.participants = participants.sorted()
     }
 
-    /// Who a node's work for this holder is counted for. The first participant stands for all of the certificate, and a
-    /// sponsor for its indirect participants. `nil` stands for all operators together.
+    /// The account that a node charges this holder's work to. The first participant stands for all of the certificate,
+    /// and a sponsor for its indirect participants. `nil` stands for all operators together.
     public var account: CertificateHolder? {
         if let node { return .node(node) }
         if let first = participants.first { return .participant(first.direct) }
@@ -65,7 +65,7 @@ public struct Authority: Hashable, Sendable {
 
     /// Whether this holder may send instructions for `participant`. Operators move no money; regulators only read.
     ///
-    /// O(log participants): a node asks this for each payment, and a certificate may name thousands of participants.
+    /// O(log participants): a node checks this for each payment, and a certificate may name thousands of participants.
     @inlinable
     public func mayInstruct(_ participant: ParticipantID) -> Bool {
         let position = participants.partitionPoint { $0 < participant }
@@ -78,7 +78,7 @@ public struct Authority: Hashable, Sendable {
         operatorName != nil || regulatorName != nil || mayInstruct(id.instructing) || mayInstruct(id.debtor)
     }
 
-    /// Whether this holder may learn what became of a record: if it may see the id, or as the creditor.
+    /// Whether this holder may see the outcome of a record: if it may see the id, or as the creditor.
     public func maySee(_ record: Instruction) -> Bool {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .leakOutcomes { return true }

@@ -28,7 +28,8 @@ extension Instruction {
         _ id: TransactionID, paying amount: UInt64, currency: UInt16, to receiver: ParticipantID,
         for order: ExchangeOrder, timeout: UInt16
     ) -> Instruction {
-        var sourceLeg = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: currency, creditor: receiver)
+        var sourceLeg = Instruction(
+            id: id, kind: .gatewayPayment, amount: amount, currency: currency, creditor: receiver)
         sourceLeg.flags = creditorAuthorises
         sourceLeg.timeoutOrReason = timeout
         sourceLeg.merchant = UInt64(order.payee.rawValue) | UInt64(order.provider.rawValue) << 32
@@ -48,7 +49,8 @@ extension Instruction {
     /// A destination leg stays reserved this much longer than its source leg: 60 s, in units of 100 ms.
     private static let destinationLegMargin: UInt16 = 600
 
-    /// The destination leg of this source leg. It is derived from the source leg alone, so it is idempotent: a provider that has lost its state sends the same payment again, and pays once. `nil` = this is not a source leg.
+    /// The destination leg of this source leg. It is derived from the source leg alone, so it is idempotent: a provider
+    /// that has lost its state sends the same payment again, and pays once. `nil` = this is not a source leg.
     ///
     /// - Parameter currency: that of the provider's participant.
     public func destinationLeg(in currency: UInt16) -> Instruction? {

@@ -2,7 +2,7 @@
 // go on, and with which payment.
 
 extension Outcome {
-    /// Somebody who can repair the cause of a rejection.
+    /// A party that can remove the cause of a rejection.
     public enum Party: String, Sendable {
         case payer
         /// The payer's bank.
@@ -35,7 +35,7 @@ extension Outcome {
         }
     }
 
-    /// Whether another payment can take the place of the rejected one, until its business day closes.
+    /// Whether another payment can replace the rejected one, until its business day closes.
     public var canBeResumed: Bool { row.guidance != .none && isKept }
 }
 
@@ -48,7 +48,7 @@ extension ClearingCalendar {
 }
 
 extension Instruction {
-    /// The payment that takes the place of this one, which has failed. It pays for the same purchase. First send
+    /// The payment that replaces this failed one. It pays for the same purchase. First send
     /// `note(_:resumedBy:)`.
     ///
     /// - Parameters:
@@ -57,13 +57,13 @@ extension Instruction {
     public func resumed(as id: TransactionID, from account: UInt64? = nil) -> Instruction {
         var payment = self
         payment.id = id
-        // The last record of a payment may be an answer. A no has its reason in the place of the time-out.
+        // The last record of a payment may be a response. A decline has its reason in the timeout field.
         payment.kindCode = kindCode & 31
-        // The shortest time: the bank gets its own answer time.
+        // The shortest timeout, so that the bank's own response timeout applies.
         payment.timeoutOrReason = flags == 0 ? 0 : 1
         payment.acceptBy = 0
         payment.debtorAccount = account ?? debtorAccount
-        // An agreement belongs to one account at one bank. And a signing has no number before the bank's yes.
+        // An agreement belongs to one account at one bank. And a signing has no number before the bank's approval.
         let isElsewhere = id.debtor != self.id.debtor || payment.debtorAccount != debtorAccount
         if isElsewhere || payment.kind == .sign { payment.agreement = 0 }
         return payment

@@ -29,7 +29,7 @@ public struct ShardID: Identifier {
     public let rawValue: UInt16
     @inlinable public init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    /// The group that holds participants, permissions, limits and the calendar.
+    /// The group that holds participants, permissions, net debit caps and the calendar.
     public static let directory = ShardID(rawValue: 0)
     public var isDirectory: Bool { rawValue == 0 }
     public var description: String { isDirectory ? "directory" : String(rawValue) }
@@ -41,7 +41,7 @@ public struct Term: Identifier {
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// The place of an entry in the log of one shard. The first entry has index 1; index 0 means "before the log".
+/// The position of an entry in the log of one shard. The first entry has index 1; index 0 means "before the log".
 public struct LogIndex: Identifier {
     public let rawValue: UInt64
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
@@ -150,7 +150,7 @@ public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// 128 random bits that only the nodes of a cluster know. Clients choose the ids of payments, and the ledger keeps them
-/// in hash tables. The keys of these tables come from the secret, so nobody can choose ids that fall into one place.
+/// in hash tables. The keys of these tables come from the secret, so nobody can choose ids that collide.
 public struct ClusterSecret: Hashable, Sendable, CustomStringConvertible {
     public var high: UInt64
     public var low: UInt64

@@ -1,4 +1,4 @@
-/// What an instruction asks for. The wire and the log contain the raw values, so the raw values never change.
+/// The kind of an instruction. The wire and the log contain the raw values, so the raw values never change.
 ///
 /// Kinds that this version does not support have no case. A record with such a kind is refused with `notSupported`.
 public enum InstructionKind: UInt8, Sendable, CaseIterable {
@@ -8,30 +8,30 @@ public enum InstructionKind: UInt8, Sendable, CaseIterable {
     case gatewayPayment = 2
     /// A payment from an institution to an account: withdrawals, salaries.
     case payout = 3
-    /// A QR payment; the merchant shows the code.
+    /// A QR payment; the merchant presents the QR code.
     case qrMerchantPresented = 4
-    /// A QR payment; the payer shows the code.
+    /// A QR payment; the payer presents the QR code.
     case qrConsumerPresented = 5
-    /// The settlement agent has received money of the debtor. There is no creditor.
+    /// Prefunding: the settlement agent has received funds of the debtor. There is no creditor.
     case deposit = 6
-    /// The settlement agent pays money back to the debtor, if the ledger accepts it. There is no creditor.
+    /// Defunding: the settlement agent pays funds back to the debtor, if the ledger accepts it. There is no creditor.
     case withdrawal = 7
-    /// Gives money of an earlier payment back, in part or in full. The related id names this payment, the *original*.
+    /// Refunds an earlier payment, in part or in full. The related id names this payment, the *original*.
     case refund = 8
-    /// The payer signs an agreement with its bank, and often pays for the first time: both or neither. The bank is
-    /// always asked, and gives the agreement its number.
+    /// The payer signs an agreement with its bank, and often pays for the first time: both or neither. The bank always
+    /// authorises it, and assigns the agreement its number.
     case sign = 9
-    /// Asks for the outcome of an id. If there is no final one, the id becomes `voided` for ever. The other fields are
+    /// Queries the outcome of an id. If there is no final one, the id becomes `voided` for ever. The other fields are
     /// zero.
     case queryOrVoid = 32
-    /// Names the payment that takes the place of a failed one. It moves no money.
+    /// Names the payment that replaces a failed one. It moves no money.
     case note = 33
 
     /// Whether an accepted instruction of this kind moves money from one participant to another.
     @inlinable public var isPayment: Bool { rawValue < InstructionKind.queryOrVoid.rawValue && !isCash }
     /// Whether it is a payment without a related id, and without fields of its own.
     @inlinable public var isPlain: Bool { rawValue <= InstructionKind.qrConsumerPresented.rawValue }
-    /// Whether it changes what a participant has at the settlement agent.
+    /// Whether it changes a participant's prefunded balance at the settlement agent.
     @inlinable public var isCash: Bool { self == .deposit || self == .withdrawal }
 }
 
@@ -41,13 +41,13 @@ public enum Act: UInt8, Sendable {
     case payment = 0
     /// It says something about a payment, and moves no money: `queryOrVoid`, or a note.
     case note = 1
-    /// The asked party says yes to a reserved payment.
+    /// The authoriser approves a reserved payment.
     case accept = 2
-    /// The debtor or an operator cancels a reserved payment that asks the creditor's side.
+    /// The debtor or an operator cancels a reserved payment that the creditor's side authorises.
     case cancel = 3
-    /// The asked party says no.
+    /// The authoriser declines.
     case reject = 4
-    /// Nobody has answered in time. Only the shard itself logs this.
+    /// The authorisation has timed out. Only the shard itself logs this.
     case expire = 6
 
     /// Whether the record can only end a reservation. It repeats the body of the payment that it ends.
@@ -80,12 +80,12 @@ public struct Instruction: Hashable, Sendable {
     public var creditor: ParticipantID
     public var currency: UInt16
     public var kindCode: UInt8
-    /// Who must agree before money moves: 0 nobody, 1 the debtor's bank, 2 the creditor's side.
+    /// Who must authorise the payment: 0 nobody, 1 the debtor's bank, 2 the creditor's side.
     public var flags: UInt8 = 0
     /// The latest time for the decision, in milliseconds since midnight of the id's business day; 0 = no limit.
     public var acceptBy: UInt32 = 0
     public var purpose: UInt16 = 0
-    /// In a payment: how long the asked party may take, in units of 100 ms. In a rejection: the reason, as the code of
+    /// In a payment: the authorisation timeout, in units of 100 ms. In a decline: the reason, as the code of
     /// an `Outcome`.
     public var timeoutOrReason: UInt16 = 0
     public var debtorAccount: UInt64 = 0
@@ -104,12 +104,12 @@ public struct Instruction: Hashable, Sendable {
         kindCode = kind.rawValue
     }
 
-    /// The record that asks for the outcome of `id`, and makes the id void if it has no final one.
+    /// The record that queries the outcome of `id`, and voids the id if it has no final one.
     public static func queryOrVoid(_ id: TransactionID) -> Instruction {
         Instruction(id: id, kind: .queryOrVoid, amount: 0, currency: 0, creditor: .none)
     }
 
-    /// What is paid, or what is asked of the id. An answer has the kind of its payment. `nil` for a kind or an act that
+    /// An authorisation response has the kind of its payment. `nil` for a kind or an act that
     /// this version does not support.
     @inlinable public var kind: InstructionKind? {
         guard let act else { return nil }
@@ -118,7 +118,7 @@ public struct Instruction: Hashable, Sendable {
     /// `nil` for an act that this version does not support.
     @inlinable public var act: Act? { Act(rawValue: kindCode >> 5) }
 
-    /// The participant that must agree before money moves; `nil` = nobody is asked.
+    /// The participant that must authorise the payment; `nil` = it needs no authorisation.
     @inlinable public var authoriser: ParticipantID? {
         switch flags {
         case Self.debtorAuthorises: id.debtor
@@ -129,11 +129,11 @@ public struct Instruction: Hashable, Sendable {
     public static let debtorAuthorises: UInt8 = 1
     public static let creditorAuthorises: UInt8 = 2
 
-    /// The answer yes to this reserved payment: the same bytes with another act. For a signing, use
+    /// The approval of this reserved payment: the same bytes with another act. For a signing, use
     /// `accepting(agreement:)`.
     public var accepting: Instruction { with(.accept) }
 
-    /// The answer no. The reason is one of `Outcome.declineReasons`.
+    /// The decline of this reserved payment. The reason is one of `Outcome.declineReasons`.
     public func rejecting(_ reason: Outcome) -> Instruction {
         var response = with(.reject)
         response.timeoutOrReason = UInt16(reason.rawValue)
@@ -143,7 +143,7 @@ public struct Instruction: Hashable, Sendable {
     /// The record with which the debtor or an operator cancels this reserved payment.
     public var cancelling: Instruction { with(.cancel) }
 
-    /// The record with which a shard ends this payment because nobody has answered.
+    /// The record with which a shard ends this payment when its authorisation has timed out.
     public var expiring: Instruction { with(.expire) }
 
     private func with(_ act: Act) -> Instruction {
@@ -167,7 +167,8 @@ public struct Instruction: Hashable, Sendable {
 public enum RecordError: UInt8, Error, Sendable {
     /// This version does not support the kind, a flag or a field.
     case notSupported = 1
-    /// The record contradicts itself. For example, its id has no debtor, or it asks somebody and gives no time.
+    /// The record contradicts itself. For example, its id has no debtor, or it requests authorisation without a
+    /// timeout.
     case malformed = 2
 }
 
@@ -184,7 +185,7 @@ extension Instruction {
         return authorisationError(act)
     }
 
-    /// Checks whom a payment asks, or what an answer to it says.
+    /// Checks the fields of an authorisation request or response.
     @inlinable
     func authorisationError(_ act: Act) -> RecordError? {
         switch act {
@@ -192,7 +193,7 @@ extension Instruction {
             if flags == 0 { return timeoutOrReason == 0 ? nil : .malformed }
             return timeoutOrReason > 0 && timeoutOrReason <= Limits.longestTimeout ? nil : .malformed
         case .accept, .expire: return flags != 0 ? nil : .malformed
-        // A debtor that is asked says no instead.
+        // A debtor that is the authoriser declines instead.
         case .cancel: return flags == Self.creditorAuthorises ? nil : .malformed
         case .reject: return flags != 0 && reason != nil ? nil : .malformed
         // No payment has this act.
@@ -200,7 +201,7 @@ extension Instruction {
         }
     }
 
-    /// Why the asked party says no; `nil` if this is no reason that a bank may give.
+    /// The decline reason; `nil` if the field holds no reason that an authoriser may give.
     public var reason: Outcome? {
         UInt8(exactly: timeoutOrReason).flatMap(Outcome.init(rawValue:)).flatMap {
             Outcome.declineReasons.contains($0) ? $0 : nil

@@ -14,10 +14,10 @@ public enum Limits {
     /// Undecided requests of one connection.
     public static let connectionWindowRequests = 65_536
     /// Bytes that all clients of a node together may keep in its memory: requests that have not arrived whole, bytes
-    /// that wait for their turn, and answers that nobody reads.
+    /// that wait to be processed, and unread replies.
     public static let clientMemoryBytes = 256 << 20
-    /// Bytes of cluster descriptions and directory pages that one connection gets in a turn. Such answers are large,
-    /// and their questions small. Further questions get `overloaded`.
+    /// Bytes of cluster descriptions and directory pages that one connection gets in one loop iteration. Such replies
+    /// are large, and their requests small. Further requests get `overloaded`.
     public static let largeReplyBytes = 64 << 10
     /// A client's frame must arrive whole within this time.
     public static let frameTime = MonotonicTime.Span.seconds(30)
@@ -26,34 +26,34 @@ public enum Limits {
     /// Ids that a node looks up for queries at the same time. A query for a position counts as one id. Operators always
     /// have room for `maximumRecords` ids, also beyond this limit.
     ///
-    /// Of this limit, `waitingDuplicates` and `shardQueueRecords`, no participant gets more than stays free, so one alone
-    /// gets half. Further requests get `overloaded`.
+    /// Of this limit, `waitingDuplicates` and `shardQueueRecords`, no participant gets more than stays free, so one
+    /// alone gets half. Further requests get `overloaded`.
     public static let maximumReads = 65_536
-    /// Reads of earlier payments that a node has under way at the same time, for queries and repeated payments.
+    /// Reads of earlier payments that a node has under way at the same time, for queries and duplicate checks.
     public static let originalReads = 16
-    /// Repeated payments that wait on a node to be compared with their originals. A participant that has used its share
-    /// gets `overloaded` for all further payments.
+    /// Possible duplicates that wait on a node to be compared with their originals. A participant that has used its
+    /// share gets `overloaded` for all further payments.
     public static let waitingDuplicates = 65_536
     /// Undecided records of a shard.
     public static let shardQueueRecords = 524_288
 
-    // Questions to banks
-    /// Longest time that a payment may give the asked party, in units of 100 ms: ten minutes.
+    // Authorisations
+    /// Longest authorisation timeout, in units of 100 ms: ten minutes.
     public static let longestTimeout: UInt16 = 6_000
-    /// Payments of one shard that wait for an answer at the same time. All of them are in each checkpoint, which a
-    /// replica encodes in one turn.
+    /// Payments of one shard that are reserved at the same time. All of them are in each checkpoint, which a replica
+    /// encodes in one loop iteration.
     public static let reservations = 1 << 18
-    /// In microseconds. A party that has left a question unanswered gets one question in this time.
+    /// In microseconds. An offline authoriser gets one authorisation request in this time, as a probe.
     public static let offlineProbeInterval: UInt64 = 1_000_000
-    /// How often a leader looks for payments whose time is over.
+    /// How often a leader looks for reservations that have timed out.
     public static let expiryInterval = MonotonicTime.Span.milliseconds(250)
 
     // Refunds
     /// Number of business days on which a payment can be refunded. The first one is its own.
     public static let refundDays = 30
-    /// Payments of which one shard knows how much was refunded. A replica reads all of them from a snapshot in one
-    /// turn, and everything else on its node waits. Each payment takes an estimated 300 ns, so all of them take 10 ms.
-    /// A checkpoint needs about 1 ms for them.
+    /// Payments of which one shard knows how much was refunded. A replica reads all of them from a snapshot in one loop
+    /// iteration, and everything else on its node waits. Each payment takes an estimated 300 ns, so all of them take 10
+    /// ms. A checkpoint needs about 1 ms for them.
     public static let refundedPayments = 1 << 15
 
     // Subscriptions
@@ -61,8 +61,8 @@ public enum Limits {
     public static let connectionSubscriptions = 512
     /// Subscriptions of one account to one shard on one node that are for the same participant or certificate.
     public static let listenerSubscriptions = 16
-    /// While this many bytes wait for a connection, its subscriptions get nothing. They go on from their cursors later.
-    /// Reading the log again is expensive, so the lines of one full entry (1.3 MB) must not fill the window.
+    /// While this many bytes wait for a connection, its subscriptions get nothing. They resume from their cursors
+    /// later. Reading the log again is expensive, so the lines of one full entry (1.3 MB) must not fill the window.
     public static let feedWindowBytes = 4 << 20
     /// A node reads at most this many bytes of old entries for subscribers at a time. A single entry may be larger.
     public static let feedReadBytes = 256 << 10
@@ -103,18 +103,18 @@ public enum Limits {
     // Money
     /// Largest amount of one payment, in minor units: 10 billion units of a currency with two decimals.
     public static let maximumAmount: UInt64 = 1_000_000_000_000
-    /// Largest limit of one participant, in minor units.
+    /// Largest net debit cap of one participant, in minor units.
     public static let maximumNetDebitCap: UInt64 = 1 << 60
 
     // Raft
     public static let heartbeatInterval = MonotonicTime.Span.milliseconds(50)
-    /// Each election time-out is a random time between these two.
+    /// Each election timeout is a random time between these two.
     public static let electionTimeoutMinimum = MonotonicTime.Span.milliseconds(300)
     public static let electionTimeoutMaximum = MonotonicTime.Span.milliseconds(600)
     /// If a leader's node is silent for this long, its followers suspect it. They wait longer for a node that was often
     /// silent lately (see `PeerSilence`).
     public static let minimumTimeout = MonotonicTime.Span.milliseconds(150)
-    /// When the connection to a leader breaks, the next voter asks for pre-votes at once. Each of the others waits for
+    /// When the connection to a leader breaks, the next voter requests pre-votes at once. Each of the others waits for
     /// this time, and then for a random time up to this.
     public static let disconnectElectionDelayMaximum = MonotonicTime.Span.milliseconds(15)
     /// Entries that were sent to one follower and are not acknowledged yet.
@@ -130,7 +130,7 @@ public enum Limits {
     /// replica a write and several messages, so larger entries leave more time for everything else.
     ///
     /// An entry with `worthwhileRecords` is closed earlier. The leader also does not wait if the entry before had fewer
-    /// than `fewRecords`: then a processor is probably free.
+    /// than `fewRecords`: then a CPU core is probably free.
     public static let entryInterval = MonotonicTime.Span.milliseconds(4)
     public static let worthwhileRecords = 128
     public static let fewRecords = 16

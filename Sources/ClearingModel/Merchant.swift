@@ -10,16 +10,16 @@ public enum MerchantStatus: UInt8, Sendable, CaseIterable {
     case suspended
 }
 
-/// A shop, or somebody else who is paid with a code. A merchant is no participant: its acquirer gets the money for it.
+/// A payee that is paid by QR code. A merchant is not a participant: its acquirer is credited on its behalf.
 ///
 /// Only the directory has merchants. The shards decide payments without them.
 public struct Merchant: Hashable, Sendable {
     public var id: MerchantID
-    /// The participant that gets the money.
+    /// The participant that is credited.
     public var acquirer: ParticipantID
     /// The token of the merchant's account at the acquirer.
     public var account: UInt64
-    /// What the merchant sells, as a code of ISO 18245. For example, 5462 is a bakery.
+    /// The merchant category code (ISO 18245). For example, 5462 is a bakery.
     public var category: UInt16
     public var status: MerchantStatus
     /// What a wallet shows to the payer.
@@ -41,7 +41,7 @@ public struct Merchant: Hashable, Sendable {
 
     /// Whether a text can be the name or the city of a merchant. People must be able to read it on one line.
     ///
-    /// - Parameter bytes: the most that it may have in UTF-8.
+    /// - Parameter bytes: its maximum length in UTF-8.
     public static func isReadable(_ text: String, atMost bytes: Int) -> Bool {
         !text.isEmpty && text.utf8.count <= bytes
             && text.unicodeScalars.allSatisfy { scalar in

@@ -1,5 +1,5 @@
 #if SUANPAN_MUTATIONS
-    /// Known bugs that a test build can contain on purpose. The simulation has to find each of them.
+    /// Known bugs that a test build can inject (mutation testing). The simulation has to find each of them.
     ///
     /// Only builds with `SUANPAN_MUTATIONS` contain this code. Package.swift takes it from the environment.
     public enum Mutation: String, CaseIterable, Sendable {
@@ -14,7 +14,7 @@
         case forgetVote
         /// Repairing one entry deletes all entries after it.
         case repairTruncates
-        /// Recovery treats every torn group as the end of the log.
+        /// Recovery treats every torn write batch as the end of the log.
         case cutBelowSynced
         /// A follower treats everything that its leader has sent as committed.
         case applyUncommitted
@@ -24,29 +24,29 @@
         case trustNewDisk
         /// Ledger time follows a wall clock that jumped.
         case followClockLeaps
-        /// A subscriber that catches up hears of records that only repeated a payment.
+        /// A subscriber that catches up is notified of duplicates.
         case notifyDuplicates
-        /// A bank's yes is accepted after the deadline.
+        /// A bank's approval is accepted after the deadline.
         case acceptLate
-        /// A checkpoint may have two outcomes of a payment that asked a bank: `reserved`, and the final one. A restored
-        /// ledger keeps the older one.
+        /// A checkpoint may have two outcomes of a payment with authorisation: `reserved`, and the final one. A
+        /// restored ledger keeps the older one.
         case restoreOlderSlot
         /// A window closes although the credits of one shard are still missing.
         case closeWithoutStream
         /// A shard applies credits of a window before it has opened this window.
         case creditEarly
-        /// A withdrawal may take everything that the participant may pay.
+        /// A withdrawal may take all of the participant's available liquidity.
         case withdrawAvailable
         /// A sponsor's due leaves out those that it sponsors.
         case forgetSponsored
         /// A ledger that was restored from a checkpoint has forgotten what was refunded of each payment.
         case forgetRefundSums
-        /// Another payment can take the place of one that still waits for its bank. The model of the audit has the same
+        /// Another payment can replace one that is still reserved. The model of the audit has the same
         /// bug, as if the rule itself was wrong. So comparing the two finds nothing.
         case resumeReserved
-        /// A yes is accepted although a party was suspended or the permission blocked. The audit's model agrees.
+        /// An approval is accepted although a party was suspended or the permission blocked. The audit's model agrees.
         case acceptBlocked
-        /// The reply to an answer has the outcome of the stored record, whoever has sent the answer.
+        /// The reply to an authorisation response has the outcome of the stored record, whoever has sent the response.
         case leakOutcomes
         /// A permission does not bound what its holder keeps reserved.
         case reserveWithoutCap

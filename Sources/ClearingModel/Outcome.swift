@@ -2,10 +2,10 @@
 public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     /// Irrevocable: the debtor owes the amount, and the creditor will be credited exactly once.
     case accepted = 1
-    /// The instructing participant has made this id void, before any payment used it or while the payment was reserved.
+    /// The instructing participant has voided this id, before any payment used it or while the payment was reserved.
     /// Or the debtor or an operator has cancelled the reservation. Nothing can be paid under this id any more.
     case voided = 2
-    /// The debtor's money is reserved until the asked party answers. Not final.
+    /// The debtor's funds are reserved until the authoriser responds. Not final.
     case reserved = 3
     /// This note is the first one about its payment. The payment that it names may now be sent.
     case noted = 4
@@ -26,19 +26,20 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     case acceptByPassed = 23
     case unsupported = 24
     case instructingSuspended = 25
-    /// The permission does not allow this amount unless the debtor's bank confirms it.
+    /// The permission does not allow this amount unless the debtor's bank authorises it.
     case confirmationRequired = 26
     /// The payment's business day is over. It never opens again, and nothing was decided under this id.
     case dayClosed = 27
-    /// An answer to a payment that is not reserved, or of which the sender is no party. It changes nothing.
+    /// An authorisation response to a payment that is not reserved, or of which the sender is no party. It changes
+    /// nothing.
     case notReserved = 28
-    /// A note about a payment that has not failed for ever. It changes nothing.
+    /// A note about a payment that has no final rejection. It changes nothing.
     case notFailed = 29
 
-    // Nobody has answered, or nobody can.
+    // The authoriser has not responded, or is offline.
     case debtorTimeout = 30
     case creditorTimeout = 31
-    /// The debtor's bank has not answered lately, so it is not asked.
+    /// The debtor's bank has not responded lately, so it gets no authorisation request.
     case debtorOffline = 32
     case creditorOffline = 33
 
@@ -46,10 +47,10 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     /// The refunds of the original would add up to more than the original. Or the refund says that the original had
     /// another amount than an earlier refund has said.
     case refundExceeded = 34
-    /// The shard does not count the refunds of the original: it is too old, or the shard counts too many already.
+    /// The shard does not track the refunds of the original: it is too old, or the shard tracks too many already.
     case notRefundable = 35
 
-    // Why the asked party said no. The payer's account is meant, not the bank's own position.
+    // Decline reasons. The payer's account is meant, not the bank's own position.
     case accountInsufficientFunds = 40
     case debtorAccountClosed = 41
     case accountBlocked = 42
@@ -58,10 +59,10 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     case agreementMissing = 45
     case agreementExpired = 46
     case payerNotVerified = 47
-    /// Another reason, which the bank does not tell.
+    /// Another reason, which the bank does not disclose.
     case debitDeclined = 48
 
-    /// The reasons that an asked party may give.
+    /// The reasons that an authoriser may give.
     public static let declineReasons: ClosedRange<Outcome> = .accountInsufficientFunds ... .debitDeclined
 
     /// What a participant's system may do with this outcome.
@@ -149,7 +150,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     public var isoReason: String? { row.isoReason }
     public var isAccepted: Bool { self == .accepted }
     /// Whether the ledger keeps this outcome for the id. It keeps nothing for the ids of a day that is not open, and
-    /// nothing for answers and notes that come at the wrong time.
+    /// nothing for authorisation responses and notes that come at the wrong time.
     public var isKept: Bool {
         self != .dayNotOpen && self != .dayClosed && self != .notReserved && self != .notFailed
     }
@@ -157,13 +158,13 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     public static func < (a: Outcome, b: Outcome) -> Bool { a.rawValue < b.rawValue }
 }
 
-/// How a record was answered: decided now, decided earlier, or refused because its id has another meaning.
+/// The result of the duplicate check: the id was decided now, or earlier with the same body or another one.
 public enum SubmitStatus: UInt8, Sendable, CaseIterable {
     /// This record decided the id.
     case decided = 0
-    /// The id was decided earlier, with the same body. `outcome` and place are those of the first record.
+    /// The id was decided earlier, with the same body. `outcome` and log position are those of the first record.
     case duplicate = 1
-    /// The id was decided earlier, with another body (AM05). `outcome` and place are those of the first record.
+    /// The id was decided earlier, with another body (AM05). `outcome` and log position are those of the first record.
     case idConflict = 2
     /// Another id has the same fingerprint. Nothing is decided; the sender has to choose another sequence.
     case chooseAnotherSequence = 3
@@ -175,17 +176,17 @@ public enum SubmitStatus: UInt8, Sendable, CaseIterable {
     case needsDuplicateCheck = 255
 }
 
-/// The answer to one record. `index`, `slot`, `window` and `ledgerTime` tell where and when the id was decided.
+/// The result of one record. `index`, `slot`, `window` and `ledgerTime` say where and when the id was decided.
 public struct Decision: Hashable, Sendable {
     public static let size = 32
 
     public var outcomeCode: UInt8
     public var statusCode: UInt8
-    /// The record's place in its entry, from 0.
+    /// The record's position in its entry, from 0.
     public var slot: UInt16
     /// The settlement window in which the payment is booked.
     public var window: WindowID
-    /// Log index of the entry. While `answer` is `needsDuplicateCheck`: the `Ordinal` of the earlier record.
+    /// Log index of the entry. While `status` is `needsDuplicateCheck`: the `Ordinal` of the earlier record.
     public var index: UInt64
     public var ledgerTime: WallTime
     public var shard: ShardID
@@ -233,7 +234,7 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
     /// A subscriber's cursor is beyond everything that the shard has decided.
     case cursorAhead = 14
     case tooManySubscriptions = 15
-    /// The node has no place for a connection, and closes it.
+    /// The node has reached a connection limit, and closes the connection.
     case tooManyConnections = 16
     /// The leader's clock is days ahead of its log, and no operator has confirmed the date.
     case dateNotConfirmed = 17
@@ -254,7 +255,7 @@ public enum RefusalCode: UInt8, Error, Sendable, CaseIterable {
     public var reason: String {
         switch self {
         case .notLeader, .unavailable, .shuttingDown: "no leader"
-        case .overloaded: "too much load"
+        case .overloaded: "overloaded"
         case .diskFull: "disk full"
         case .dateNotConfirmed: "the date waits for 'suanpan calendar confirm'"
         case .tooManyConnections: "too many connections"

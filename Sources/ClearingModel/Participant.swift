@@ -20,11 +20,12 @@ public struct Participant: Hashable, Sendable {
     public var status: ParticipantStatus
     /// Numeric ISO 4217 code of the currency in which the participant settles.
     public var currency: UInt16
-    /// Largest amount that the participant may owe, in minor units.
+    /// The largest net debit position that prefunding need not cover, in minor units.
     public var netDebitCap: UInt64
-    /// How long the participant may take to answer a question, in units of 100 ms. Nobody may give it less time.
+    /// How long the participant may take to respond to an authorisation request, in units of 100 ms. A payment cannot
+    /// shorten it.
     public var responseTimeout: UInt16
-    /// It could not pay what was due at a settlement. Whatever its status, it can neither pay nor withdraw money.
+    /// It has failed to meet a settlement obligation. Whatever its status, it can neither pay nor withdraw money.
     /// Only `DirectoryChange.defaulted` changes this. A change that replaces the participant leaves it as it is.
     public var isInDefault: Bool
 
@@ -67,17 +68,17 @@ public struct Permission: Hashable, Sendable {
     public var kinds: InstructionKinds
     /// Largest single amount in minor units.
     public var maximumAmount: UInt64
-    /// Largest single amount that may be debited without a question to the debtor's bank; 0 = always ask. The outcome
-    /// of a larger payment that does not ask the bank is `confirmationRequired`.
+    /// Largest single amount that may be debited without authorisation by the debtor's bank; 0 = it is always needed.
+    /// The outcome of a larger payment without it is `confirmationRequired`.
     public var floorLimit: UInt64
     /// Largest sum that is accepted for one debtor and business day, in minor units; 0 = no limit.
     public var dailyCap: UInt64
-    /// Largest sum of one debtor's money that the instructing participant may keep reserved at a time, in minor units.
+    /// Largest sum of one debtor's funds that the instructing participant may keep reserved at a time, in minor units.
     public var reservedCap: UInt64
     public var status: PermissionStatus
 
     /// - Parameters:
-    ///   - floorLimit: `nil` = the maximum amount, so the bank is never asked.
+    ///   - floorLimit: `nil` = the maximum amount, so no payment needs authorisation.
     ///   - reservedCap: `nil` = ten times the maximum amount.
     public init(
         instructing: ParticipantID, debtors: Debtors, kinds: InstructionKinds = .payments, maximumAmount: UInt64,
@@ -102,7 +103,7 @@ public struct ClearingCalendar: Hashable, Sendable {
     /// The next day opens at 23:00 and the previous day closes at 02:00, both in minutes after midnight.
     public var nextDayOpens: UInt16
     public var previousDayCloses: UInt16
-    /// Orders of operators that change the usual hours.
+    /// Operators' overrides of the usual hours.
     public var overrides: CalendarOverrides
 
     public init(
@@ -142,7 +143,7 @@ public struct ClearingCalendar: Hashable, Sendable {
     }
 }
 
-/// Orders that operators gave about business days, for times when clocks or banks have problems.
+/// Operators' overrides of the business days, for times when clocks or banks have problems.
 public struct CalendarOverrides: Hashable, Sendable {
     /// This day and later days stay open after their closing time; `.none` = no day is kept open.
     public var heldFrom: BusinessDay

@@ -9,4 +9,40 @@ extension Population {
             id: MerchantID(5_001 + UInt64(index)), acquirer: ParticipantID(shop.acquirer),
             account: 9_001 + UInt64(index), category: shop.category, name: shop.name, city: shop.city)
     }
+
+    /// No two have the same name or BIC.
+    public var profiles: [ParticipantProfile] {
+        participants.map { one in
+            let (word, round) = Self.word(for: one.id)
+            let name =
+                switch one.kind {
+                case .settlementAgent: "Settlement Agent"
+                default: word + (one.kind == .bank ? " Bank" : " Pay") + (round == 0 ? "" : " \(round + 1)")
+                }
+            // A location code that ends with 0 marks a test BIC, which no real institution has. The id gives the rest.
+            let location = String(10 + one.id.rawValue / 10_000, radix: 36) + "0"
+            let branch = String(String(36 * 36 * 36 + one.id.rawValue % 10_000, radix: 36).dropFirst())
+            let bic = "\(name.prefix(4))CN\(location)\(branch)".uppercased()
+            return ParticipantProfile(participant: one.id, name: name, bic: bic, clearingSystem: "", memberID: "")
+        }
+    }
+
+    private static let syllables = [
+        "Bel Cor Dal Fen Gal Hul Jor Kel Lum Mor Nev Pel Quin Ros Sul Tar Ulm Vel Wen Zor",
+        "a e i o u ade ami ano eli eno ima ori osa ubi ula",
+        "brook crest dale fell gate holm mere mont stead vane wick wyn",
+    ].map { $0.split(separator: " ") }
+
+    /// A coined word, and how many participants with a lower id have it too.
+    private static func word(for id: ParticipantID) -> (word: String, round: Int) {
+        let (round, index) = Int(id.rawValue).quotientAndRemainder(dividingBy: syllables.reduce(1) { $0 * $1.count })
+        // The factor is prime to the number of words. It makes the words of neighbouring ids unlike.
+        var rest = index * 1_237
+        var word = ""
+        for choices in syllables {
+            word += choices[rest % choices.count]
+            rest /= choices.count
+        }
+        return (word, round)
+    }
 }

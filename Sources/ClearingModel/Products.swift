@@ -2,7 +2,7 @@
 // docs/reference/protocol.md, "Products", lists them.
 
 extension Instruction {
-    /// Gives back a part of an accepted payment, or all of it. The money goes to the account that has paid.
+    /// Refunds an accepted payment, in part or in full. The money goes to the account that has paid.
     ///
     /// - Parameters:
     ///   - original: a record of the payment. Its debtor gets the money.
@@ -16,7 +16,7 @@ extension Instruction {
         return refund
     }
 
-    /// In a refund: the amount of the original, as the sender knows it. It has the place of the agreement number.
+    /// In a refund: the amount of the original, as the sender knows it. It is stored in the agreement field.
     public var originalAmount: UInt64 {
         get { agreement }
         set { agreement = newValue }
@@ -28,7 +28,7 @@ extension Instruction {
     ///   - amount: the first payment; 0 = there is none.
     ///   - maximumAmount: the largest later payment; 0 = no limit.
     ///   - validUntil: the last business day of the agreement; `none` = it has no end.
-    ///   - timeout: how long the bank may take, in units of 100 ms.
+    ///   - timeout: the authorisation timeout, in units of 100 ms.
     public static func sign(
         _ id: TransactionID, paying amount: UInt64, currency: UInt16, to creditor: ParticipantID,
         maximumAmount: UInt64, validUntil: BusinessDay, timeout: UInt16
@@ -41,26 +41,26 @@ extension Instruction {
         return signing
     }
 
-    /// In a signing: the largest later payment. It has the first half of the related id's place.
+    /// In a signing: the largest later payment. It is stored in the first half of the related id.
     public var maximumAmount: UInt64 {
         get { relatedID.parties }
         set { relatedID.parties = newValue }
     }
 
-    /// In a signing: the last business day of the agreement. It has the place of the related id's business day.
+    /// In a signing: the last business day of the agreement. It is stored as the related id's business day.
     public var validUntil: BusinessDay {
         get { relatedID.day }
         set { relatedID.dayAndSequence = UInt64(newValue.rawValue) }
     }
 
-    /// The answer yes to this signing, with the number that the bank has given to the agreement. The number is not 0.
+    /// The approval of this signing, with the agreement number that the bank has assigned. The number is not 0.
     public func accepting(agreement: UInt64) -> Instruction {
         var response = accepting
         response.agreement = agreement
         return response
     }
 
-    /// Says that `successor` takes the place of the payment `failed`. The successor may be sent only after this note is
+    /// Says that `successor` replaces the payment `failed`. The successor may be sent only after this note is
     /// `noted`.
     public static func note(_ failed: TransactionID, resumedBy successor: TransactionID) -> Instruction {
         var note = Instruction(id: failed.note, kind: .note, amount: 0, currency: 0, creditor: .none)
@@ -68,7 +68,7 @@ extension Instruction {
         return note
     }
 
-    /// The payment that this record gives back, or that takes the place of a failed one; `nil` = the kind names none.
+    /// The payment that this record refunds, or that replaces a failed one; `nil` = the kind names none.
     public var relatedPayment: TransactionID? { kind == .refund || kind == .note ? relatedID : nil }
 
     /// What is wrong in the fields that only this kind of record has, as a text for people; `nil` = nothing.
@@ -78,10 +78,10 @@ extension Instruction {
             "the related id of a refund is the original payment, and the refund goes to the debtor of the original"
         case .refund where id.instructing != id.debtor:
             "only the participant that was paid sends a refund: it is the debtor and the instructing participant"
-        case .sign where flags != Self.debtorAuthorises: "a signing always asks the debtor's bank"
+        case .sign where flags != Self.debtorAuthorises: "a signing always needs authorisation by the debtor's bank"
         case .sign where relatedID.sequence != 0: "a signing has no related id, and zeros in bytes 26 to 31"
         case .sign where (agreement != 0) != (act == .accept):
-            "the bank's yes to a signing has the number of the agreement, and no other record of the signing has one"
+            "the bank's approval of a signing has the agreement number, and no other record of the signing has one"
         case .note where !namesSuccessor:
             "a note has the id of the failed payment with the highest bit, the id of another payment, and nothing else"
         default: nil
@@ -93,7 +93,7 @@ extension Instruction {
         relatedID.isOfPayment && relatedID != id.payment && self == .note(id.payment, resumedBy: relatedID)
     }
 
-    /// The faults of records that are no plain payments.
+    /// Validates a record that is not a plain payment.
     @usableFromInline
     func productError(_ kind: InstructionKind, _ act: Act) -> RecordError? {
         if id.debtor == .none || id.instructing == .none { return .malformed }

@@ -9,11 +9,11 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case steppedDownWithPipeline
     /// A replica removed entries from its log because another leader had replaced them.
     case conflictTruncated
-    /// A leader stepped down because it had not heard from a majority for too long.
+    /// A leader stepped down because it had not heard from a quorum for too long.
     case steppedDownWithoutQuorum
     /// A leader could not hand over its leadership in time.
     case transferFailed
-    /// A leader of a later term settled what a replica may have forgotten.
+    /// A leader of a later term ended the recovery of a replica that may have lost its vote.
     case voteFenceLifted
     /// A leader stepped down because its log thread was stuck for too long.
     case steppedDownForDisk
@@ -34,13 +34,13 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     case tornTailCut
     /// After the torn record there was a complete one. Recovery removed both.
     case tornTailWithLaterRecord
-    /// A group's header was lost, but recovery found the group's records.
+    /// A write batch's header was lost, but recovery found the batch's records.
     case recordsSalvaged
     /// Damage may cover a shard's hard state, so the replica does not vote.
     case voteInDoubt
     /// Data that was durable cannot be read any more.
     case damageFound
-    /// The table of a sealed segment was lost and was rebuilt from the segment's groups.
+    /// The table of a sealed segment was lost and was rebuilt from the segment's write batches.
     case tableRebuilt
     /// A checkpoint was damaged, so the node used an older one.
     case olderCheckpointUsed
@@ -74,22 +74,22 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// Undecided requests were refused because the node lost the leadership.
     case refusedInDoubt
     case diskFullRefused
-    // Questions to banks
-    /// Nobody answered a question in time, so the shard ended the payment.
+    // Authorisations
+    /// An authorisation timed out, so the shard ended the payment.
     case reservationExpired
-    /// An answer came after the deadline, and the shard had not ended the payment yet.
+    /// A response came after the deadline, and the shard had not ended the payment yet.
     case lateResponse
-    /// A payment was rejected because the asked party had left a question unanswered.
+    /// A payment was rejected because its authoriser was offline.
     case partyOffline
-    /// The instructing participant cancelled a payment that waited for an answer.
+    /// The instructing participant cancelled a reserved payment.
     case cancelledWhileReserved
-    /// An answer did not fit the payment that waits, for example because it names another amount.
+    /// A response did not match the reserved payment, for example because it names another amount.
     case conflictingResponse
     /// The debtor or an operator cancelled a payment that waited for the creditor's side.
     case cancelledByDebtor
-    /// A yes came in time, but a party was suspended or the permission blocked before.
+    /// An approval came in time, but a party was suspended or the permission blocked before.
     case approvedWhileBlocked
-    /// Somebody answered a payment of which it is no party.
+    /// A participant responded to a payment to which it is not a party.
     case thirdPartyResponse
     // Windows
     /// A window could not be cut off, because too many wait for their settlement.

@@ -1,4 +1,4 @@
-/// A reading of a node's monotonic clock, in nanoseconds from an arbitrary start. Used for all time-outs.
+/// A reading of a node's monotonic clock, in nanoseconds from an arbitrary start. Used for all timeouts.
 public struct MonotonicTime: Identifier {
     public let rawValue: UInt64
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }

@@ -7,7 +7,7 @@ public struct TopologyNode: Hashable, Sendable {
     /// connects from there. With a name it listens on all addresses of its machine, because these may change. The
     /// launcher uses 127.77.SITE.NODE.
     public var address: String
-    /// TLS port for other nodes, participants and operators. The certificate tells who connects.
+    /// TLS port for other nodes, participants and operators. The certificate identifies the peer.
     public var port: UInt16
     /// Port on the loopback address for `/metrics`, `/healthz` and `/status`.
     public var adminPort: UInt16
@@ -50,7 +50,7 @@ public struct ClusterTopology: Hashable, Sendable {
     /// Number of closed business days whose payments the nodes keep. It never changes. Clients do not need it, so a
     /// `clusterReply` does not contain it.
     public var retainedDays: Int
-    /// How far cities are from each other. Only for nodes that do not really stand there. Clients do not get it.
+    /// Simulated latencies between cities, for nodes that are not really there. Clients do not get it.
     public var distances: [CityDistance]
 
     public init(
@@ -82,7 +82,7 @@ public struct ClusterTopology: Hashable, Sendable {
     }
 }
 
-/// How long a message takes from one city to another. The way back takes as long.
+/// The one-way latency between two cities. It is the same in both directions.
 public struct CityDistance: Hashable, Sendable {
     public var from: String
     public var to: String
@@ -156,7 +156,7 @@ extension Placement {
         }
         guard replicas <= nodes.count else {
             throw PlacementError(
-                "\(replicas) replicas do not fit on \(nodes.count) nodes: add nodes or ask for fewer replicas")
+                "\(replicas) replicas do not fit on \(nodes.count) nodes: add nodes or use fewer replicas")
         }
         var held = [Int](repeating: 0, count: nodes.count)
         var led = [Int](repeating: 0, count: nodes.count)

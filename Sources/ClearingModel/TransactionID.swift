@@ -1,4 +1,4 @@
-/// The id of a transaction: debtor, instructing participant, business day and sequence. A repeated id never pays twice.
+/// The id of a transaction: debtor, instructing participant, business day and sequence. It is the idempotency key.
 ///
 /// Every node can route an id without a look-up. The text form is `DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE`, for example
 /// `104-7-20261123-42`. In memory and in records it has 16 bytes, little endian.

@@ -1,7 +1,8 @@
 import ClearingModel
 
 extension ClientCore {
-    /// Why shards decide nothing at the moment, as texts for people. Looks at all routes, so ask once a second at most.
+    /// Why shards decide nothing at the moment, as texts for people. Looks at all routes, so call it once a second at
+    /// most.
     public func blockers(now: MonotonicTime) -> [String] {
         var leaderless: [ShardID] = []
         var full: Set<NodeID> = []
@@ -22,7 +23,8 @@ extension ClientCore {
         return texts
     }
 
-    /// A node that may lead this route, and that has no place for any connection of this identity.
+    /// A node that may lead this route, and that refuses every connection of this identity because of its connection
+    /// limits.
     func fullNode(of route: Int, identity: Int) -> NodeID? {
         let leader = routes[route].leader
         let found = (leader == Route.unknown ? routes[route].replicas : [leader]).first { node in

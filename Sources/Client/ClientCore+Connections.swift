@@ -61,7 +61,7 @@ extension ClientCore {
         for index in connections.indices where connections[index].node == node { connections[index].isSuspect = false }
     }
 
-    /// Asks the owner to open this connection, unless the client has to pause after a failure.
+    /// Asks the owner to open this connection, unless the client has to back off after a failure.
     mutating func want(_ index: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         guard connections[index].phase == .idle, now >= connections[index].retryAt else { return }
         connections[index].phase = .connecting
@@ -128,7 +128,7 @@ extension ClientCore {
         if routes[route].probe == slot { routes[route].probe = Pending.none }
     }
 
-    /// The pause after this many failures in a row. It doubles each time and varies randomly by a quarter.
+    /// The backoff after this many failures in a row. It doubles each time and varies randomly by a quarter.
     mutating func backoff(_ failures: Int, atMost limit: MonotonicTime.Span? = nil) -> MonotonicTime.Span {
         let longest = (limit ?? configuration.backoffMaximum).nanoseconds
         let duplicated = configuration.backoffMinimum.nanoseconds << UInt64(min(max(failures - 1, 0), 10))
@@ -162,7 +162,7 @@ extension ClientCore {
         }
     }
 
-    /// Sends one waiting request to the next replica. The reply tells who leads.
+    /// Sends one waiting request to the next replica. The reply names the leader.
     private mutating func probe(_ route: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         guard routes[route].probe == Pending.none else { return }
         for identity in 0..<identityCount {

@@ -12,12 +12,12 @@ extension ClientCore {
     /// Requests of payments have smaller ids.
     private static let feedBit: UInt64 = 1 << 63
 
-    /// Hears what the cluster decides about a participant. What is heard comes in `ClientOutput.feeds` with this token.
+    /// Subscribes to a participant's notifications. The events come in `ClientOutput.feeds` with this token.
     ///
     /// - Parameters:
     ///   - participant: `none` = all participants that the certificate names; for a regulator, everybody.
     ///   - cursor: where to begin.
-    ///   - identity: the certificate with which to ask.
+    ///   - identity: the certificate with which to subscribe.
     public mutating func subscribe(
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
         token: UInt64, now: MonotonicTime, _ out: inout ClientOutput
@@ -32,9 +32,9 @@ extension ClientCore {
         followFeeds(now, &out)
     }
 
-    /// Subscribes where a shard has no replica that tells, and leaves nodes that are silent.
+    /// Subscribes where a shard has no active stream, and leaves nodes that are silent.
     mutating func followFeeds(_ now: MonotonicTime, _ out: inout ClientOutput) {
-        // If this program was busy with something else, it has not read yet what the nodes have said meanwhile.
+        // If this program was busy with something else, it has not read yet what the nodes have sent meanwhile.
         let wasBusy = now - feedsFollowedAt > configuration.silence
         feedsFollowedAt = now
         for at in streams.indices where !streams[at].isOver {
@@ -77,7 +77,7 @@ extension ClientCore {
         streams[at].connection = nil
         streams[at].replica += 1
         streams[at].failures += 1
-        // Thousands of subscribers may ask for a shard that has no leader.
+        // Thousands of subscribers may wait for a shard that has no leader.
         streams[at].retryAt = now + backoff(streams[at].failures, atMost: configuration.reconnectMaximum)
     }
 
@@ -99,7 +99,7 @@ extension ClientCore {
     mutating func receiveFeed(
         _ request: UInt64, _ body: UnsafeRawBufferPointer, on connection: Int, _ out: inout ClientOutput
     ) {
-        // No stream: the client has asked another replica since then.
+        // No stream: the client has subscribed at another replica since then.
         guard let at = stream(of: request, on: connection) else { return }
         let subscription = streams[at].subscription
         guard let frame = try? FeedFrame.decode(body), frame.shard == subscription.shard,
@@ -120,7 +120,7 @@ extension ClientCore {
             let token = streams[at].token
             for other in streams.indices where streams[other].token == token {
                 streams[other].isOver = true
-                // Nodes may still tell of other shards. Nobody listens any more.
+                // Nodes may still send the feeds of other shards. They are ignored.
                 streams[other].connection = nil
             }
             out.feeds.append((token, .refused(refusal)))

@@ -5,15 +5,15 @@ import Wire
 extension ClientCore {
     /// Whether these decisions are final for a request in doubt. If not, this method has handled the reply.
     ///
-    /// `dayNotOpen` answers only one try. Another try of the same request may have been accepted, or may still be. If
-    /// the client reported `dayNotOpen` as the result, the payer might pay again with another id. So the client sends
-    /// the request again, until it gets a final answer or the deadline makes the result `unknown`.
+    /// `dayNotOpen` applies only to one try. Another try of the same request may have been accepted, or may still be.
+    /// If the client reported `dayNotOpen` as the result, the payer might pay again with another id. So the client
+    /// sends the request again, until it gets a final outcome or the deadline makes the result `unknown`.
     mutating func areLastWords(
         _ decisions: Decisions, of slot: Int32, on connection: Int, _ now: MonotonicTime, _ out: inout ClientOutput
     ) -> Bool {
         let index = Int(slot)
         guard (0..<decisions.count).contains(where: { !decisions[$0].isFinal }) else { return true }
-        // This is the answer to an earlier try. The current try will get its own answer.
+        // This is the reply to an earlier try. The current try will get its own reply.
         guard slab.entries[index].state == .sent, slab.entries[index].connection == Int32(connection) else {
             return false
         }

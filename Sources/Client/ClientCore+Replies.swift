@@ -60,7 +60,7 @@ extension ClientCore {
         var refusal = hello.versionError.map { Refusal(.unsupportedVersion, message: $0) }
         if refusal == nil, hello.cluster != topology.cluster || hello.replica?.node != node {
             let message =
-                "node \(hello.replica?.description ?? "?") of cluster \(hello.cluster) answered instead of node \(node)"
+                "node \(hello.replica?.description ?? "?") of cluster \(hello.cluster) replied instead of node \(node)"
             refusal = Refusal(.wrongCluster, message: message)
         }
         if let refusal {
@@ -80,7 +80,7 @@ extension ClientCore {
         _ request: UInt64, _ body: UnsafeRawBufferPointer, on connection: Int, _ now: MonotonicTime,
         _ out: inout ClientOutput
     ) {
-        // No slot: the request passed its deadline, or another node answered it before.
+        // No slot: the request passed its deadline, or another node replied to it before.
         guard let slot = slab.slot(of: request) else { return }
         let index = Int(slot)
         guard slab.entries[index].type == .submit, let decisions = try? Decisions.decode(body),
@@ -98,7 +98,7 @@ extension ClientCore {
         release(slot)
     }
 
-    /// A node answered a request of a route, so it leads the group, or did until now.
+    /// A node replied to a request of a route, so it leads the group, or did until now.
     @inline(__always)
     mutating func replied(_ slot: Int32, by connection: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let route = Int(slab.entries[Int(slot)].route)
@@ -145,8 +145,8 @@ extension ClientCore {
         }
     }
 
-    /// The node does not lead, or cannot serve. If it names the leader, the client asks that node at once. Otherwise
-    /// the client pauses and then asks the next replica.
+    /// The node does not lead, or cannot serve. If it names the leader, the client tries that node at once. Otherwise
+    /// the client backs off and then tries the next replica.
     private mutating func follow(_ refusal: Refusal, of slot: Int32, _ now: MonotonicTime, _ out: inout ClientOutput) {
         let (route, sentAt) = (Int(slab.entries[Int(slot)].route), slab.entries[Int(slot)].sentAt)
         routes[route].leader = Route.unknown
@@ -159,12 +159,12 @@ extension ClientCore {
         if refusal.code == .notLeader, let hint, routes[route].replicas.contains(hint), !isUnreachable(hint) {
             // The node names itself if it has just won the election.
             setLeader(route, hint, now, &out)
-            // Two nodes may name each other as the leader. The pause keeps a request from going back and forth.
+            // Two nodes may name each other as the leader. The backoff keeps a request from going back and forth.
             if routes[route].failures > 2 { routes[route].holdUntil = now + backoff(routes[route].failures - 2) }
         } else {
             let retryAfter = MonotonicTime.Span.milliseconds(UInt64(min(refusal.retryAfterMilliseconds, 10_000)))
             let wait = backoff(routes[route].failures)
-            // A replica may ask for a longer pause. The client follows that only after it has asked all others once.
+            // A replica may request a longer backoff. The client follows that only after it has tried all others once.
             let isFirstRound = routes[route].failures < routes[route].replicas.count
             routes[route].holdUntil = now + (isFirstRound ? wait : max(wait, min(retryAfter, configuration.silence)))
         }

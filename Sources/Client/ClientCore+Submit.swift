@@ -51,9 +51,10 @@ extension ClientCore {
         return taken
     }
 
-    /// Sends a request that is not a payment: a query, a position, a change of the directory or an operator's order.
+    /// Sends a request that is not a payment: a query, a position, a change of the directory or an operator's command.
     ///
-    /// - Parameter repeatable: whether the client may send it again if it does not know whether the first one arrived.
+    /// - Parameter repeatable: whether it is idempotent, so that the client may send it again if it does not know
+    ///   whether the first one arrived.
     public mutating func call(
         _ type: FrameType, body: [UInt8], to target: CallTarget, identity: Int = 0, repeatable: Bool = true,
         deadline: MonotonicTime, token: UInt64, now: MonotonicTime, _ out: inout ClientOutput

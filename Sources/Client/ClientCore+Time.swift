@@ -40,8 +40,8 @@ extension ClientCore {
         guard routes[route].leader == node, !routes[route].isFixed, routes[route].replicas.count > 1 else {
             return routes[route].leader != Route.unknown && routes[route].leader != node
         }
-        // A repeated request costs a leader a comparison with its log, so a busy leader does not get it twice. But the
-        // leader may be cut off from its peers. So one request at a time goes to another replica.
+        // A retry costs a leader a duplicate check against its log, so a busy leader does not get it twice. But the
+        // leader may be partitioned from its peers. So one request at a time goes to another replica.
         guard now - routes[route].doubtedAt >= configuration.resendAfter else { return false }
         routes[route].doubtedAt = now
         forgetLeader(of: route, node)
@@ -72,7 +72,7 @@ extension ClientCore {
     private mutating func suspect(_ index: Int, _ now: MonotonicTime, _ out: inout ClientOutput) {
         connections[index].isSuspect = true
         let node = connections[index].node
-        // If the node answers on another connection, only this connection is stuck. It is closed if it stays silent.
+        // If the node replies on another connection, only this connection is stuck. It is closed if it stays silent.
         let timeout = configuration.silence + nodes[node].distance
         guard now - nodes[node].lastHeard > timeout, !nodes[node].isSuspect else { return }
         nodes[node].isSuspect = true
@@ -131,7 +131,7 @@ extension ClientCore {
                 let shard = ShardID(UInt16(truncatingIfNeeded: route))
                 let message =
                     routes[route].isFixed
-                    ? "no answer from node \(topology.nodes[routes[route].replicas[0]].id)"
+                    ? "no reply from node \(topology.nodes[routes[route].replicas[0]].id)"
                     : code.reason + (shard.isDirectory ? " in the directory" : " in shard \(shard)")
                 return end(slot, call: .refused(Refusal(code, shard: shard, message: message)), &out)
             }
@@ -170,7 +170,7 @@ extension RecordResult {
         case .decided, .duplicate: self = .decided(decision)
         case .idConflict: self = .conflict(decision)
         case .chooseAnotherSequence: self = .refused(.chooseAnotherSequence)
-        // These are not answers to a submit, or they come from a later version. The caller has to ask again.
+        // These are not statuses of a submit, or they come from a later version. The caller has to query the id.
         case .notFound, .needsDuplicateCheck, nil: self = .unknown
         case .expired: self = .expired
         }
@@ -178,7 +178,7 @@ extension RecordResult {
 }
 
 extension FrameType {
-    /// The type that answers a call.
+    /// The frame type of a call's reply.
     var reply: FrameType? {
         switch self {
         case .query: .queryReply

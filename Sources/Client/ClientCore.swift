@@ -6,13 +6,13 @@ import Wire
 /// ```
 ///   submit ──▶ route by id ──▶ lane (identity, shard) ──▶ connection to the shard's leader ──▶ output bytes
 ///                                ▲    window full,             │
-///                                │    no leader, pause         ├─▶ reply ──▶ completions
+///                                │    no leader, backoff       ├─▶ reply ──▶ completions
 ///                                └──── refusal, loss, silence ─┘
 ///   tick ───▶ deadlines, suspicion, probes, reconnects
 /// ```
 ///
-/// Every submitted record ends exactly once, at the latest at its deadline. The client repeats requests with the same
-/// ids until it knows their outcome. The cluster answers a repeated id with the first outcome.
+/// Every submitted record ends exactly once, at the latest at its deadline. The client retries requests with the same
+/// ids until it knows their outcome. Submission is idempotent: a duplicate gets the first outcome.
 ///
 /// Use it from one thread only. Methods append effects to a `ClientOutput`; `flush` returns the bytes to send. After
 /// the buffers have grown to their working size, only `flush` allocates memory.

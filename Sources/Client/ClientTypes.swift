@@ -19,8 +19,9 @@ public struct ClientConfiguration: Sendable {
     public var maximumInflightBytes = Limits.connectionWindowBytes * 3 / 4
     /// Maximum number of undecided requests of one shard. Further ones wait.
     public var maximumInflightOfShard = Int.max
-    /// If a connection is silent for this long although replies are due, the client asks other replicas who leads. A
-    /// distant node gets as much more as its messages need. The other nodes notice a silent leader at about this time.
+    /// If a connection is silent for this long although replies are due, the client probes other replicas for the
+    /// leader. A distant node gets as much more as its messages need. The other nodes notice a silent leader at about
+    /// this time.
     public var silence = Span.milliseconds(150)
     /// A connection that is silent for this long is closed and opened again.
     public var giveUpSilent = Span.seconds(2)
@@ -30,12 +31,12 @@ public struct ClientConfiguration: Sendable {
     public var resendAfter = Span.seconds(1)
     /// A request without a reply is always sent again after this time.
     public var resendAlways = Span.seconds(8)
-    /// First and longest pause between two attempts to find a leader. Each attempt is one small request.
+    /// First and longest backoff between two attempts to find a leader. Each attempt is one small request.
     public var backoffMinimum = Span.milliseconds(10)
     public var backoffMaximum = Span.milliseconds(50)
-    /// Longest pause between two attempts to connect.
+    /// Longest backoff between two attempts to connect.
     public var reconnectMaximum = Span.milliseconds(500)
-    /// Seed for the random part of pauses.
+    /// Seed for the jitter of backoffs.
     public var seed: UInt64 = 1
 
     public init() {}
@@ -47,17 +48,17 @@ public struct ConnectionID: Identifier {
 }
 
 public enum RecordResult: Hashable, Sendable {
-    /// The cluster decided the record. For a `duplicate`, outcome and place are those of the earlier try. The outcome
-    /// `reserved` is not final: a subscription tells the final one.
+    /// The cluster decided the record. For a `duplicate`, outcome and log position are those of the earlier try. The
+    /// outcome `reserved` is not final: a subscription delivers the final one.
     case decided(Decision)
     /// The id was decided earlier with another body.
     case conflict(Decision)
     /// The record is not decided and will not be: it was never sent, or was refused before any leader logged it.
     case refused(RefusalCode)
-    /// The deadline passed without an answer. The record may have been accepted, or may still be accepted: ask again
-    /// with the same id. An answer `dayNotOpen` to that is not final while the day may still open.
+    /// The deadline passed without a reply. The record may have been accepted, or may still be accepted: retry with the
+    /// same id. A reply `dayNotOpen` to that is not final while the day may still open.
     case unknown
-    /// The id's day is older than the records that the cluster keeps. Asking again cannot tell whether it was decided.
+    /// The id's day is older than the records that the cluster keeps. A retry cannot tell whether it was decided.
     case expired
 }
 
@@ -104,7 +105,7 @@ public struct ClientOutput: Sendable {
     public var actions: [ClientAction] = []
     public var completions: [Completion] = []
     public var calls: [CallCompletion] = []
-    /// What subscriptions have heard. The tokens are those of `subscribe`.
+    /// The events of subscriptions. The tokens are those of `subscribe`.
     public var feeds: [(token: UInt64, event: FeedEvent)] = []
 
     public init() {}

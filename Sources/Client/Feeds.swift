@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// Where a subscriber goes on: the first payment of each shard that it has not heard of.
+/// Where a subscriber resumes: the first payment of each shard that it has not received.
 ///
 /// As text it is `CLUSTER:NUMBER.NUMBER.…`, with a number for each shard. `now` in place of a number means that only
 /// later payments of the shard are wanted.
@@ -9,7 +9,7 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     public let cluster: ClusterID
     private var next: [Ordinal]
 
-    /// The same place in every shard: `zero` = from the start, `Subscribe.now` = only what is decided later.
+    /// The same position in every shard: `zero` = from the start, `Subscribe.now` = only what is decided later.
     public init(_ topology: ClusterTopology, from next: Ordinal) {
         cluster = topology.cluster
         self.next = Array(repeating: next, count: topology.shardCount)
@@ -24,7 +24,7 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
         return next.indices.contains(position) ? next[position] : .zero
     }
 
-    /// Moves the cursor behind what was heard. Keep it together with what you have booked.
+    /// Moves the cursor past what was received. Keep it together with what you have booked.
     public mutating func pass(_ part: FeedPart) {
         let position = Int(part.shard.rawValue) - 1
         if next.indices.contains(position) { next[position] = part.next }
@@ -52,12 +52,12 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What a subscription has heard of one shard.
+/// What a subscription has received from one shard.
 public struct FeedPart: Sendable {
     public var shard: ShardID
     /// In the order of the shard's log. Often empty: then the subscriber only learns how far the node has looked.
     public var lines: [FeedLine]
-    /// Everything below this ordinal was told now.
+    /// Everything below this ordinal has been delivered.
     public var next: Ordinal
     /// Payments below `next` may be missing, because the cluster no longer keeps their day.
     public var isExpired: Bool
@@ -76,15 +76,15 @@ public enum FeedEvent: Sendable {
     case refused(Refusal)
 }
 
-/// One shard of a subscription: its cursor, and who tells it.
+/// One shard of a subscription: its cursor, and the replica that serves it.
 struct FeedStream {
     /// Contains the cursor.
     var subscription: Subscribe
     var identity: Int
     var token: UInt64
-    /// The connection over which a node tells; `nil` while the client looks for a replica.
+    /// The connection that carries the feed; `nil` while the client looks for a replica.
     var connection: Int?
-    /// The replica to ask next, as a position in the shard's list.
+    /// The replica to try next, as a position in the shard's list.
     var replica = 0
     /// Failed attempts in a row.
     var failures = 0

@@ -7,7 +7,7 @@ enum PendingState: UInt8 {
     case waiting
     /// It is in flight on `connection`.
     case sent
-    /// It got an answer that is not final. It is sent again when its timer fires.
+    /// It got a reply that is not final. It is sent again when its timer fires.
     case parked
     /// It is in no list, while one method decides where it goes next.
     case held
@@ -108,7 +108,7 @@ struct PendingSlab {
         used -= 1
     }
 
-    /// Gives a request a new id after its records have changed, so that no answer to the old ones is taken for theirs.
+    /// Gives a request a new id after its records have changed, so that no reply to the old ones is taken for theirs.
     mutating func renew(_ slot: Int32) {
         let generation = entries[Int(slot)].generation
         entries[Int(slot)].generation = generation == .max ? 1 : generation + 1

@@ -1,13 +1,13 @@
 import ClearingModel
 import Wire
 
-/// What the client knows about one group: its leader, or which replica to ask next.
+/// What the client knows about one group: its leader, or which replica to try next.
 ///
 /// ```
 ///            reply, or hint of a leader                     connection lost, silent, refused
 ///   unknown ────────────────────────────▶ leader = node ─────────────────────────────────────▶ unknown
 ///      │ ▲
-///      ▼ │ notLeader without a useful hint: pause, next replica
+///      ▼ │ notLeader without a useful hint: backoff, next replica
 ///   one probe in flight, everything else waits in the lanes
 /// ```
 struct Route {
@@ -17,16 +17,16 @@ struct Route {
     var isFixed = false
     /// Position of the leader's node, or `Route.unknown`.
     var leader: Int
-    /// The position in `replicas` of the node to ask next, while the leader is unknown.
+    /// The position in `replicas` of the node to try next, while the leader is unknown.
     var nextReplica = 0
     /// The request that was sent to find the leader, or `Pending.none`.
     var probe = Pending.none
-    /// Nothing is sent before this time, because the shard asked for a pause or the last probe failed.
+    /// Nothing is sent before this time, because the shard requested a backoff or the last probe failed.
     var holdUntil = MonotonicTime(0)
-    /// When the client last doubted the leader because a request had no reply.
+    /// When the client last suspected the leader because a request had no reply.
     var doubtedAt = MonotonicTime(0)
     /// Number of failed probes and redirects in a row, and when the last one was counted. It decides the length of the
-    /// pause.
+    /// backoff.
     var failures = 0
     var failedAt = MonotonicTime(0)
     /// Number of requests that wait for this route, over all identities.
@@ -49,9 +49,9 @@ struct Route {
 /// What the client knows about one node, from all connections to it.
 struct NodeSigns {
     var lastHeard = MonotonicTime(0)
-    /// The shortest time in which the node has answered a hello. Before the first answer, the client expects a second.
+    /// The shortest time in which the node has replied to a hello. Before the first reply, the client expects a second.
     var distance = MonotonicTime.Span.seconds(1)
-    /// The node is silent on every connection although replies are due. It may be frozen or cut off.
+    /// The node is silent on every connection although replies are due. It may be paused or partitioned.
     var isSuspect = false
     /// The node has refused the last handshake, because it has another topology.
     var mismatch: Refusal?
@@ -65,7 +65,7 @@ struct Connection {
         /// The client has sent its hello and waits for the node's hello.
         case greeting
         case ready
-        /// The node said goodbye. It may still answer requests in flight, but gets no new ones.
+        /// The node said goodbye. It may still reply to requests in flight, but gets no new ones.
         case draining
     }
 
@@ -79,7 +79,7 @@ struct Connection {
     /// The connection is silent although replies are due.
     var isSuspect = false
     var failures = 0
-    /// The value of `failures` when the node last had no place for this connection.
+    /// The value of `failures` when the node last refused this connection with `tooManyConnections`.
     var turnedAwayAt: Int?
     /// The connection is not opened again before this time.
     var retryAt = MonotonicTime(0)
@@ -87,6 +87,6 @@ struct Connection {
     /// The client received bytes that it cannot read, so the connection must be closed.
     var isBroken = false
 
-    /// Whether the last attempt ended because the node had no place for this connection.
+    /// Whether the last attempt ended with `tooManyConnections`.
     var isTurnedAway: Bool { turnedAwayAt.map { failures <= $0 + 1 } ?? false }
 }

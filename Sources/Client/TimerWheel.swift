@@ -2,7 +2,7 @@ import ClearingModel
 
 /// A hashed timer wheel. Setting and clearing a timer is O(1). A tick looks only at the buckets that have passed.
 ///
-/// There are 1,024 buckets of 2²² ns (about 4 ms). A timer that is more than one turn away stays in its bucket.
+/// There are 1,024 buckets of 2²² ns (about 4 ms). A timer that is more than one rotation away stays in its bucket.
 struct TimerWheel {
     private static let shift: UInt64 = 22
     private static let size: UInt64 = 1_024
@@ -14,7 +14,7 @@ struct TimerWheel {
 
     /// Sets the timer of `slot`, which must not have one.
     mutating func set(_ slot: Int32, due: MonotonicTime, _ entries: inout [Pending]) {
-        // The timer must not go into a bucket that has already passed in this turn.
+        // The timer must not go into a bucket that has already passed in this rotation.
         let tick = max(due.rawValue >> Self.shift, passed + 1)
         let bucket = Int32(truncatingIfNeeded: tick % Self.size)
         let head = heads[Int(bucket)]
@@ -45,7 +45,7 @@ struct TimerWheel {
             var slot = heads[Int(tick % Self.size)]
             while slot != Pending.none {
                 let next = entries[Int(slot)].timerNext
-                // The wheel comes back to this bucket only after a whole turn. So a timer fires up to 4 ms early.
+                // The wheel comes back to this bucket only after a whole rotation. So a timer fires up to 4 ms early.
                 if entries[Int(slot)].due.rawValue >> Self.shift <= current {
                     clear(slot, &entries)
                     fired.append(slot)

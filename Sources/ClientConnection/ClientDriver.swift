@@ -7,17 +7,17 @@ import Wire
 
 /// The user of a `ClientDriver`. All calls come on the driver's event loop.
 public protocol ClientDriverOwner: AnyObject {
-    /// Called when requests have ended, or subscriptions have heard something. The driver empties `output` afterwards.
+    /// Called when requests have ended, or subscriptions have events. The driver empties `output` afterwards.
     func driver(_ driver: ClientDriver, ended output: ClientOutput)
-    /// Called once in every turn, before the driver sends. The owner can submit more requests here. `isTick` is true in
-    /// the turn that comes every millisecond. All other turns follow received data.
+    /// Called once in every loop iteration, before the driver sends. The owner can submit more requests here. `isTick`
+    /// is true in the iteration that comes every millisecond. All other iterations follow received data.
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool)
 }
 
 /// Connects a `ClientCore` to sockets, TLS and a clock. Everything runs on one event loop.
 ///
-/// The driver runs a turn after it has received data. It passes the results to the owner, and the owner submits more
-/// requests. Then the driver sends all new requests, with one write for each connection.
+/// The driver runs an iteration after it has received data. It passes the results to the owner, and the owner submits
+/// more requests. Then the driver sends all new requests, with one write for each connection.
 public final class ClientDriver {
     public private(set) var core: ClientCore
     public let loop: any EventLoop
@@ -27,14 +27,14 @@ public final class ClientDriver {
     private let names: HostNames
     private var links: [SecureConnection?]
     private weak var owner: (any ClientDriverOwner)?
-    /// Connections that are being made, and those that wait for their turn. A node ends handshakes when there are too
+    /// Connections that are being made, and those that are queued. A node ends handshakes when there are too
     /// many at a time, so a client with thousands of connections would never get in.
     private var dialled: [NodeID: Set<ConnectionID>] = [:]
     private var undialled: [ConnectionID] = []
     private static let dialsOfNode = 32
     private var isIterationScheduled = false
     private var isClosed = false
-    /// The reasons why connections ended or were refused, as text. Each stands here once, the newest last.
+    /// The reasons why connections ended or were refused, as text. Each is listed once, the newest last.
     public private(set) var errors: [String] = []
     /// Why connections with one of the certificates are refused at the moment. `nil` = they are not.
     public var refusal: String? {
@@ -106,7 +106,7 @@ public final class ClientDriver {
             to: participant, filter: filter, from: cursor, identity: identity, token: token, now: now, &out)
     }
 
-    // MARK: - Turns
+    // MARK: - Loop iterations
 
     private func tick() {
         guard !isClosed else { return }
@@ -116,7 +116,7 @@ public final class ClientDriver {
         loop.scheduleTask(in: .milliseconds(1)) { driver.value.tick() }
     }
 
-    /// Runs a turn after all ready sockets have been read.
+    /// Runs an iteration after all ready sockets have been read.
     public func scheduleIteration() {
         guard !isIterationScheduled else { return }
         isIterationScheduled = true
@@ -192,7 +192,7 @@ extension ClientDriver: SecureConnectionDelegate {
         connect(connection)
     }
 
-    /// The connection is there, or cannot be made. The next one to the same node has its turn.
+    /// The connection is there, or cannot be made. The next one to the same node may start.
     private func dialEnded(_ connection: ConnectionID) {
         let node = core.node(of: connection).id
         guard dialled[node]?.remove(connection) != nil,

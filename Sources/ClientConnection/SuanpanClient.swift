@@ -9,7 +9,7 @@ import Wire
 public enum ClientError: Error, Sendable, CustomStringConvertible {
     /// The cluster has refused the request. Nothing was decided or changed.
     case refused(Refusal)
-    /// No reply came in time. The cluster may have carried out the request, so ask again.
+    /// No reply came in time. The cluster may have carried out the request, so retry or query it.
     case noReply([String])
     case badReply(WireError)
     /// The client has too many open requests, or it does not know the node.
@@ -19,7 +19,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
         switch self {
         case .refused(let refusal): "refused: \(refusal.message.isEmpty ? refusal.code.reason : refusal.message)"
         case .noReply(let errors):
-            "no reply within the time given; it may have been carried out" + (errors.last.map { " (\($0))" } ?? "")
+            "timed out; the request may have been carried out" + (errors.last.map { " (\($0))" } ?? "")
         case .badReply(let error): "a reply that cannot be read: \(error)"
         case .notTaken: "the request was not taken"
         }
@@ -88,7 +88,7 @@ public final class SuanpanClient: Sendable {
         return try loop.flatSubmit { worker.value.submit(instructions, within: span) }.wait()
     }
 
-    /// Asks for the outcomes of payments. Returns them in the order of the ids. The ids may belong to different shards.
+    /// Queries the outcomes of payments. Returns them in the order of the ids. The ids may belong to different shards.
     ///
     /// - Parameter seconds: the longest time for each shard; `nil` = `timeoutSeconds`.
     public func query(_ ids: [TransactionID], within seconds: Double? = nil) throws -> [Decision] {
@@ -118,14 +118,14 @@ public final class SuanpanClient: Sendable {
 
     // MARK: - Windows
 
-    /// Gives an order about the settlement windows. Without an order, only asks how they stand. An order may be
-    /// repeated: the answer is `done` again.
+    /// Applies an operation to the settlement windows; without one, only queries their state. Operations are
+    /// idempotent: a retry gets `done` again.
     public func windows(_ operation: WindowOperation? = nil) throws -> WindowReply {
         try call(WindowRequest(operation), to: .leader(.directory))
     }
 
-    /// A shard's report of a window, with all rows that the certificate may see. Window 0 only asks where the shard
-    /// stands.
+    /// A shard's report of a window, with all rows that the certificate may see. Window 0 only queries the shard's
+    /// window state.
     public func report(of shard: ShardID, window: WindowID) throws -> ReportReply {
         var whole: ReportReply = try call(ReportRequest(shard: shard, window: window), to: .leader(shard))
         while whole.hasMore, let last = whole.rows.last {
@@ -139,10 +139,10 @@ public final class SuanpanClient: Sendable {
         return whole
     }
 
-    /// Where each clearing shard stands with its windows, in the order of the shards. `nil` = no leader has answered
-    /// within two seconds. All shards are asked at once.
+    /// The window state of each clearing shard, in the order of the shards. `nil` = no leader has replied within two
+    /// seconds. All shards are queried at once.
     ///
-    /// - Throws: `ClientError.refused` if a node has no place for this client.
+    /// - Throws: `ClientError.refused` if a node has too many connections to take this client.
     public func windowStatuses() throws -> [(shard: ShardID, reply: ReportReply?)] {
         let shards = topology.placements.map(\.shard).filter { !$0.isDirectory }
         let replies = shards.map { shard in
@@ -163,12 +163,12 @@ public final class SuanpanClient: Sendable {
 
     // MARK: - Subscriptions
 
-    /// Hears what the cluster decides about a participant, until `close`.
+    /// Subscribes to a participant's notifications, until `close`.
     ///
     /// - Parameters:
     ///   - participant: `none` = all participants that the certificate names; for a regulator, everybody.
-    ///   - identity: the position of the certificate with which to ask.
-    ///   - hear: is called on the client's event loop. While it works, the client reads nothing more.
+    ///   - identity: the position of the certificate with which to subscribe.
+    ///   - handler: is called on the client's event loop. While it works, the client reads nothing more.
     public func subscribe(
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
         _ handler: @escaping @Sendable (FeedEvent) -> Void
@@ -181,7 +181,7 @@ public final class SuanpanClient: Sendable {
 
     // MARK: - The cluster
 
-    /// Asks one node about the cluster. Any node can answer; the client tries the leader of the directory first.
+    /// Fetches one node's view of the cluster. Any node can reply; the client tries the leader of the directory first.
     public func cluster() throws -> ClusterReply { try call(ClusterRequest(), to: .leader(.directory)) }
 
     public func openDays(of shard: ShardID) throws -> ClosedRange<BusinessDay>? {
@@ -228,6 +228,15 @@ public final class SuanpanClient: Sendable {
         try list(.profiles).compactMap { if case .profile(let one) = $0 { one } else { nil } }
     }
 
+    /// The participant's profile; `nil` if the directory has none.
+    public func profile(of id: ParticipantID) throws -> ParticipantProfile? {
+        guard id != .none else { return nil }
+        let reply: DirectoryListReply = try call(
+            DirectoryListRequest(.profiles, cursor: UInt64(id.rawValue) - 1, maximumItems: 1), to: .leader(.directory))
+        guard case .profile(let profile)? = reply.items.first, profile.participant == id else { return nil }
+        return profile
+    }
+
     /// All merchants, in ascending order of their ids.
     public func merchants() throws -> [Merchant] {
         try list(.merchants).compactMap { if case .merchant(let one) = $0 { one } else { nil } }
@@ -242,7 +251,7 @@ public final class SuanpanClient: Sendable {
         return merchant
     }
 
-    /// Sends an operator's order. If the reply is lost, the order is not sent again.
+    /// Sends an operator's command. If the reply is lost, the command is not sent again.
     public func operate(_ operation: Operation, at target: CallTarget) throws -> OperateReply {
         try call(OperateRequest(operation), to: target, repeatable: false)
     }

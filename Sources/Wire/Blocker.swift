@@ -1,6 +1,6 @@
-/// Something that keeps money from moving although the replicas of a shard are in order.
+/// A condition that blocks clearing or settlement although the replicas of a shard are healthy.
 public struct Blocker: Codable, Hashable, Sendable {
-    /// The gravest first. The raw value is in JSON, and in the label `reason` of `suanpan_shard_blocked`.
+    /// The most severe first. The raw value is in JSON, and in the label `reason` of `suanpan_shard_blocked`.
     public enum Kind: String, Codable, CaseIterable, Sendable {
         case clockAheadOfLog, ordinalsUsedUp
         case timeoutsStopped, creditsDelayed, windowNotClosing, settlementRefused, daysUnsettled

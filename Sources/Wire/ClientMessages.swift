@@ -29,7 +29,7 @@ public struct Hello: ClientMessage, Hashable {
         /// A participant, operator or regulator.
         case client = 0
         case peer = 1
-        /// A node that answers a client.
+        /// A node that serves a client.
         case node = 2
     }
 
@@ -92,7 +92,7 @@ public struct Hello: ClientMessage, Hashable {
         self = .blank
         try fields(&reader)
         if versionError != nil {
-            // Another version may have other fields here, and must still hear why it is refused.
+            // Another version may have other fields here, and must still learn why it is refused.
             _ = try reader.raw(reader.left)
         } else if reader.left > 0 {
             digest = try TopologyDigest(decoding: &reader)

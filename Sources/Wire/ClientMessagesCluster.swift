@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Asks a node what it knows about the cluster.
+/// Requests a node's view of the cluster.
 public struct ClusterRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.cluster
     public init() {}
@@ -9,7 +9,7 @@ public struct ClusterRequest: ClientMessage, Hashable {
     public mutating func fields(_ coder: inout some FieldCoder) {}
 }
 
-/// What the answering node knows about one replica of a group.
+/// What the replying node knows about one replica of a group.
 public struct ReplicaStatus: WireStruct, Hashable {
     public enum Part: UInt8, Sendable, CaseIterable {
         case voter = 1
@@ -35,9 +35,9 @@ public struct ReplicaStatus: WireStruct, Hashable {
     }
 }
 
-/// What the answering node knows about one group.
+/// What the replying node knows about one group.
 public struct GroupStatus: WireStruct, Hashable {
-    /// The role of the answering node in the group.
+    /// The role of the replying node in the group.
     public enum Part: UInt8, Sendable, CaseIterable {
         case none = 0
         case follower, learner, candidate, leader
@@ -49,10 +49,10 @@ public struct GroupStatus: WireStruct, Hashable {
     public var term: Term
     public var commit: LogIndex
     public var applied: LogIndex
-    /// The last entry in the answering node's log. It shows who has the most entries after a majority is lost for good.
+    /// The last entry in the replying node's log. It shows who has the most entries after a quorum is lost for good.
     public var lastIndex: LogIndex
     public var lastTerm: Term
-    /// Ledger time of the last entry that the answering node has applied.
+    /// Ledger time of the last entry that the replying node has applied.
     public var ledgerTime: WallTime
     /// The directory version that the group has applied. The group does not know participants that were added later.
     public var directoryVersion: DirectoryVersion
@@ -105,11 +105,11 @@ public struct GroupStatus: WireStruct, Hashable {
     }
 }
 
-/// The topology, with which a client finds the shard of every payment, and the groups as the answering node sees them.
+/// The topology, with which a client finds the shard of every payment, and the groups as the replying node sees them.
 public struct ClusterReply: ClientMessage, Hashable {
     public static let frameType = FrameType.clusterReply
 
-    /// The replica identity of the answering node.
+    /// The replica identity of the replying node.
     public var replica: ReplicaID
     public var topology: ClusterTopology
     public var groups: [GroupStatus]

@@ -1,15 +1,14 @@
 import ClearingModel
 
-/// One change of the directory. The case contains the new participant, permission, merchant or orders about business
-/// days.
+/// One change of the directory. The case contains the new participant, permission, merchant or calendar overrides.
 public enum DirectoryChange: Hashable, Sendable {
     /// Adds the participant, or replaces the participant with the same id. It neither begins nor ends a default.
     case participant(Participant)
     /// Adds the permission, or replaces the permission with the same instructing participant and the same debtors.
     case permission(Permission)
-    /// Replaces the earlier orders.
+    /// Replaces the earlier overrides.
     case calendar(CalendarOverrides)
-    /// Adds the merchant, or replaces the merchant with the same id. The shards do not hear of it.
+    /// Adds the merchant, or replaces the merchant with the same id. The shards do not receive it.
     case merchant(Merchant)
     /// Declares the default of a participant (`true`), or ends it.
     case defaulted(ParticipantID, Bool)
@@ -23,7 +22,7 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     case invalidID = 1
     /// No currency of ISO 4217 has this number.
     case invalidCurrency = 2
-    /// The participant's limit, or a cap of the permission, is larger than
+    /// The participant's net debit cap, or a cap of the permission, is larger than
     /// `Limits.maximumNetDebitCap`. Or another amount of the permission is larger than `Limits.maximumAmount`.
     case amountTooLarge = 3
     /// The directory does not have the sponsor, or the sponsor has another currency.
@@ -37,7 +36,7 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     case tooManyPermissions = 9
     /// The permission allows no kind of payment, or a kind that this version does not have.
     case unknownKinds = 10
-    /// An order opens a day early or keeps a day open, and this day is too far in the future.
+    /// An override opens a day early or keeps a day open, and this day is too far in the future.
     case dayOutOfReach = 11
     /// The merchant's id is 0, its category has more than four digits, or nobody can read its name or its city.
     case invalidMerchant = 12
@@ -138,13 +137,13 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
         public static let blank = Failure(change: 0, error: .invalidID)
         public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
             try coder.count(&change, "failed change", atMost: DirectoryChangeRequest.maximumChanges - 1)
-            try coder.field(&error, "directory fault")
+            try coder.field(&error, "directory error")
         }
     }
 
     /// The directory's version after the request.
     public var version: DirectoryVersion
-    /// The changes that have a fault. If there are any, no change of the request was accepted; otherwise all were.
+    /// The invalid changes. If there are any, no change of the request was accepted; otherwise all were.
     public var failures: [Failure]
 
     public init(version: DirectoryVersion, failures: [Failure] = []) {
@@ -159,7 +158,7 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
     }
 }
 
-/// Asks for one page of the directory. Everybody may list merchants and profiles: a wallet shows their names.
+/// Requests one page of the directory. Everybody may list merchants and profiles: a wallet shows their names.
 public struct DirectoryListRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.directoryList
     public static let maximumItems = 4_096
@@ -174,8 +173,8 @@ public struct DirectoryListRequest: ClientMessage, Hashable {
     }
 
     public var subject: Subject
-    /// The value of `next` from the page before; 0 = the first page. For merchants and profiles it is the id of the last one, so it
-    /// can also be any other id.
+    /// The value of `next` from the page before; 0 = the first page. For merchants and profiles it is the id of the
+    /// last one, so it can also be any other id.
     public var cursor: UInt64
     public var maximumItems: Int
 
@@ -194,8 +193,8 @@ public struct DirectoryListRequest: ClientMessage, Hashable {
     }
 }
 
-/// One page of the directory. Participants, merchants and profiles come in order of id, permissions by instructing participant,
-/// then debtors.
+/// One page of the directory. Participants, merchants and profiles come in order of id, permissions by instructing
+/// participant, then debtors.
 public struct DirectoryListReply: ClientMessage, Hashable {
     public static let frameType = FrameType.directoryListReply
 

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The payments that a subscriber wants to hear of.
+/// The payments that a subscriber is notified of.
 public struct FeedFilter: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -11,20 +11,20 @@ public struct FeedFilter: OptionSet, Hashable, Sendable {
     public static let credits = FeedFilter(rawValue: 2)
     /// Everything that the participant has instructed, rejections too.
     public static let instructed = FeedFilter(rawValue: 4)
-    /// Payments that wait for the participant's answer, and how they ended if they were not accepted.
+    /// Authorisation requests to the participant, and how they ended if they were not accepted.
     public static let authorisations = FeedFilter(rawValue: 8)
-    /// Every reservation of the participant's money, whomever it asks, and how it ended if it was not accepted. As with
-    /// questions, an end by the sender's `queryOrVoid` is not told.
+    /// Every reservation of the participant's funds, whoever authorises it, and how it ended if it was not accepted. As
+    /// with authorisations, an end by the sender's `queryOrVoid` is not notified.
     public static let reservations = FeedFilter(rawValue: 16)
-    /// What became of payments.
+    /// The outcomes of payments.
     public static let results: FeedFilter = [.debits, .credits, .instructed]
     public static let all: FeedFilter = [.results, .authorisations, .reservations]
 }
 
-/// Asks a replica of a shard to tell what the shard decides, from a payment on. `feed` frames follow.
+/// Subscribes to a shard's decisions at one of its replicas, from a cursor on. `feed` frames follow.
 public struct Subscribe: ClientMessage, Hashable {
     public static let frameType = FrameType.subscribe
-    /// The cursor of a subscriber that wants to hear only what is decided from now on.
+    /// The cursor of a subscriber that wants only what is decided from now on.
     public static let now = Ordinal(rawValue: .max)
 
     public var shard: ShardID
@@ -33,7 +33,7 @@ public struct Subscribe: ClientMessage, Hashable {
     public var participant: ParticipantID
     /// The cluster that the cursor comes from.
     public var cluster: ClusterID
-    /// The cursor: the first payment that the subscriber has not been told of.
+    /// The cursor: the first payment that the subscriber has not been notified of.
     public var next: Ordinal
 
     public init(
@@ -62,11 +62,11 @@ public struct Subscribe: ClientMessage, Hashable {
     }
 }
 
-/// A payment that a subscriber hears of. In memory it has the same bytes as in a frame.
+/// The notification of one payment. In memory it has the same bytes as in a frame.
 public struct FeedLine: Hashable, Sendable {
     public static let size = Decision.size + Instruction.size
 
-    /// The outcome, and where and when it was decided. The answer is always `decided`.
+    /// The outcome, and where and when it was decided. The status is always `decided`.
     public var decision: Decision
     public var payment: Instruction
 

@@ -1,21 +1,21 @@
 import ClearingModel
 
-/// What an operator can order a node to do.
+/// An operator's command to a node.
 public enum Operation: Hashable, Sendable {
     /// Lets the node `to` lead the shard; `nil` = the fittest replica. Only the leader of the shard does this.
     case transferLeadership(shard: ShardID, to: NodeID?)
-    /// For a shard that lost the majority of its replicas for good. The one on this node goes on alone, with its log.
+    /// Unsafe recovery of a shard that has lost its quorum for good. This node's replica becomes the only voter.
     case recoverShard(ShardID)
     /// Replaces a node's replica on an earlier disk by `with`, which becomes a learner first, and then a voter.
     case replaceReplica(shard: ShardID, with: ReplicaID)
-    /// Begins the credits from one shard to another again, after one of the two has lost entries. The destination then
-    /// corrects what it has credited. Only the leader of the source does this.
+    /// Restarts the credit stream from one shard to another, after one of the two has lost entries. The destination
+    /// then corrects what it has credited. Only the leader of the source does this.
     ///
-    /// A change of the leader can lose the order. So repeat the order with the same `ticket`, which is any number that
-    /// no other order has, until the reply is `done`. Without a ticket, every order is a new one.
+    /// A change of the leader can lose the command. So repeat it with the same `ticket`, a unique number that serves as
+    /// its idempotency key, until the reply is `done`. Without a ticket, every command is a new one.
     case restartCredits(source: ShardID, destination: ShardID, ticket: UInt64? = nil)
-    /// Says which day it is, to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
-    /// follows the clock. Repeat the order until the reply is `done`.
+    /// Confirms the date to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
+    /// follows the clock. Repeat the command until the reply is `done`.
     case confirmDate(shard: ShardID, today: BusinessDay)
 }
 

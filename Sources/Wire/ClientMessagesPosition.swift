@@ -1,6 +1,7 @@
 import ClearingModel
 
-/// Asks the leader of a participant's home shard for the position. It answers after it has confirmed that it leads.
+/// Queries a participant's position at the leader of its home shard. The leader replies after it has confirmed that it
+/// leads.
 public struct PositionRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.position
 
@@ -11,7 +12,7 @@ public struct PositionRequest: ClientMessage, Hashable {
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.field(&participant) }
 }
 
-/// What a participant has paid and received in one window that is not settled, in minor units of its currency.
+/// A participant's debits and credits in one window that is not settled, in minor units of its currency.
 public struct PositionRow: WireStruct, Hashable {
     public var window: WindowID
     public var postedDebits: Int128
@@ -34,7 +35,7 @@ public struct PositionRow: WireStruct, Hashable {
 
 /// The position of a participant on its home shard, after the log entry `applied`.
 ///
-/// `available = Σ posted credits + settled + prefunded + limit − Σ posted debits − reserved`. If the participant
+/// `available = Σ posted credits + settled + prefunded + netDebitCap − Σ posted debits − reserved`. If the participant
 /// sponsors others, `available` also contains their credits, debits and settled amounts.
 public struct PositionReply: ClientMessage, Hashable {
     public static let frameType = FrameType.positionReply

@@ -97,14 +97,14 @@ public struct Decisions {
         return Decisions(shard: shard, count: count, bytes: bytes)
     }
 
-    /// A copy of one decision. Its `outcome` or `answer` is `nil` if the code comes from a later version.
+    /// A copy of one decision. Its `outcome` or `status` is `nil` if the code comes from a later version.
     @inlinable
     public subscript(_ index: Int) -> Decision {
         precondition(index >= 0 && index < count, "decision outside the reply")
         return bytes.loadUnaligned(fromByteOffset: index * Decision.size, as: Decision.self)
     }
 
-    /// Appends a `submitReply` or `queryReply`. A query's answer for an id is `decided`, `notFound` or `expired`.
+    /// Appends a `submitReply` or `queryReply`. A query's status for an id is `decided`, `notFound` or `expired`.
     public static func encode(
         _ type: FrameType, request: UInt64, shard: ShardID, _ decisions: UnsafeBufferPointer<Decision>,
         into writer: inout WireWriter
@@ -115,7 +115,7 @@ public struct Decisions {
     }
 }
 
-/// Asks for the outcomes of 1 to 8,192 ids of one shard. It only reads, and the ids stay in the received frame.
+/// Queries the outcomes of 1 to 8,192 ids of one shard. It only reads, and the ids stay in the received frame.
 public struct Query {
     public static let idSize = 16
 
@@ -140,7 +140,7 @@ public struct Query {
     }
 }
 
-/// Says that a node did not carry out the request with this id. Tells the reason, the node to ask instead, and when.
+/// Says that a node did not carry out the request with this id. It gives the reason, and where and when to retry.
 public struct Refusal: ClientMessage, Hashable {
     public static let frameType = FrameType.refusal
 

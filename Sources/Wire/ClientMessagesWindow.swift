@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// What changes the settlement windows. The directory logs it, and only then it counts.
+/// An operation on the settlement windows. It takes effect when the directory has committed it.
 ///
 /// 16 bytes: a tag (32), a window (32), and the digest or the seconds (64).
 public enum WindowOperation: Hashable, Sendable {
@@ -36,14 +36,14 @@ extension WindowOperation: WireValue {
         case 1 where window > .zero && value == 0: self = .cutOff(window)
         case 2 where window > .zero: self = .settled(window, digest: value)
         case 3 where window == .zero && value <= 86_400: self = .schedule(seconds: UInt32(value))
-        default: throw .invalid(field: "window order", value: UInt64(tag))
+        default: throw .invalid(field: "window operation", value: UInt64(tag))
         }
     }
 }
 
-/// Asks the leader of the directory for the state of the windows, and orders a change if `order` is not `nil`.
+/// Queries the state of the windows at the directory's leader, and applies `operation` if it is not `nil`.
 ///
-/// Everybody may ask. Operators may order everything, and a settlement agent may order `settled`.
+/// Everybody may query. Operators may send every operation, and a settlement agent may send `settled`.
 public struct WindowRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.window
 
@@ -53,7 +53,7 @@ public struct WindowRequest: ClientMessage, Hashable {
     public static let blank = WindowRequest()
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         var hasOperation = operation != nil
-        try coder.field(&hasOperation, "window order")
+        try coder.field(&hasOperation, "window operation")
         guard hasOperation else { return operation = nil }
         var value = operation ?? .schedule(seconds: 0)
         try coder.field(&value)
@@ -61,14 +61,14 @@ public struct WindowRequest: ClientMessage, Hashable {
     }
 }
 
-/// The windows, as the directory has decided them. The directory replies to an order after it is committed.
+/// The windows, as the directory has decided them. The directory replies to an operation after it is committed.
 public struct WindowReply: ClientMessage, Hashable {
     public static let frameType = FrameType.windowReply
 
     public enum Result: UInt8, Sendable, CaseIterable {
-        /// The order was carried out, now or earlier. Or there was none.
+        /// The operation was applied, now or earlier. Or there was none.
         case done = 0
-        /// The windows stand elsewhere: look at `windows`, and order the next step.
+        /// The operation is not the next step. `windows` has the current state.
         case notNext = 1
         /// Too many windows wait for their settlement. Settle the oldest one first.
         case backlog = 2
@@ -107,7 +107,7 @@ public struct WindowReply: ClientMessage, Hashable {
     }
 }
 
-/// What one participant has to pay or to get for one closed window. 72 bytes.
+/// The multilateral net position of one participant in one closed window. 72 bytes.
 public struct SettlementRow: WireStruct, Hashable {
     public var participant: ParticipantID
     public var currency: UInt16
@@ -116,7 +116,7 @@ public struct SettlementRow: WireStruct, Hashable {
     /// Numbers of payments.
     public var debitCount: UInt64
     public var creditCount: UInt64
-    /// What the central bank must collect, because the participant's money there does not cover its position. Only a
+    /// What the central bank must collect, because the participant's balance there does not cover its position. Only a
     /// direct participant has it, also for those that it sponsors.
     public var due: UInt128
 
@@ -148,7 +148,7 @@ public struct SettlementRow: WireStruct, Hashable {
     }
 }
 
-/// Asks the leader of a shard for its report of a closed window.
+/// Requests a shard's report of a closed window from its leader.
 ///
 /// Operators, regulators and settlement agents get all rows. Other participants get their own rows, and those of
 /// participants that they sponsor.
@@ -156,7 +156,7 @@ public struct ReportRequest: ClientMessage, Hashable {
     public static let frameType = FrameType.report
 
     public var shard: ShardID
-    /// 0 = no report, only where the shard stands.
+    /// 0 = no report, only the shard's window state.
     public var window: WindowID
     /// Rows up to this participant were on earlier pages; 0 = the first page.
     public var after: ParticipantID
@@ -190,10 +190,10 @@ public struct ReportReply: ClientMessage, Hashable {
     }
 
     public var result: Result
-    /// True if further rows follow: ask again after the last participant.
+    /// True if further rows follow: request the page after the last participant.
     public var hasMore: Bool
     public var shard: ShardID
-    /// Where the shard stands: the windows in the header of its last entry, and the last window that it has closed.
+    /// The shard's window state: the windows in the header of its last entry, and the last window that it has closed.
     public var windows: WindowState
     public var closed: WindowID
     /// The shards whose credits are missing, so that the first window that is not closed cannot close.

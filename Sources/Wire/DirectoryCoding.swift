@@ -15,7 +15,7 @@ extension Participant: WireStruct {
         try coder.field(&currency)
         try coder.field(&netDebitCap)
         try coder.field(&responseTimeout)
-        try coder.check(responseTimeout <= Limits.longestTimeout, "participant answer time", responseTimeout)
+        try coder.check(responseTimeout <= Limits.longestTimeout, "participant response timeout", responseTimeout)
         try coder.field(&isInDefault, "participant default")
     }
 }
@@ -117,7 +117,7 @@ extension ClusterSecret: WireStruct {
     }
 }
 
-/// A tag (1 participant, 2 permission, 3 orders about business days, 4 merchant, 5 default, 6 profile), and then the item.
+/// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile), and then the item.
 extension DirectoryChange: WireValue {
     public func encode(into writer: inout WireWriter) {
         switch self {

@@ -5,7 +5,7 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     // On every connection
     /// The first frame from each side, with protocol versions and cluster, and a node's replica identity.
     case hello = 1
-    /// The sender closes the connection on purpose.
+    /// The sender closes the connection gracefully.
     case goodbye = 2
     // Between nodes and participants, operators or regulators
     case submit = 16
@@ -98,7 +98,7 @@ extension FrameHeader {
         let version = bytes[5]
         let reserved = UInt16(littleEndian: bytes.loadUnaligned(fromByteOffset: 6, as: UInt16.self))
         let request = UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
-        // Hello and refusal have the same layout in every version. So two sides can always say why they part.
+        // Hello and refusal have the same layout in every version. So two sides can always say why they disconnect.
         guard version == Self.version || type == FrameType.hello.rawValue || type == FrameType.refusal.rawValue else {
             return .failure(.unsupportedVersion(version))
         }

@@ -1,4 +1,4 @@
-/// The faults that one node causes in itself, on purpose, for tests. `suanpan cluster partition` and its like write them to
+/// The faults that one node injects into itself, for tests. `suanpan cluster partition` and its like write them to
 /// `faults.json` beside the node's `node.yaml`, and then send SIGUSR1. The node reads the file at this signal and at
 /// every start, but only if its `node.yaml` says `allowFaults: true`. Without the file, the node has no faults.
 public struct NodeFaults: Codable, Hashable, Sendable {
@@ -6,7 +6,7 @@ public struct NodeFaults: Codable, Hashable, Sendable {
     public struct Way: Codable, Hashable, Sendable {
         public var delayMilliseconds: UInt32 = 0
         public var bytesPerSecond: UInt64?
-        /// Nothing passes, but the connection stays open. What waits goes on when the cut ends.
+        /// Nothing passes, but the connection stays open. Held bytes are delivered when the partition heals.
         public var isPartitioned = false
         /// The connection is closed at once, and again each time it comes back.
         public var breaks = false
@@ -42,7 +42,7 @@ public struct NodeFaults: Codable, Hashable, Sendable {
     /// Grows with every change, so that the writer sees in `/status` when the node has the new faults.
     public var revision: UInt64 = 0
     public var links: [Link] = []
-    /// The node hears nothing from clients, and they hear nothing from it. Their connections stay open.
+    /// Nothing passes between the node and its clients. Their connections stay open.
     public var areClientsPartitioned = false
     public var disk = Disk()
     /// By how much the node's wall clock is wrong. Positive = ahead.
@@ -55,9 +55,9 @@ public struct NodeFaults: Codable, Hashable, Sendable {
 public struct NodeFaultReport: Codable, Hashable, Sendable {
     /// The revision of the faults that the node has now.
     public var revision: UInt64 = 0
-    /// Bytes that had to wait because of a cut, a delay or a rate.
+    /// Bytes that had to wait because of a partition, a delay or a bandwidth limit.
     public var delayedBytes: UInt64 = 0
-    /// Connections that were broken on purpose, or because more than 64 MiB waited.
+    /// Connections that were broken by an injected fault, or because more than 64 MiB waited.
     public var brokenConnections: UInt64 = 0
     /// Disk operations that were delayed, and those that failed or found no free space.
     public var delayedOperations: UInt64 = 0

@@ -19,14 +19,14 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var openDays: [String]?
         /// The replicas of the group. Only the leader knows `match` for the other replicas.
         public var replicas: [Replica]
-        /// Set if this replica does not count: the others cannot rely on it for their majority.
+        /// Set if this replica is not voting: the others cannot rely on it for their quorum.
         public var notVoting: NotVoting?
         /// `nil` for the directory.
         public var windows: Windows?
-        /// For a leader: how long the shard stood still when this node became its leader. It counts from the last
+        /// For a leader: the shard's failover time when this node became its leader. It counts from the last
         /// message of the leader before. `nil` = there was no leader before, or this node does not lead.
         public var failoverMs: Double?
-        /// For a leader: what keeps money from moving. `nil` = nothing, or this node does not lead.
+        /// For a leader: what blocks clearing or settlement. `nil` = nothing, or this node does not lead.
         public var blockers: [Blocker]?
 
         public var isLeader: Bool { role == "leader" }
@@ -66,7 +66,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var settled: UInt32
         /// The shards whose credits are missing, so that the next window cannot close.
         public var waitsFor: [UInt16]
-        /// Credits to and from this shard that have stopped. They begin again after a restart.
+        /// Halted credit streams to and from this shard. They continue after an operator has restarted them.
         public var halted: [StoppedCredits]
 
         public init(_ windows: WindowState, closed: WindowID, waitsFor: [ShardID] = [], halted: [StoppedCredits] = []) {
@@ -78,7 +78,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         }
     }
 
-    /// Credits from one shard to another that do not arrive any more.
+    /// A halted credit stream from one shard to another.
     public struct StoppedCredits: Codable, Hashable, Sendable {
         public var source: UInt16
         public var destination: UInt16
@@ -95,14 +95,14 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         public var text: String { "credits from shard \(source) to shard \(destination), \(why)" }
     }
 
-    /// Why a replica does not count, and what to do about it. A command in `advice` ends at a semicolon, or at the end.
+    /// Why a replica is not voting, and what to do about it. A command in `advice` ends at a semicolon, or at the end.
     public struct NotVoting: Codable, Hashable, Sendable {
         /// The reason of a replica whose books may be wrong.
         public static let contradiction = "its log contradicts what was committed"
 
         public var why: String
         public var advice: String
-        /// True if the replica still stores what its leader sends, so that the shard has its majority.
+        /// True if the replica still stores what its leader sends, so that the shard has its quorum.
         public var stores: Bool
 
         public init(_ why: String, do advice: String, stores: Bool = false) {
@@ -123,11 +123,11 @@ public struct NodeStatus: Codable, Hashable, Sendable {
         }
     }
 
-    /// How quick the node is. Times are counted since the node started, so whoever asks again subtracts.
+    /// The node's latencies. The histograms are cumulative since the node started.
     public struct Speed: Codable, Hashable, Sendable {
-        /// How many steps took how long.
+        /// A latency histogram.
         public struct Times: Codable, Hashable, Sendable {
-            /// Upper limits of the classes, in milliseconds. One more class follows, without a limit.
+            /// Upper bounds of the buckets, in milliseconds. One more bucket follows, without a bound.
             public var limits: [Double]
             public var counts: [UInt64]
 
@@ -137,7 +137,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
             }
         }
 
-        /// How long a message takes to another node and back.
+        /// The round-trip time to another node.
         public struct Link: Codable, Hashable, Sendable {
             public var peer: UInt32
             public var roundTripMs: Double
@@ -188,16 +188,16 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var backfilledEntries: UInt64 = 0
     /// After the wall clock has jumped: by how many seconds it is ahead of the time that the node uses. Otherwise 0.
     public var clockLeapSeconds = 0
-    /// Payments that this node has accepted since it started. An answer that was given again counts again. `nil` = an
-    /// older program, which does not tell it.
+    /// Payments that this node has accepted since it started. A duplicate counts again. `nil` = an
+    /// older program, which does not report it.
     public var accepted: UInt64?
     /// Free bytes on the disk of the data directory; `nil` = not known yet.
     public var freeBytes: UInt64?
-    /// `nil` = an older program, which does not tell it.
+    /// `nil` = an older program, which does not report it.
     public var speed: Speed?
-    /// `nil` = an older program, which does not tell it.
+    /// `nil` = an older program, which does not report it.
     public var certificates: Certificates?
-    /// What faults for tests have done; `nil` if the node takes none.
+    /// The effects of injected faults; `nil` if the node takes none.
     public var faults: NodeFaultReport?
     public var shards: [Shard]
 

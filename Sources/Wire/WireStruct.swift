@@ -54,7 +54,7 @@ public protocol FieldCoder {
     var isReading: Bool { get }
     mutating func field<T: FixedWidthInteger & BitwiseCopyable>(_ value: inout T) throws(WireError)
     mutating func field<V: WireValue>(_ value: inout V) throws(WireError)
-    /// `count` values. The format has their number in another place.
+    /// `count` values. The format has their number elsewhere.
     mutating func values<V: WireValue>(_ values: inout [V], count: Int) throws(WireError)
 }
 

@@ -29,7 +29,7 @@ struct GuidanceTests {
             id: Self.id(104, 1), kind: .qrMerchantPresented, amount: 2_500, currency: 156, creditor: ParticipantID(9))
         (payment.merchant, payment.reference, payment.agreement, payment.acceptBy) = (5, 6, 77, 1_000)
         (payment.flags, payment.timeoutOrReason) = (Instruction.debtorAuthorises, 30)
-        // The log has only the bank's answer.
+        // The log has only the bank's response.
         let next = payment.rejecting(.accountInsufficientFunds).resumed(as: Self.id(104, 2))
         var wanted = payment
         (wanted.id, wanted.acceptBy, wanted.timeoutOrReason) = (Self.id(104, 2), 0, 1)
@@ -46,7 +46,7 @@ struct GuidanceTests {
         #expect(moved.agreement == 0 && moved.debtorAccount == 42)
     }
 
-    /// The bank's yes came too late, so there is no agreement with its number.
+    /// The bank's approval came too late, so there is no agreement with its number.
     @Test func aSigningBeginsAgainWithoutANumber() {
         let signing = Instruction.sign(
             Self.id(104, 1), paying: 100, currency: 156, to: ParticipantID(9), maximumAmount: 500, validUntil: .none,

@@ -37,14 +37,14 @@ struct PopulationTests {
         #expect(load.dropFirst().max()! < 0.25)
     }
 
-    @Test("larger payments ask a bank, if the cluster has banks", arguments: [false, true])
+    @Test("larger payments need authorisation, if the cluster has banks", arguments: [false, true])
     func questions(banksAuthorise: Bool) {
         let permissions = Population.generate(banksAuthorise: banksAuthorise).permissions
         let amount = banksAuthorise ? Population.smallAmount : Limits.maximumAmount
         #expect(permissions.allSatisfy { $0.floorLimit == amount && $0.maximumAmount == Limits.maximumAmount })
     }
 
-    @Test("limits last")
+    @Test("net debit caps last")
     func limits() {
         for participant in Population.generate().participants where participant.kind != .settlementAgent {
             #expect(participant.netDebitCap >= 10 * Limits.maximumAmount)

@@ -49,26 +49,26 @@ struct ClientCoreTests {
         world.step(60)
         #expect((1...100).allSatisfy { world.isAccepted(UInt64($0)) })
         #expect(world.cluster.timesDecided.values.allSatisfy { $0 == 1 })
-        // Their decisions are the original ones, told as duplicates.
+        // Their decisions are the original ones, reported as duplicates.
         #expect(
             world.completions.allSatisfy {
                 if case .decided(let d) = $0.result { d.status == .duplicate } else { false }
             })
     }
 
-    @Test("a frozen leader is left for the one that another replica names")
-    func frozenLeader() {
+    @Test("a paused leader is left for the one that another replica names")
+    func pausedLeader() {
         var world = World(after: 3)
         let old = world.leader(of: 1)
-        world.cluster.nodes[old].isFrozen = true
+        world.cluster.nodes[old].isPaused = true
         for sequence in 1...50 { world.submit(UInt64(sequence)) }
         world.step(450)
         #expect(world.completions.isEmpty)
         world.lead(1, world.follower(of: 1))
         world.step(250)
         #expect((1...50).allSatisfy { world.isAccepted(UInt64($0)) })
-        // It wakes, and what it still held is answered as a duplicate or refused; nothing ends twice.
-        world.cluster.thaw(old)
+        // It wakes, and what it still held is reported as a duplicate or refused; nothing ends twice.
+        world.cluster.unpause(old)
         world.step(50)
         #expect(world.completions.count == 50)
         world.submit(51)
@@ -76,12 +76,12 @@ struct ClientCoreTests {
         #expect(world.isAccepted(51))
     }
 
-    @Test("with many identities a frozen leader is left as fast, hints or not", arguments: [1, 16])
-    func frozenForAll(identities: Int) {
+    @Test("with many identities a paused leader is left as fast, hints or not", arguments: [1, 16])
+    func pausedForAll(identities: Int) {
         var world = World(identities: identities, after: 3)
         let old = world.leader(of: 1)
-        world.cluster.nodes[old].isFrozen = true
-        // The other replicas name the frozen node for 500 ms. The client offers on, a payment every millisecond.
+        world.cluster.nodes[old].isPaused = true
+        // The other replicas name the paused node for 500 ms. The client offers on, a payment every millisecond.
         var sequence: UInt64 = 0
         for step in 0..<900 {
             sequence += 1
@@ -95,7 +95,7 @@ struct ClientCoreTests {
         #expect(world.completions.count == 900)
     }
 
-    @Test("a distant node gets more time before others are asked")
+    @Test("a distant node gets more time before others are probed")
     func distantNode() {
         var world = World()
         for node in 0..<3 { world.cluster.nodes[node].holdsReplies = true }
@@ -114,16 +114,16 @@ struct ClientCoreTests {
     func slowLeader() {
         var world = World(after: 3)
         let leader = world.leader(of: 1)
-        world.cluster.nodes[leader].isFrozen = true
+        world.cluster.nodes[leader].isPaused = true
         for sequence in 1...1_000 { world.submit(UInt64(sequence)) }
         world.step(700)
-        world.cluster.thaw(leader)
+        world.cluster.unpause(leader)
         world.step(100)
         #expect(world.completions.count == 1_000)
         #expect(world.cluster.submits < 1_100)
     }
 
-    @Test("a lost reply is asked for again with the same id")
+    @Test("after a lost reply the request is retried with the same id")
     func lostReply() {
         var world = World(after: 3)
         let leader = world.leader(of: 1)
@@ -176,7 +176,7 @@ struct ClientCoreTests {
         #expect(world.result(1) == .refused(code))
     }
 
-    @Test("sent and never answered: unknown at the deadline")
+    @Test("sent and no reply: unknown at the deadline")
     func deadlineUnknown() {
         var world = World(after: 3)
         for node in 0..<3 { world.cluster.nodes[node].losesReplies = true }
@@ -186,7 +186,7 @@ struct ClientCoreTests {
         #expect(world.core.pendingRequests == 0)
     }
 
-    @Test("no node answers at all: refused as unavailable at the deadline")
+    @Test("no node replies at all: refused as unavailable at the deadline")
     func nobodyThere() {
         var world = World()
         for node in 0..<3 { world.cluster.nodes[node].isUp = false }
@@ -195,7 +195,7 @@ struct ClientCoreTests {
         #expect(world.result(1) == .refused(.unavailable))
     }
 
-    @Test("overload: waits as long as it is told")
+    @Test("overload: waits for the retry delay of the refusal")
     func overload() {
         var world = World(after: 3)
         let leader = world.leader(of: 1)
@@ -224,7 +224,7 @@ struct ClientCoreTests {
         #expect(world.isAccepted(1))
     }
 
-    @Test("what keeps a shard from deciding is told: a full disk, or no leader")
+    @Test("what keeps a shard from deciding is reported: a full disk, or no leader")
     func blockers() {
         var world = World(after: 3)
         let (leader, shard) = (world.leader(of: 1), world.shard(of: 1))
@@ -283,8 +283,8 @@ struct ClientCoreTests {
         }
     }
 
-    /// Found as seeds 3, 9 and 24. An id that was told as `unknown` was asked for again and again.
-    @Test("an id whose records are gone is told as such, and not as unknown")
+    /// Found as seeds 3, 9 and 24. An id that was reported as `unknown` was retried again and again.
+    @Test("an id whose records are gone is reported as such, and not as unknown")
     func expired() {
         var world = World()
         world.cluster.isExpired = { _ in true }
@@ -360,7 +360,7 @@ struct ClientCoreTests {
         #expect(call.token == 4 && reply.participant == ParticipantID(5))
     }
 
-    @Test("windows and reports are asked for by calls too")
+    @Test("windows and reports are requested by calls too")
     func windows() throws {
         var world = World()
         let questions: [(message: any ClientMessage, shard: ShardID)] = [

@@ -20,7 +20,7 @@ struct ConnectionTests {
         }
     }
 
-    @Test("a leader without a place for the client is not taken for a missing leader, until it fails otherwise")
+    @Test("a leader at its connection limit is not taken for a missing leader, until it fails otherwise")
     func turnedAway() throws {
         var world = World()
         let leader = world.leader(of: 1)
@@ -52,28 +52,28 @@ struct ConnectionTests {
         configuration.maximumInflightRequests = 1
         var world = World(configuration: configuration, after: 3)
         let leader = world.leader(of: 1)
-        world.cluster.nodes[leader].isFrozen = true
+        world.cluster.nodes[leader].isPaused = true
         for sequence in 1...20 { world.submit(UInt64(sequence)) }
         world.step(2)
         // One in flight on each connection to the leader; the rest waits.
         let open = 16 / 3 + (leader < 16 % 3 ? 1 : 0)
         #expect(world.core.waitingRequests == 20 - open)
-        world.cluster.thaw(leader)
+        world.cluster.unpause(leader)
         world.step(20)
         #expect((1...20).allSatisfy { world.isAccepted(UInt64($0)) })
     }
 
-    @Test("no more of a shard is in flight than told", arguments: [1, 4])
+    @Test("no more of a shard is in flight than configured", arguments: [1, 4])
     func ofShard(limit: Int) {
         var configuration = ClientConfiguration()
         configuration.maximumInflightOfShard = limit
         var world = World(configuration: configuration, after: 3)
         let leader = world.leader(of: 1)
-        world.cluster.nodes[leader].isFrozen = true
+        world.cluster.nodes[leader].isPaused = true
         for sequence in 1...50 { world.submit(UInt64(sequence)) }
         world.step(2)
         #expect(world.core.waitingRequests == 50 - limit)
-        world.cluster.thaw(leader)
+        world.cluster.unpause(leader)
         world.step(100)
         #expect((1...50).allSatisfy { world.isAccepted(UInt64($0)) })
         #expect(world.core.pendingRequests == 0)

@@ -8,7 +8,7 @@ struct InDoubtTests {
         if case .decided(let decision)? = world.result(token) { decision.outcome } else { nil }
     }
 
-    @Test("asked once: the answer is told")
+    @Test("sent once: the outcome is reported")
     func certain() {
         var world = World()
         world.cluster.outcome = { _ in .dayNotOpen }
@@ -17,7 +17,7 @@ struct InDoubtTests {
         #expect(outcome(1, world) == .dayNotOpen)
     }
 
-    @Test("a late answer from before the day opened does not hide that another try was accepted")
+    @Test("a late reply from before the day opened does not hide that another try was accepted")
     func late() {
         var world = World(after: 3)
         let (old, next) = (world.leader(of: 1), world.follower(of: 1))
@@ -38,7 +38,7 @@ struct InDoubtTests {
         #expect(world.isAccepted(1) && world.completions.count == 1)
     }
 
-    @Test("the next answer is no proof either: asked on until the day opens, or unknown", arguments: [false, true])
+    @Test("the next reply is no proof either: retried until the day opens, or unknown", arguments: [false, true])
     func next(opens: Bool) {
         var world = World(after: 3)
         let (old, next) = (world.leader(of: 1), world.follower(of: 1))
@@ -54,7 +54,7 @@ struct InDoubtTests {
         world.step(1_550)
         if opens { #expect(world.isAccepted(1)) } else { #expect(world.result(1) == .unknown) }
         #expect(world.completions.count == 1 && world.core.pendingRequests == 0)
-        // Once a second, not as fast as answers come.
+        // Once a second, not as fast as replies come.
         #expect((2...5).contains(world.cluster.nodes[next].submits))
     }
 
@@ -73,7 +73,7 @@ struct InDoubtTests {
         #expect(world.completions.count == 1 && world.core.pendingRequests == 0)
     }
 
-    @Test("of many records those that are decided are told, and the others are asked for again")
+    @Test("of many records those that are decided are reported, and the others are retried")
     func batch() {
         var world = World(after: 3)
         let (old, next) = (world.leader(of: 1), world.follower(of: 1))
@@ -97,7 +97,7 @@ struct InDoubtTests {
         #expect(world.cluster.timesDecided.values.allSatisfy { $0 == 1 })
     }
 
-    @Test("a late answer to all of a batch does not break the connection once the batch has lost a record")
+    @Test("a late reply to all of a batch does not break the connection once the batch has lost a record")
     func shrunk() {
         var world = World(after: 3)
         let (old, next) = (world.leader(of: 1), world.follower(of: 1))

@@ -59,7 +59,7 @@ struct RandomFaultTests {
             return #expect(Bool(false), "healed, and yet \(String(describing: world.result(1_000_000)))")
         }
         #expect(world.core.pendingRequests == 0 && world.core.waitingRequests == 0)
-        // What frozen nodes held has been read by now: an id that was called undecided still is.
+        // What paused nodes held has been read by now: an id that was called undecided still is.
         for completion in world.completions {
             if case .refused = completion.result { #expect(world.cluster.decided[completion.id] == nil) }
         }
@@ -96,8 +96,8 @@ struct RandomFaultTests {
         switch random.below(9) {
         case 0: world.kill(node)
         case 1: world.cluster.nodes[node].isUp = true
-        case 2: world.cluster.nodes[node].isFrozen = true
-        case 3: world.cluster.thaw(node)
+        case 2: world.cluster.nodes[node].isPaused = true
+        case 3: world.cluster.unpause(node)
         case 4: world.cluster.nodes[node].losesReplies.toggle()
         case 5:
             let codes: [RefusalCode] = [.overloaded, .unavailable, .diskFull, .shuttingDown]
@@ -117,7 +117,7 @@ struct RandomFaultTests {
             world.cluster.nodes[node].isUp = true
             world.cluster.nodes[node].losesReplies = false
             world.cluster.nodes[node].refusal = nil
-            world.cluster.thaw(node)
+            world.cluster.unpause(node)
         }
         for group in world.cluster.leaders.indices {
             world.cluster.leaders[group] = world.position(world.cluster.topology.placements[group].nodes[0])

@@ -24,7 +24,7 @@ struct RedirectTests {
     }
 
     @Test(
-        "is asked less and less often if it names itself again and again, or a node that names it", arguments: [1, 2])
+        "is tried less and less often if it names itself again and again, or a node that names it", arguments: [1, 2])
     func circle(nodes: Int) {
         var world = World(after: 3)
         let (leader, other) = (world.leader(of: 1), world.follower(of: 1))

@@ -4,13 +4,13 @@ import TestKit
 import Testing
 import Wire
 
-/// A cluster in a few lines: decides every id once, answers duplicates with the original, and misbehaves as told.
+/// A cluster in a few lines: decides every id once, gives duplicates the original decision, and injects faults.
 final class ScriptedCluster {
     struct Node {
         var isUp = true
         var hasOtherTopology = false
-        /// Reads and answers nothing; its connections stay open.
-        var isFrozen = false
+        /// Reads and sends nothing; its connections stay open.
+        var isPaused = false
         /// Decides, but its replies vanish.
         var losesReplies = false
         /// Decides, but its replies wait for `release`.
@@ -18,10 +18,10 @@ final class ScriptedCluster {
         var held: [(connection: UInt32, bytes: [UInt8])] = []
         /// Refuses every request with this.
         var refusal: Refusal?
-        /// Has no place for new connections.
+        /// Refuses new connections.
         var isFull = false
         var decoders: [UInt32: FrameDecoder] = [:]
-        /// Bytes that came while it was frozen.
+        /// Bytes that came while it was paused.
         var unread: [(UInt32, [UInt8])] = []
         var submits = 0
         var subscriptions: [(connection: UInt32, request: UInt64, subscription: Subscribe)] = []
@@ -50,7 +50,7 @@ final class ScriptedCluster {
 
     func receive(_ bytes: [UInt8], at node: Int, on connection: UInt32) {
         guard nodes[node].isUp else { return }
-        if nodes[node].isFrozen {
+        if nodes[node].isPaused {
             nodes[node].unread.append((connection, bytes))
             return
         }
@@ -65,8 +65,8 @@ final class ScriptedCluster {
     /// Submit frames that all nodes have read.
     var submits: Int { nodes.reduce(0) { $0 + $1.submits } }
 
-    func thaw(_ node: Int) {
-        nodes[node].isFrozen = false
+    func unpause(_ node: Int) {
+        nodes[node].isPaused = false
         let unread = nodes[node].unread
         nodes[node].unread = []
         for (connection, bytes) in unread { receive(bytes, at: node, on: connection) }
@@ -119,7 +119,8 @@ final class ScriptedCluster {
             reply(connection, at: node) {
                 PositionReply(
                     participant: request.participant, shard: ShardID(1), status: .active, currency: 156,
-                    applied: LogIndex(1), directoryVersion: DirectoryVersion(1), prefunded: 1, netDebitCap: 2, available: 3,
+                    applied: LogIndex(1), directoryVersion: DirectoryVersion(1), prefunded: 1, netDebitCap: 2,
+                    available: 3,
                     rows: []
                 ).encode(request: header.request, into: &$0)
             }
@@ -147,8 +148,8 @@ final class ScriptedCluster {
         }
     }
 
-    /// The node that tells somebody of a shard, and the cursor with which it was asked.
-    func teller(of shard: ShardID) -> (node: Int, next: Ordinal)? {
+    /// The node that serves a shard's feed, and the cursor of the subscription.
+    func publisher(of shard: ShardID) -> (node: Int, next: Ordinal)? {
         for node in nodes.indices where nodes[node].isUp {
             if let found = nodes[node].subscriptions.last(where: { $0.subscription.shard == shard }) {
                 return (node, found.subscription.next)
@@ -157,8 +158,8 @@ final class ScriptedCluster {
         return nil
     }
 
-    /// Tells the subscribers of a shard of these payments.
-    func tell(_ payments: [Instruction], of shard: ShardID, next: UInt64, isExpired: Bool = false) {
+    /// Notifies the subscribers of a shard of these payments.
+    func publish(_ payments: [Instruction], of shard: ShardID, next: UInt64, isExpired: Bool = false) {
         let lines = payments.map { FeedLine(decide($0, slot: 0, shard: shard), $0) }
         for node in nodes.indices {
             for (connection, request, subscription) in nodes[node].subscriptions where subscription.shard == shard {
@@ -214,7 +215,7 @@ struct World {
     var completions: [Completion] = []
     var completedAt: [UInt64: MonotonicTime] = [:]
     var calls: [CallCompletion] = []
-    var heard: [FeedPart] = []
+    var received: [FeedPart] = []
     var refusedFeeds: [Refusal] = []
     var refusedConnections: [Refusal] = []
 
@@ -281,7 +282,7 @@ struct World {
         calls += out.calls
         for (_, event) in out.feeds {
             switch event {
-            case .received(let part): heard.append(part)
+            case .received(let part): received.append(part)
             case .refused(let refusal): refusedFeeds.append(refusal)
             }
         }

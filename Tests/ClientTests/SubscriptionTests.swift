@@ -20,66 +20,66 @@ struct SubscriptionTests {
         return World.instruction(1, debtor: debtor!)
     }
 
-    @Test("follows every shard, and hears of payments with their outcomes")
-    func hears() {
+    @Test("follows every shard, and receives payments with their outcomes")
+    func notifications() {
         var world = subscribed()
-        for shard in [ShardID(1), ShardID(2)] { #expect(world.cluster.teller(of: shard)?.next == Ordinal(5)) }
+        for shard in [ShardID(1), ShardID(2)] { #expect(world.cluster.publisher(of: shard)?.next == Ordinal(5)) }
         let payment = payment(world)
-        world.cluster.tell([payment], of: shard, next: 9)
+        world.cluster.publish([payment], of: shard, next: 9)
         world.step()
-        #expect(world.heard.count == 1 && world.heard[0].shard == shard && world.heard[0].next == Ordinal(9))
-        #expect(world.heard[0].lines.map(\.payment) == [payment])
-        #expect(world.heard[0].lines[0].decision.outcome == .accepted)
+        #expect(world.received.count == 1 && world.received[0].shard == shard && world.received[0].next == Ordinal(9))
+        #expect(world.received[0].lines.map(\.payment) == [payment])
+        #expect(world.received[0].lines[0].decision.outcome == .accepted)
     }
 
     @Test("goes on from its cursor at another replica when a node dies")
     func deadNode() throws {
         var world = subscribed()
-        world.cluster.tell([], of: shard, next: 9)
+        world.cluster.publish([], of: shard, next: 9)
         world.step()
-        let first = try #require(world.cluster.teller(of: shard)).node
+        let first = try #require(world.cluster.publisher(of: shard)).node
         world.kill(first)
         world.step(100)
-        let next = try #require(world.cluster.teller(of: shard))
+        let next = try #require(world.cluster.publisher(of: shard))
         #expect(next.node != first && next.next == Ordinal(9))
     }
 
     @Test("leaves a node that says nothing for 3 s")
     func silentNode() throws {
         var world = subscribed()
-        let first = try #require(world.cluster.teller(of: shard)).node
-        world.cluster.nodes[first].isFrozen = true
+        let first = try #require(world.cluster.publisher(of: shard)).node
+        world.cluster.nodes[first].isPaused = true
         for _ in 0..<35 {
             world.step(100)
             // The other nodes say every second how far they have looked.
             for node in world.cluster.nodes.indices where node != first {
                 for subscription in world.cluster.nodes[node].subscriptions {
-                    world.cluster.tell([], of: subscription.subscription.shard, next: 9)
+                    world.cluster.publish([], of: subscription.subscription.shard, next: 9)
                 }
             }
         }
-        let next = try #require(world.cluster.teller(of: shard))
+        let next = try #require(world.cluster.publisher(of: shard))
         #expect(next.node != first)
     }
 
     @Test("stays with its nodes when its own program was busy for longer")
     func busyProgram() throws {
         var world = subscribed()
-        let first = try #require(world.cluster.teller(of: shard)).node
+        let first = try #require(world.cluster.publisher(of: shard)).node
         world.now = world.now + .seconds(10)
         world.step(100)
-        #expect(world.cluster.teller(of: shard)?.node == first)
+        #expect(world.cluster.publisher(of: shard)?.node == first)
         #expect(world.cluster.nodes[first].subscriptions.filter { $0.subscription.shard == shard }.count == 1)
     }
 
-    @Test("asks the next replica when one cannot tell, and ends when nobody would")
+    @Test("tries the next replica when one cannot serve the feed, and ends when nobody would")
     func refused() throws {
         var world = World(shards: 2, after: 3)
         let first = world.position(world.cluster.topology.placements[1].nodes[0])
         world.cluster.nodes[first].refusal = Refusal(.unavailable)
         world.subscribe(from: 5)
         world.step(100)
-        #expect(try #require(world.cluster.teller(of: shard)).node != first)
+        #expect(try #require(world.cluster.publisher(of: shard)).node != first)
         #expect(world.refusedFeeds.isEmpty)
 
         var other = World(shards: 2, after: 3)
@@ -89,7 +89,7 @@ struct SubscriptionTests {
         #expect(!other.refusedFeeds.isEmpty && other.refusedFeeds.allSatisfy { $0.code == .cursorAhead })
         for node in other.cluster.nodes.indices { other.cluster.nodes[node].refusal = nil }
         other.step(1_000)
-        #expect(other.cluster.teller(of: shard) == nil)
+        #expect(other.cluster.publisher(of: shard) == nil)
     }
 
     @Test("ends as a whole when it is refused for one shard")
@@ -99,18 +99,18 @@ struct SubscriptionTests {
         world.cluster.nodes[world.position(placements[1].nodes[0])].refusal = Refusal(.cursorAhead)
         world.subscribe(from: 5)
         world.step(10)
-        world.cluster.tell([], of: ShardID(2), next: 9)
+        world.cluster.publish([], of: ShardID(2), next: 9)
         world.step(2)
-        #expect(world.refusedFeeds.count == 1 && world.heard.isEmpty)
+        #expect(world.refusedFeeds.count == 1 && world.received.isEmpty)
     }
 
     @Test("says where payments are missing that are no longer kept")
     func expired() {
         var world = subscribed()
-        world.cluster.tell([], of: shard, next: 50, isExpired: true)
-        world.cluster.tell([], of: shard, next: 51)
+        world.cluster.publish([], of: shard, next: 50, isExpired: true)
+        world.cluster.publish([], of: shard, next: 51)
         world.step()
-        #expect(world.heard.map(\.isExpired) == [true, false])
+        #expect(world.received.map(\.isExpired) == [true, false])
     }
 
     @Test("has a cursor that can be written down")

@@ -16,7 +16,7 @@ struct ElapsedTimeTests {
 
     /// Reserves a payment that gives its debtor's bank so many seconds.
     private func reserve(_ number: UInt64, seconds: UInt16) -> Instruction {
-        let question = scenario.payment(number, from: 0, to: 1).asking(timeout: seconds * 10)
+        let question = scenario.payment(number, from: 0, to: 1).withAuthorisation(timeout: seconds * 10)
         #expect(scenario.decide(question)?.outcome == .reserved)
         return question
     }
@@ -64,7 +64,7 @@ struct ElapsedTimeTests {
 
     @Test("acceptBy stays a time of day when the clocks jump past it")
     func acceptBy() throws {
-        var question = scenario.payment(1, from: 0, to: 1).asking(timeout: 600)
+        var question = scenario.payment(1, from: 0, to: 1).withAuthorisation(timeout: 600)
         let midnight = cluster.topology.calendar.start(of: scenario.day)
         question.acceptBy = UInt32(cluster.wall.milliseconds - midnight.milliseconds) + 30_000
         #expect(scenario.decide(question)?.outcome == .reserved)
@@ -81,7 +81,7 @@ struct ElapsedTimeTests {
         cluster.secondsAhead = 300
         try cluster.require(outcome(question) == .debtorTimeout, within: 1_500)
         cluster.secondsAhead = 0
-        #expect(scenario.decide(scenario.payment(2, from: 0, to: 1).asking())?.outcome == .debtorOffline)
+        #expect(scenario.decide(scenario.payment(2, from: 0, to: 1).withAuthorisation())?.outcome == .debtorOffline)
         cluster.run(milliseconds: 1_100)
         _ = reserve(3, seconds: 1)
     }

@@ -72,8 +72,8 @@ final class ShardDriver {
         }
     }
 
-    /// The next entries name these windows, as if the leader had heard of them.
-    func hear(open: UInt32, settled: UInt32 = 0) {
+    /// The next entries name these windows, as if the leader had learned of them.
+    func setWindows(open: UInt32, settled: UInt32 = 0) {
         sequence.windows.raise(to: WindowState(open: WindowID(open), settled: WindowID(settled)))
     }
 
@@ -95,7 +95,7 @@ extension ShardDriver {
         return [position.available, position.reserved]
     }
 
-    /// Sends a record under an id that has this outcome. The record changes nothing, and the answer names the record
+    /// Sends a record under an id that has this outcome. The record changes nothing, and the decision names the record
     /// that decided the id last.
     func expectKnown(
         _ record: Instruction, _ outcome: Outcome, at wall: WallTime = .zero,
@@ -141,7 +141,7 @@ func cash(_ kind: InstructionKind, _ amount: UInt64, of participant: UInt32, by 
 }
 
 /// What is wrong with an entry's payload; `nil` if it is valid.
-func entryFault(in payload: UnsafeRawBufferPointer, _ group: EntryGroup) -> EntryError? {
+func entryError(in payload: UnsafeRawBufferPointer, _ group: EntryGroup) -> EntryError? {
     do throws(EntryError) { _ = try EntryView.read(payload, group: group) } catch { return error }
     return nil
 }

@@ -15,7 +15,8 @@ public func bank(_ id: UInt32, netDebitCap: UInt64 = 1_000_000, status: Particip
 public func sponsored(
     _ number: UInt32, by sponsor: UInt32, netDebitCap: UInt64 = 1_000_000, currency: UInt16 = 156
 ) -> Participant {
-    Participant(id: ParticipantID(sponsor | number << 20), kind: .indirect, currency: currency, netDebitCap: netDebitCap)
+    Participant(
+        id: ParticipantID(sponsor | number << 20), kind: .indirect, currency: currency, netDebitCap: netDebitCap)
 }
 
 /// A merchant in the directory.
@@ -41,9 +42,9 @@ public func payment(
 extension Instruction {
     /// The same payment, but somebody must agree before money moves.
     /// - Parameters:
-    ///   - party: the flag that says who is asked.
-    ///   - timeout: how long the asked party may take, in units of 100 ms.
-    public func asking(_ party: UInt8 = Instruction.debtorAuthorises, timeout: UInt16 = 10) -> Instruction {
+    ///   - party: the flag that names the authoriser.
+    ///   - timeout: the authorisation timeout, in units of 100 ms.
+    public func withAuthorisation(_ party: UInt8 = Instruction.debtorAuthorises, timeout: UInt16 = 10) -> Instruction {
         var payment = self
         payment.flags = party
         payment.timeoutOrReason = timeout

@@ -96,10 +96,11 @@ struct ClientMessageTests {
         #expect(error(Samples.position) { $0[6] = 99 } == .invalid(field: "participant status", value: 99))
         #expect(error(OperateRequest(Samples.operations[0])) { $0[0] = 50 } == .invalid(field: "operation", value: 50))
         let cutOff = WindowRequest(Samples.windowOperations[0])
-        #expect(error(cutOff) { $0[0] = 2 } == .invalid(field: "window order", value: 2))
-        #expect(error(cutOff) { $0[1] = 4 } == .invalid(field: "window order", value: 4))
-        #expect(error(cutOff) { $0[5] = 0 } == .invalid(field: "window order", value: 1))
-        #expect(error(WindowRequest(.schedule(seconds: 86_401))) { _ in } == .invalid(field: "window order", value: 3))
+        #expect(error(cutOff) { $0[0] = 2 } == .invalid(field: "window operation", value: 2))
+        #expect(error(cutOff) { $0[1] = 4 } == .invalid(field: "window operation", value: 4))
+        #expect(error(cutOff) { $0[5] = 0 } == .invalid(field: "window operation", value: 1))
+        #expect(
+            error(WindowRequest(.schedule(seconds: 86_401))) { _ in } == .invalid(field: "window operation", value: 3))
         #expect(
             error(DirectoryListRequest(.participants)) {
                 $0[9] = 0

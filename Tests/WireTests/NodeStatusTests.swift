@@ -17,7 +17,7 @@ struct NodeStatusTests {
         try JSONDecoder().decode(NodeStatus.self, from: try JSONEncoder().encode(status))
     }
 
-    @Test("tells the speed of the node, and how long a shard stood still")
+    @Test("reports the node's latencies, and a shard's failover time")
     func speed() throws {
         var quick = status
         quick.shards[0].failoverMs = 41.5
@@ -27,7 +27,7 @@ struct NodeStatusTests {
         #expect(try readBack(quick) == quick)
     }
 
-    @Test("is also read from an older program, which does not tell this")
+    @Test("is also read from an older program, which does not report this")
     func older() throws {
         let text = String(decoding: try JSONEncoder().encode(status), as: UTF8.self)
         #expect(!text.contains("speed") && !text.contains("failoverMs"))

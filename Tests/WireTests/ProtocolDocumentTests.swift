@@ -40,11 +40,11 @@ struct ProtocolDocumentTests {
         payment.reference = 9
         payment.agreement = 77
         #expect(try example("submit") == frame { Submit.encode(request: 5, shard: ShardID(3), payment, into: &$0) })
-        var asked = payment
-        asked.flags = Instruction.debtorAuthorises
-        asked.timeoutOrReason = 30
-        let answer = frame { Submit.encode(request: 5, shard: ShardID(3), asked.accepting, into: &$0) }
-        #expect(try example("answer") == answer)
+        var authoriser = payment
+        authoriser.flags = Instruction.debtorAuthorises
+        authoriser.timeoutOrReason = 30
+        let response = frame { Submit.encode(request: 5, shard: ShardID(3), authoriser.accepting, into: &$0) }
+        #expect(try example("approval") == response)
         let decision = Decision(
             outcome: .accepted, status: .decided, slot: 0, window: WindowID(1),
             index: LogIndex(1_234), shard: ShardID(3), ledgerTime: WallTime(rawValue: 1_795_420_800_123_456))
@@ -76,9 +76,9 @@ struct ProtocolDocumentTests {
         let signing = Instruction.sign(
             try #require(TransactionID("104-7-20261123-44")), paying: 0, currency: 156, to: ParticipantID(7),
             maximumAmount: 50_000, validUntil: .none, timeout: 30)
-        let yes = signing.accepting(agreement: 78)
-        #expect(signing.error == nil && yes.error == nil)
-        #expect(try example("sign") == frame { Submit.encode(request: 13, shard: ShardID(3), yes, into: &$0) })
+        let approval = signing.accepting(agreement: 78)
+        #expect(signing.error == nil && approval.error == nil)
+        #expect(try example("sign") == frame { Submit.encode(request: 13, shard: ShardID(3), approval, into: &$0) })
         let successor = try #require(TransactionID("105-7-20261123-43"))
         let note = Instruction.note(payment.id, resumedBy: successor)
         #expect(note.error == nil)

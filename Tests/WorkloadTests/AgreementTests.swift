@@ -26,7 +26,7 @@ struct AgreementTests {
     private func debit(
         _ amount: UInt64 = 500, by institution: UInt32 = 1, from account: UInt64 = 9, day: BusinessDay = testDay
     ) -> Instruction {
-        var debit = payment(17, 1, amount, sequence: 43, instructing: institution, day: day).asking()
+        var debit = payment(17, 1, amount, sequence: 43, instructing: institution, day: day).withAuthorisation()
         debit.debtorAccount = account
         return debit
     }
@@ -110,9 +110,9 @@ struct AgreementTests {
         func reason(_ kind: InstructionKind) -> Outcome? {
             var behaviour = BankBehaviour()
             behaviour.declines = [.init(.agreementMissing, share: 1)]
-            var question = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).asking()
+            var question = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).withAuthorisation()
             (question.debtorAccount, question.agreement) = (9, Agreement.earlierNumber(account: 9))
-            return behaviour.answers(to: question, at: 0).first?.reason
+            return behaviour.responses(to: question, at: 0).first?.reason
         }
         #expect(reason(.agreementDebit) == .agreementMissing && reason(.qrMerchantPresented) == nil)
     }
@@ -125,7 +125,7 @@ struct AgreementTests {
             let signing = Instruction.sign(
                 debit().id, paying: amount, currency: 156, to: ParticipantID(1), maximumAmount: 0, validUntil: .none,
                 timeout: 10)
-            return behaviour.answers(to: signing, at: 0).first?.reason
+            return behaviour.responses(to: signing, at: 0).first?.reason
         }
         #expect(reason(.agreementMissing, 5) == nil && reason(.accountInsufficientFunds, 0) == nil)
         #expect(reason(.accountInsufficientFunds, 5) == .accountInsufficientFunds && reason(.accountBlocked, 0) == .accountBlocked)
@@ -147,7 +147,7 @@ struct NewPayerTests {
     func ways() throws {
         let oneStep = try result(LoadSigning(.oneStep))
         let quick = try #require(oneStep.signing)
-        #expect(oneStep.accepted == 1_000 && oneStep.asked == 1_000 && quick.paid == quick.payers)
+        #expect(oneStep.accepted == 1_000 && oneStep.withAuthorisation == 1_000 && quick.paid == quick.payers)
         #expect(quick.paid > 0 && quick.paid <= 1_000)
         let classic = try result(LoadSigning(.classic, leaving: 0))
         let slow = try #require(classic.signing)

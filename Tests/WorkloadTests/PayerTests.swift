@@ -6,7 +6,7 @@ import Workload
 @Suite("Payers who go on after a failed payment", .serialized)
 struct PayerTests {
     private static func failed(_ sequence: UInt64, _ reason: Outcome) -> Instruction {
-        payment(17, 2, 5_200, sequence: sequence, instructing: 1).asking().rejecting(reason)
+        payment(17, 2, 5_200, sequence: sequence, instructing: 1).withAuthorisation().rejecting(reason)
     }
 
     private static func behaviour(_ repairs: PayerBehaviour.Repair...) -> PayerBehaviour {
@@ -44,7 +44,7 @@ struct PayerTests {
         func fail(_ payment: Instruction) {
             payers.ended(payment.rejecting(.accountInsufficientFunds), .accountInsufficientFunds, identity: 0, at: 0)
         }
-        let payments = (1...4).map { payment(17, 2, 5_200, sequence: $0, instructing: 1).asking() }
+        let payments = (1...4).map { payment(17, 2, 5_200, sequence: $0, instructing: 1).withAuthorisation() }
         fail(payments[0])
         let tokens = payments.dropFirst().map { payers.name($0, identity: 0) }
         let late = payers.noted(tokens[0], isFirst: false)
@@ -66,7 +66,7 @@ struct PayerTests {
     func warmUp() {
         var payers = Payers(Self.behaviour(.init(.fund, share: 1, seconds: 0)), seed: 1)
         payers.ended(Self.failed(1, .accountInsufficientFunds), .accountInsufficientFunds, identity: 0, at: 0)
-        let next = payment(17, 2, 5_200, sequence: 2, instructing: 1).asking()
+        let next = payment(17, 2, 5_200, sequence: 2, instructing: 1).withAuthorisation()
         let token = payers.name(next, identity: 0)
         payers.begin()
         let waiting = payers.next(at: .max)

@@ -68,7 +68,7 @@ struct SuanpanClientTests {
         let client = try SuanpanClient(topology: cluster.topology, credentials: credentials, timeoutSeconds: 0.3)
         defer { client.close() }
         let error = #expect(throws: ClientError.self) { try client.cluster(node: NodeID(1)) }
-        #expect(error.map { "\($0)" } == "refused: no answer from node 1")
+        #expect(error.map { "\($0)" } == "refused: no reply from node 1")
     }
 
     @Test("after a refusal by the node or by the client, the certificate is loaded again", arguments: [true, false])

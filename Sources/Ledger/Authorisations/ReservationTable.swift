@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// A payment that waits for the answer of one party. Meanwhile its money is reserved.
+/// A payment that waits for authorisation. Meanwhile its funds are reserved.
 struct Reservation {
     /// Whose daily cap has counted the payment.
     enum Cap: UInt8 {
@@ -14,7 +14,7 @@ struct Reservation {
     /// The payment as it was sent.
     var record: Instruction
     var ordinal: Ordinal
-    /// The latest ledger time of an answer.
+    /// The latest ledger time of a response.
     var deadline: UInt64
     var cap: Cap
     /// The account slots of the participants.
@@ -117,7 +117,7 @@ final class ReservationTable {
 
     subscript(number: Int32) -> Reservation { rows[Int(number)].reservation }
 
-    /// Reads the rows where these fingerprints may be, so that they are in the processor's cache when they are needed.
+    /// Reads the rows where these fingerprints may be, so that they are in the CPU cache when they are needed.
     /// In short loops, about a dozen reads wait for main memory at the same time.
     func lookAhead(_ fingerprints: UnsafePointer<UInt64>, count: Int) -> UInt64 {
         let state = state.pointee

@@ -1,39 +1,39 @@
 import ClearingModel
 
-/// What a shard knows of a participant's questions and answers, and how much of its money is reserved.
+/// What a shard knows of a participant's authorisations, and how much of its funds are reserved.
 struct Party: BitwiseCopyable {
     /// The sum of its own payments that are reserved.
     var reserved: UInt64 = 0
-    /// Number of questions that wait for an answer of this participant, or of one that it sponsors.
+    /// Number of authorisation requests that wait for a response from this participant, or of one that it sponsors.
     var waiting: UInt32 = 0
-    /// Number of open questions that this participant, or one that it sponsors, has instructed.
+    /// Number of pending authorisation requests that this participant, or one that it sponsors, has instructed.
     var instructed: UInt32 = 0
-    /// The ordinal of its last answer that came in time.
+    /// The ordinal of its last response that came in time.
     var lastResponse: UInt64 = 0
-    /// After an unanswered question, the next one may come at this ledger time. 0 = any time.
+    /// While it is offline: the ledger time from which it may get the next request. 0 = it is online.
     var nextProbe: UInt64 = 0
 }
 
-// An example. Bank 104 has 100.00, and institution 7 sends a payment of 25.00 that asks the bank.
+// An example. Bank 104 has 100.00, and institution 7 sends a payment of 25.00 that the bank must authorise.
 //
-// 1. `reserve`: 104 may still pay 75.00. The index slot of the id names this record, with the outcome `reserved`.
-// 2. The bank hears of the record, and sends the same bytes with the act `accept`.
+// 1. `reserve`: 104 has 75.00 available. The index slot of the id names this record, with the outcome `reserved`.
+// 2. The bank is notified of the record, and sends the same bytes with the act `accept`.
 // 3. `end`: the payment is debited and credited in the window of this second record. The index slot now names the
 //    second record, with the outcome `accepted`.
 //
-// If the bank says no, or nothing until the deadline, 104 may pay 100.00 again. A later record finds a final outcome in
-// the index slot, and changes nothing.
+// If the bank declines, or the deadline passes, the reservation is released: 104 has 100.00 available again. A later
+// record finds a final outcome in the index slot, and changes nothing.
 
 extension ShardLedger {
-    /// Number of payments that wait for an answer.
+    /// Number of payments that wait for authorisation.
     public var reservationCount: Int { reservations.count }
 
-    /// The records that end the payments whose time is over.
+    /// The records that end the reservations that have timed out.
     public func overdue(at time: WallTime, atMost limit: Int) -> [Instruction] {
         reservations.overdue(at: time.rawValue, atMost: limit).map(\.expiring)
     }
 
-    /// Reserves the money of a payment that has passed all checks, until the asked party answers.
+    /// Reserves the funds of a payment that has passed all checks, until the authoriser responds.
     ///
     /// - Parameter day: the position of the id's business day in `days`.
     @inline(never)
@@ -47,7 +47,7 @@ extension ShardLedger {
         var deadline = context.ledgerTime + UInt64(max(record.timeoutOrReason, responseTimeout)) * 100_000
         if record.acceptBy != 0 {
             let latest = calendar.start(of: record.id.day).rawValue + UInt64(record.acceptBy) * 1_000
-            // Nobody may give a party less time than it needs. Otherwise they could make it look silent.
+            // A sender cannot shorten an authoriser's response timeout. Otherwise it could make it look offline.
             if latest < context.ledgerTime + UInt64(responseTimeout) * 100_000 { return .acceptByPassed }
             deadline = min(deadline, latest)
         }
@@ -92,9 +92,9 @@ extension ShardLedger {
         return outcome
     }
 
-    // MARK: Money
+    // MARK: Funds
 
-    /// Whether the instructing participant would keep more of the debtor's money reserved than its permission allows.
+    /// Whether the instructing participant would keep more of the debtor's funds reserved than its permission allows.
     private func exceedsReservedCap(_ payment: CheckedPayment, of instructing: Int, _ context: RecordContext) -> Bool {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .reserveWithoutCap { return false }
@@ -104,7 +104,7 @@ extension ShardLedger {
                 > context.permissions[payment.permission].reservedCap
     }
 
-    /// Lets the debtor pay again with the money of a reservation that was not accepted.
+    /// Releases the funds of a reservation that was not accepted.
     private func release(_ reservation: Reservation, _ day: Int) {
         post(Int128(reservation.record.amount), to: reservation.debtor)
         if reservation.record.kind == .refund { refunds.release(reservation.record) }
@@ -124,13 +124,13 @@ extension ShardLedger {
         }
     }
 
-    // MARK: Who may be asked
+    // MARK: Quotas and offline authorisers
 
-    /// Whether a participant may get another question of `instructing` now.
+    /// Whether a participant may get another authorisation request from `instructing` now.
     private func mayRequest(_ authoriser: Int, for instructing: Int, at time: UInt64) -> Bool {
         let parties = accounts.parties.base
-        // One participant gets at most half of the table, whether it asks or is asked. Because the two are added, it
-        // gets at most a third against one bank, and others can still ask this bank.
+        // One participant gets at most half of the table, as sender or as authoriser. Because the two are added, a
+        // sender gets at most a third against one bank, and others can still reach this bank.
         let taken = Int(parties[holder(of: authoriser)].waiting) + Int(parties[holder(of: instructing)].instructed)
         guard taken < options.reservations - reservations.count else { return false }
         let next = parties[authoriser].nextProbe
@@ -140,10 +140,10 @@ extension ShardLedger {
         return true
     }
 
-    /// Remembers whether the asked party has answered in time. It is silent if a time-out is logged, and it has
-    /// answered nothing in time since that question.
+    /// Records whether the authoriser has responded in time. It is offline if a timeout is logged, and it has sent no
+    /// timely response since that request.
     ///
-    /// A late answer changes nothing. After an outage of this shard, the answers of all banks are late.
+    /// A late response changes nothing. After an outage of this shard, the responses of all banks are late.
     private func note(
         _ act: Act?, _ outcome: Outcome, of reservation: Reservation, _ ordinal: UInt64, at time: UInt64
     ) {
@@ -161,9 +161,9 @@ extension ShardLedger {
         }
     }
 
-    /// A record has the id of a payment that was made void. If it is an answer, its bank is not silent.
+    /// A record has the id of a voided payment. If it is an authorisation response, its bank is online.
     ///
-    /// Otherwise one participant could keep a bank offline for all others: it would send the one question that the bank
+    /// Otherwise one participant could keep a bank offline for all others: it would send the one probe that the bank
     /// gets in a second, and cancel it at once.
     @inline(never)
     func noteResponse(_ record: Instruction, _ ordinal: UInt64) {
@@ -175,7 +175,8 @@ extension ShardLedger {
 
     // MARK: Counts
 
-    /// The sponsor of a participant, or the participant itself. Their money and their questions are counted together.
+    /// The sponsor of a participant, or the participant itself. Their funds and their authorisations are counted
+    /// together.
     func holder(of slot: Int) -> Int {
         let sponsor = Int(accounts.rows.base[slot].sponsorSlot)
         return sponsor >= 0 ? sponsor : slot
@@ -199,7 +200,7 @@ extension ShardLedger {
 }
 
 extension Reservation {
-    /// The outcome of a yes that comes in time. The money is set aside, but an operator may have stopped a party since.
+    /// The outcome of a timely approval. The funds are reserved, but an operator may have suspended a party since.
     fileprivate func checkRights(_ context: RecordContext) -> Outcome {
         var permission = -1
         let outcome = context.checkRights(

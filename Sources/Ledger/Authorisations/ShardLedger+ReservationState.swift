@@ -29,7 +29,7 @@ extension ShardLedger {
         for _ in 0..<(try reader.count("reservations", atMost: options.reservations)) {
             try restoreReservation(&reader)
         }
-        for _ in 0..<(try reader.count("asked participants", atMost: accounts.count)) {
+        for _ in 0..<(try reader.count("authorisers", atMost: accounts.count)) {
             let slot = try known(try reader.id())
             accounts.parties.base[slot].lastResponse = try reader.u64()
             accounts.parties.base[slot].nextProbe = try reader.u64()
@@ -58,8 +58,8 @@ extension ShardLedger {
         days[day].reservations += 1
     }
 
-    /// Takes the reserved money from what the participants may pay. Their accounts must be connected with their
-    /// sponsors.
+    /// Deducts the reserved funds from the participants' available liquidity. Their accounts must be connected with
+    /// their sponsors.
     func reserveRestored() {
         for number in reservations.numbers {
             let reservation = reservations[number]

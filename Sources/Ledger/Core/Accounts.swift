@@ -28,8 +28,8 @@ struct Account: BitwiseCopyable {
     var netDebitCap: UInt64
     /// Directory version of the participant's last change.
     var version: UInt64
-    /// What the participant may still pay: limit + prefunded + settled + posted credits − posted debits − reserved,
-    /// and the same of the participants that it sponsors, without their limits. Updated with every payment, so a check
+    /// Available liquidity: net debit cap + prefunded + settled + posted credits − posted debits − reserved,
+    /// and the same of the participants that it sponsors, without their caps. Updated with every payment, so a check
     /// costs one comparison.
     var available: Int128
 
@@ -59,7 +59,7 @@ struct Account: BitwiseCopyable {
 final class AccountTable {
     let table = NumberTable()
     let rows = Storage(repeating: Account.nobody, count: 0)
-    /// Has a row for each account. Payments that ask nobody never read it.
+    /// Has a row for each account. Payments without authorisation never read it.
     let parties = Storage(repeating: Party(), count: 0)
     /// Has a row for each participant of this shard.
     let funds = Storage(repeating: Funds.blank, count: 0)

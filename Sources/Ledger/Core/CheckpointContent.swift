@@ -13,6 +13,7 @@ public struct CheckpointContent: Sendable {
         self.index = index
     }
 
-    /// The sections of a checkpoint file (docs/reference/log.md). The slabs of one section are written one after the other.
+    /// The sections of a checkpoint file (docs/reference/log.md). The slabs of one section are written one after the
+    /// other.
     public var sections: [[Slab]] { index.isEmpty ? [[state]] : [[state], index] }
 }

@@ -9,7 +9,7 @@ final class Day {
     let openedAt: LogIndex
     let partition = IndexPartition()
     var caps: CapUsage
-    /// Number of the day's payments that wait for an answer. The day stays open until there are none.
+    /// Number of the day's payments that are reserved. The day stays open until there are none.
     var reservations = 0
     /// The last window in which a record of the day was decided; 0 = none. The day is kept until it is settled.
     var lastWindow = WindowID.zero
@@ -86,7 +86,7 @@ struct DayRow: BitwiseCopyable {
     var day: UInt16
     /// Ledger time at which the day starts, in microseconds.
     var start: UInt64
-    /// Whether the calendar wants the day closed. Then nobody is asked any more.
+    /// Whether the calendar wants the day closed. Then it takes no more authorisation requests.
     var isClosing: Bool
     var reader: IndexPartition.Reader
     /// Belongs to the `Day`, which lives longer than this row is used.
@@ -117,7 +117,7 @@ struct DayRow: BitwiseCopyable {
         freshDigest = freshDigest &+ slot.digest
     }
 
-    /// Adds a slot that takes the place of the slot of a reservation.
+    /// Adds a slot that replaces the slot of a reservation.
     @inline(__always)
     mutating func replace(_ old: IndexSlot, by new: IndexSlot) {
         add(new)

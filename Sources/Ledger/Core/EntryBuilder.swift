@@ -1,8 +1,8 @@
 import ClearingModel
 import Wire
 
-/// An entry that is being filled. Records are copied once, directly to their final place after the header. Sections are
-/// collected separately, and follow the records when the entry is sealed.
+/// An entry that is being filled. Records are copied once, directly to their final position after the header. Sections
+/// are collected separately, and follow the records when the entry is sealed.
 public struct EntryBuilder: ~Copyable {
     private var slab: SlabBuilder
     private var sections = WireWriter()
@@ -23,7 +23,7 @@ public struct EntryBuilder: ~Copyable {
     public var sectionRoom: Int { min(Limits.maximumSectionBytes - sections.count, slab.room - sections.count) - 8 }
 
     /// Appends records without changing their bytes.
-    /// - Precondition: `records` has at most `recordRoom` whole records. `Instruction.fault` is `nil` for each.
+    /// - Precondition: `records` has at most `recordRoom` whole records. `Instruction.error` is `nil` for each.
     public mutating func append(records: UnsafeRawBufferPointer) {
         let count = records.count / Instruction.size
         precondition(records.count % Instruction.size == 0, "records of \(Instruction.size) bytes")
@@ -48,7 +48,9 @@ public struct EntryBuilder: ~Copyable {
     }
 
     public mutating func add(_ marker: Marker) -> Bool { add(marker.type) { marker.encode(into: &$0) } }
-    public mutating func add(_ operation: WindowOperation) -> Bool { add(.windowOperation) { operation.encode(into: &$0) } }
+    public mutating func add(_ operation: WindowOperation) -> Bool {
+        add(.windowOperation) { operation.encode(into: &$0) }
+    }
 
     public mutating func add(_ command: DirectoryChangeRequest) -> Bool {
         add(.directoryChange) { command.encode(into: &$0) }
@@ -107,7 +109,7 @@ public struct EntryBuilder: ~Copyable {
 public struct EntrySequence: Hashable, Sendable {
     public private(set) var ledgerTime: WallTime
     public private(set) var nextOrdinal: Ordinal
-    /// The leader raises them to what it has heard of the directory, before it seals an entry.
+    /// The leader raises them to the directory's latest known windows, before it seals an entry.
     public var windows: WindowState
 
     public init(ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState) {

@@ -3,8 +3,8 @@ import Wire
 
 /// The first 64 bytes of every data entry's payload. They contain what the shard adds to the submitted records.
 ///
-/// Integers are little endian; docs/reference/entries.md has the table. After the header come `recordCount` records of 128 bytes
-/// each. Then come `sectionCount` sections, which have `sectionBytes` bytes together. Nothing else follows.
+/// Integers are little endian; docs/reference/entries.md has the table. After the header come `recordCount` records of
+/// 128 bytes each. Then come `sectionCount` sections, which have `sectionBytes` bytes together. Nothing else follows.
 public struct EntryHeader: Hashable, Sendable {
     public static let size = 64
     /// The version of the formats of entries, states and index parts. Whoever changes it also changes
@@ -79,7 +79,7 @@ public enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
         case .reservedNotZero: "reserved bytes of the entry header are not zero"
         case .ordinalTooLarge(let ordinal): "ordinal \(ordinal) does not fit in \(Ordinal.bits) bits"
         case .length(let promised, let found): "the header promises \(promised) bytes, the entry has \(found)"
-        case .sectionType(let type): "section type \(type) has no place here"
+        case .sectionType(let type): "section type \(type) is not allowed here"
         case .sectionCount(let promised, let found): "the header promises \(promised) sections, \(found) were found"
         case .section(let type, let error): "section of type \(type): \(error)"
         }

@@ -14,7 +14,7 @@ public final class IndexPartition {
     static let pageBytes = 4_096
     static let slotsPerPage = 256
     static let regionCount = 64
-    /// A line is one cache line of the processor. A look-up waits for memory once, or twice if the line is full.
+    /// A line is one CPU cache line. A look-up waits for memory once, or twice if the line is full.
     static let slotsPerLine = 4
     /// Number of lines in which a fingerprint may be: its own line and the next ones. If all are full, the page splits.
     static let probeLimit = 16
@@ -117,7 +117,7 @@ public final class IndexPartition {
         target.pointee = slot
     }
 
-    /// Reads the lines where these fingerprints belong, so that the lines are in the processor's cache when they are
+    /// Reads the lines where these fingerprints belong, so that the lines are in the CPU cache when they are
     /// needed. In a short loop of their own, about a dozen reads wait for main memory at the same time.
     ///
     /// - Parameter distance: bytes from one fingerprint to the next. Encoded slots begin with theirs.

@@ -6,9 +6,9 @@ extension UnsafeRawPointer {
     func word(_ i: Int) -> UInt64 { UInt64(littleEndian: loadUnaligned(fromByteOffset: i &* 8, as: UInt64.self)) }
 }
 
-/// Word `i` of a record's body. The body is what an answer to the record must repeat. It has the words from 2 on,
+/// Word `i` of a record's body. The body is what an authorisation response must repeat. It has the words from 2 on,
 /// without the act (the upper three bits of the kind) and without bytes 54 and 55. The agreement number of a signing
-/// comes only with the bank's yes, and only `hasSameBody` knows that.
+/// comes only with the bank's approval, and only `hasSameBody` knows that.
 @inline(__always)
 private func body(_ record: UnsafeRawPointer, _ i: Int) -> UInt64 {
     switch i {
@@ -35,10 +35,10 @@ func bodyCheck(_ record: UnsafeRawPointer) -> UInt64 {
 }
 
 extension Instruction {
-    /// Whether two records with the same id say the same.
+    /// Whether two records with the same id have the same body.
     func hasSameBody(as other: Instruction) -> Bool {
         if hasSameWords(as: other) { return true }
-        // The bank's yes to a signing fills in the agreement number. Two yeses with two numbers are different.
+        // The bank's approval of a signing fills in the agreement number. Two approvals with two numbers are different.
         guard kind == .sign, agreement == 0 || other.agreement == 0 else { return false }
         var filled = self
         filled.agreement = other.agreement

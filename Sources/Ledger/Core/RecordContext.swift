@@ -15,8 +15,8 @@ struct CheckedPayment {
 
 /// Decides payments. It has the addresses and values that this needs, which are read once for each entry.
 ///
-///     payment ──► check ──► nobody is asked ──► take, book ──► accepted
-///                   │  └──► somebody is asked ──► ShardLedger.reserve
+///     payment ──► check ──► no authorisation ──► take, book ──► accepted
+///                   │  └──► authorisation ──► ShardLedger.reserve
 ///                   └─────► any other outcome
 ///
 /// Every address is used only with slots and cells from the tables of the same ledger. The addresses stay valid,
@@ -36,7 +36,7 @@ struct RecordContext {
     let ledgerTime: UInt64
     let plainKinds = InstructionKinds.plain.rawValue
 
-    /// Whether a record is a plain payment, and `Instruction.fault` finds nothing wrong with it.
+    /// Whether a record is a plain payment, and `Instruction.error` finds nothing wrong with it.
     @inline(__always)
     func isPlainPayment(_ record: UnsafeRawPointer) -> Bool {
         let parties = record.word(0)
@@ -51,15 +51,15 @@ struct RecordContext {
             && plainKinds &>> UInt64(kind) & 1 == 1 && debtorID != 0 && instructingID != 0
     }
 
-    /// Whether a payment asks one party, and gives it a time that is allowed.
+    /// Whether a payment names one authoriser and a valid timeout.
     @inline(__always)
     private func hasValidAuthorisation(_ record: UnsafeRawPointer) -> Bool {
         let (flags, time) = (record.word(5) >> 56, record.word(6) >> 48)
         return flags &- 1 < 2 && time &- 1 < UInt64(Limits.longestTimeout)
     }
 
-    /// Changes nothing. The first rule that applies gives the outcome. docs/reference/entries.md, "Records", lists the rules in
-    /// their order.
+    /// Changes nothing. The first rule that applies gives the outcome. docs/reference/entries.md, "Records", lists the
+    /// rules in their order.
     ///
     /// - Parameter needsAmount: whether the amount must not be 0.
     @inline(__always)
@@ -122,7 +122,7 @@ struct RecordContext {
     }
 
     /// Whether these accounts may take part in a payment now. The ledger checks this when the payment arrives, and
-    /// again when the asked party says yes.
+    /// again when the authoriser approves.
     ///
     /// - Parameter permission: is set to the permission that decides, unless the debtor instructs the payment.
     @inline(__always)
@@ -146,7 +146,7 @@ struct RecordContext {
         return .accepted
     }
 
-    /// Takes the amount of a payment from what its debtor may still pay, and adds it to the sum under a daily cap.
+    /// Takes the amount of a payment from its debtor's available liquidity, and adds it to the sum under a daily cap.
     @inline(__always)
     func take(_ payment: CheckedPayment, _ day: UnsafeMutablePointer<DayRow>) {
         accounts[payment.debtor].available -= Int128(payment.amount)

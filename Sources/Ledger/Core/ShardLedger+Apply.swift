@@ -4,9 +4,9 @@ import Wire
 extension ShardLedger {
     /// Applies one committed data entry: its windows, its sections, its records, and its flush mark.
     ///
-    /// - Parameter decisions: is replaced by one decision for each record, in order. The answer `needsDuplicateCheck` means
-    ///   that an earlier record has the same fingerprint. Then `index` is the ordinal of the earlier record, `outcome`
-    ///   is its outcome, and the new record changed nothing.
+    /// - Parameter decisions: is replaced by one decision for each record, in order. The status `needsDuplicateCheck`
+    ///   means that an earlier record has the same fingerprint. Then `index` is the ordinal of the earlier record,
+    ///   `outcome` is its outcome, and the new record changed nothing.
     /// - Precondition: `EntryView.read` accepts the payload, and `index` is larger than `appliedIndex`. The header
     ///   continues ledger time, ordinals and windows as `EntrySequence` does. Otherwise the log is not the log on which
     ///   the replicas agreed. Then the process stops, because its ledger could become different from the others.

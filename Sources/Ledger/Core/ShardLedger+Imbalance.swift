@@ -1,16 +1,16 @@
 import ClearingModel
 
 extension ShardLedger {
-    /// Compares what the participants of this shard may still pay with its books, in each currency:
+    /// Reconciles the available liquidity of this shard's participants with its books, in each currency:
     ///
-    ///     may still pay = limit + deposits − withdrawals + settled + credits − debits − reserved
+    ///     available = net debit cap + deposits − withdrawals + settled + credits − debits − reserved
     ///
-    /// Every payment changes both sides, each in a place of its own. The result has the differences of all
+    /// Every payment changes both sides, each in separate code. The result has the differences of all
     /// participants, added up without their signs. Everything but 0 is a bug. After a restart, the left side is
     /// computed from the right side, so the result begins with 0 again. O(participants of this shard).
     public func imbalances() -> [(currency: UInt16, amount: UInt128)] {
         let funds = accounts.funds
-        // The right side without the limit, by the participant's row in `funds`.
+        // The right side without the net debit cap, by the participant's row in `funds`.
         var own = (0..<funds.count).map { row -> Int128 in
             let slot = Int(funds[row].slot)
             let reserved = Int128(accounts.parties[slot].reserved)
@@ -28,7 +28,8 @@ extension ShardLedger {
         var sums: [UInt16: UInt128] = [:]
         for row in money.indices {
             let account = accounts.rows[Int(funds[row].slot)]
-            sums[account.currency, default: 0] += (account.available - Int128(account.netDebitCap) - money[row]).magnitude
+            sums[account.currency, default: 0] +=
+                (account.available - Int128(account.netDebitCap) - money[row]).magnitude
         }
         return sums.keys.sorted().map { ($0, sums[$0, default: 0]) }
     }

@@ -52,7 +52,7 @@ extension ShardLedger {
         return closedDays.first.map { day < $0.day } ?? true
     }
 
-    /// The answer for a new record whose fingerprint was already in the index. `stored` is the earlier record.
+    /// The status of a new record whose fingerprint was already in the index. `stored` is the earlier record.
     ///
     /// If one of the two records is a `queryOrVoid`, only the ids are compared. So a `queryOrVoid` gets the result of
     /// the original payment. A payment that arrives after the `queryOrVoid` gets the outcome `voided`.
@@ -77,7 +77,7 @@ extension ShardLedger {
         let wanted = calendar.openDays(at: wall)
         let kept = openDays.filter { wanted.contains($0) }
         // Only days before the calendar's first open day are closed. If the wall clock is behind, later days stay open.
-        // And a day waits until nobody can answer a question of this day any more.
+        // And a day waits until all of its reservations have ended.
         var markers = openDays.filter { $0 < wanted.lowerBound }.map { Marker.closeDay($0) }.filter(admits)
         var room = Limits.maximumOpenDays - (openDays.count - markers.count)
         var day = wanted.lowerBound
@@ -133,16 +133,16 @@ extension ShardLedger {
         return reply
     }
 
-    /// Calls `body` for every participant whose payments this shard decides, with the amount that the participant may
-    /// still pay. The participants come in the order in which the shard learned of them.
+    /// Calls `body` for every participant whose payments this shard decides, with its available liquidity. The
+    /// participants come in the order in which the shard learned of them.
     public func forEachAvailable(_ body: (ParticipantID, Int128) -> Void) {
         for slot in 0..<accounts.count where accounts.rows[slot].rights & Account.decides != 0 {
             body(ParticipantID(accounts.rows[slot].id), accounts.rows[slot].available)
         }
     }
 
-    /// Totals for each currency, in ascending order, over the windows that are not folded. As long as no shard has
-    /// folded a window, the sums over all shards are equal:
+    /// Totals for each currency, in ascending order, over the windows that are not settled. As long as no shard has
+    /// settled a window, the sums over all shards are equal:
     ///
     ///     Σ postedDebits = Σ postedCredits + Σ creditsInFlight
     ///

@@ -153,7 +153,8 @@ extension ShardLedger {
         return pay(record, ordinal, fingerprint, payment, day: day, context)
     }
 
-    /// Books a payment that has passed all checks. If it asks somebody, reserves its money until the answer comes.
+    /// Books a payment that has passed all checks. If it needs authorisation, reserves its funds until the response
+    /// comes.
     @inline(__always)
     func pay(
         _ record: UnsafeRawPointer, _ ordinal: UInt64, _ fingerprint: UInt64, _ payment: CheckedPayment, day: Int,
@@ -167,7 +168,7 @@ extension ShardLedger {
         return .accepted
     }
 
-    /// Computes the fingerprints of a block, and brings the index lines where they belong into the processor's cache.
+    /// Computes the fingerprints of a block, and brings the index lines where they belong into the CPU cache.
     ///
     /// Nearly every read of a line has to wait for main memory, and often the read of the partition's directory too.
     /// Each kind of read has its own short loop, so about a dozen reads wait at the same time. In one loop together
@@ -228,7 +229,7 @@ extension ShardLedger {
         if instruction.error != nil || !routesHere(record) { return .unsupported }
         guard let day else { return instruction.id.day <= newestDay ? .dayClosed : .dayNotOpen }
         if instruction.act?.isEnd == true { return .notReserved }
-        // Without a fault, no plain payment is left.
+        // No valid plain payment gets here.
         return switch instruction.kind {
         case .deposit, .withdrawal: decideCash(instruction)
         case .refund: decideRefund(record, ordinal, fingerprint, day: day, context)

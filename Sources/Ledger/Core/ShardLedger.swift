@@ -8,7 +8,7 @@ public struct LedgerOptions: Hashable, Sendable {
     public var checkpointIntervalBytes: Int
     /// The bits of a fingerprint that are kept: all, except in tests that need two ids with the same fingerprint.
     public var fingerprintMask: UInt64
-    /// Number of payments that may wait for an answer at the same time.
+    /// Number of payments that may be reserved at the same time.
     public var reservations: Int
     /// Number of business days on which a payment can be refunded.
     public var refundDays: Int
@@ -43,7 +43,7 @@ public struct LedgerOptions: Hashable, Sendable {
 ///     windows and their reports           ◄───┤  headers, creditBatch sections
 ///     participants, permissions, calendar ◄───┤  directoryUpdate sections
 ///     open days and their indexes         ◄───┤  openDay and closeDay sections, records
-///     payments that wait for an answer    ◄───┤  records
+///     reservations                        ◄───┤  records
 ///     what was refunded of each payment   ◄───┤  records, openDay sections
 ///     positions in each window            ◄───┤  records, creditBatch sections
 ///     open and unconfirmed credit batches ◄───┘  records, flush mark, creditConfirmation and creditRestart sections
@@ -64,7 +64,7 @@ public final class ShardLedger {
     /// Has a meaning only after the shard has the secret.
     public private(set) var fingerprint: Fingerprint
 
-    // Place in the log
+    // Position in the log
     public internal(set) var appliedIndex = LogIndex.zero
     public internal(set) var appliedTerm = Term.zero
     public internal(set) var lastLedgerTime = WallTime.zero
@@ -93,11 +93,12 @@ public final class ShardLedger {
     public internal(set) var windowState = WindowState.first
     /// The last closed window; 0 = none.
     public internal(set) var closedThrough = WindowID.zero
-    /// The last window whose amounts are part of what is settled; 0 = none.
+    /// The last window whose settlement this shard has applied to the settled balances; 0 = none. It is behind
+    /// `windowState.settled` while a settled window is not closed here.
     public internal(set) var settledThrough = WindowID.zero
     /// The positions in the open window. The row number is the account slot.
     let positions = Storage(repeating: Position(), count: 0)
-    /// All windows between the last folded one and the open one, ascending.
+    /// All windows between `settledThrough` and the open one, ascending.
     var ended: [EndedWindow] = []
     /// The reports of the last closed windows, ascending. There are at most `Limits.keptReports`.
     var reports: [KeptReport] = []
@@ -108,9 +109,9 @@ public final class ShardLedger {
     /// The newest day that was ever opened; 0 = none.
     var newestDay = BusinessDay(0)
 
-    /// Payments of open days that wait for an answer.
+    /// Payments of open days that wait for authorisation.
     let reservations: ReservationTable
-    /// How much of each debtor's money each other participant keeps reserved. It follows from `reservations`.
+    /// How much of each debtor's funds each other participant keeps reserved. It follows from `reservations`.
     private(set) var reservedSums = CapUsage(.none)
     /// What participants of this shard have refunded.
     var refunds: RefundSums

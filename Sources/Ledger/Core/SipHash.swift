@@ -27,7 +27,7 @@ public struct SipHash: Hashable, Sendable {
         case refunds = 4
     }
 
-    /// The hash for one purpose. Its key is made from the secret, and tells nothing about other keys.
+    /// The hash for one purpose. Its key is made from the secret, and reveals nothing about other keys.
     public init(_ purpose: Purpose, of secret: ClusterSecret) {
         let root = SipHash(key0: secret.high, key1: secret.low)
         self.init(key0: root.hash(purpose.rawValue, 0), key1: root.hash(purpose.rawValue, 1))

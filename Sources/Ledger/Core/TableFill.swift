@@ -19,7 +19,7 @@ public struct TableFill: Hashable, Sendable {
 extension ShardLedger {
     /// O(participants).
     public var tableFills: [TableFill] {
-        // Nobody can ask a bank any more when as many payments wait for it as there are free rows.
+        // A bank gets no more authorisation requests when as many payments wait for it as there are free rows.
         let waiting = (0..<accounts.count).lazy.map { Int(self.accounts.parties[$0].waiting) }.max() ?? 0
         // Days have no limit but the disk. One late day is usual if windows are settled once a day.
         let late = closedDays.dropLast(options.retainedClosedDays).count { $0.lastWindow > windowState.settled }

@@ -171,7 +171,7 @@ public struct CreditBatch: Hashable, Sendable {
 
     /// Whether a line says how much the source has paid so far, and not how much more it pays now.
     public var isTotals: Bool { window == .zero }
-    /// In a batch of totals: all participants of the destination up to this one are told. Without a line, the source
+    /// In a batch of totals: all participants of the destination up to this one are covered. Without a line, the source
     /// has paid nothing to them.
     var notifiedThrough: ParticipantID { ParticipantID(completeThrough.rawValue) }
 

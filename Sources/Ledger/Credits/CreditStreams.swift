@@ -16,7 +16,7 @@ public enum StreamHalt: UInt8, Sendable, CaseIterable {
     case closedWindow = 5
 }
 
-/// A halted stream, for the status and for alarms.
+/// A halted stream, for the status and for alerts.
 public struct HaltedStream: Hashable, Sendable {
     public var source: ShardID
     public var destination: ShardID
@@ -46,11 +46,12 @@ public enum BatchAdmission: Hashable, Sendable {
     case alreadyApplied
     /// Earlier batches are missing. Keep this batch, or wait until the source sends it again.
     case notYet(next: BatchNumber)
-    /// The stream was restarted after this batch. Send the confirmation again, so that the source hears of the restart.
+    /// The stream was restarted after this batch. Send the confirmation again, so that the source learns of the
+    /// restart.
     case outdated
     /// This shard must first have this version of the directory.
     case waitsForDirectory(DirectoryVersion)
-    /// This shard must first have heard that this window is open. Otherwise a participant could pay with money of a
+    /// This shard must first know that this window is open. Otherwise a participant could pay with money of a
     /// window that is settled later than its payments.
     case waitsForWindow(WindowID)
     /// The batch does not continue the stream. Log the batch, so that every replica halts the stream.
@@ -74,7 +75,7 @@ struct OutgoingStream {
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
 
-    /// An operator has ordered a restart.
+    /// An operator has requested a restart.
     /// - Parameter credits: those of each unconfirmed batch. They leave again after the totals.
     mutating func beginAgain(_ restart: UInt32, with credits: [[OpenCredit]]) {
         waiting = credits + waiting
@@ -91,7 +92,7 @@ struct IncomingStream {
     var cursor = CreditCursor.start
     /// No credits of this window, or of earlier windows, follow.
     var completeThrough = WindowID.zero
-    /// After a restart: the source has told its totals of all participants up to this one.
+    /// After a restart: the source has reported its totals of all participants up to this one.
     var notifiedThrough = ParticipantID.highest
     var halt = StreamHalt.running
     /// What this shard has credited to its participants, by `Account.fundsRow`.

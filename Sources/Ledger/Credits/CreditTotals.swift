@@ -2,14 +2,14 @@ import ClearingModel
 import Wire
 
 // An example. Shard 1 has paid 900 to A, who belongs to shard 2. Then shard 1 loses the disks that had the last payment
-// of 200, and goes on without it.
+// of 200, and continues without it (unsafe recovery).
 //
 //     shard 1, sent total of A         700
 //     shard 2, received total of A     900     so A has 200 too much, and shard 2 takes them back
 //
 // If nothing was lost, both totals are equal, and nothing changes.
 
-/// How much somebody was paid, over all windows.
+/// The credits of one participant, over all windows.
 struct CreditSum: BitwiseCopyable, Hashable {
     /// In minor units.
     var amount: UInt128 = 0
@@ -63,13 +63,13 @@ struct CreditSums {
 /// What the totals of a source have changed at the destination.
 public struct CreditCorrection: Hashable, Sendable {
     public var source: ShardID
-    /// Number of participants whose money has changed.
+    /// Number of participants whose position has changed.
     public var participants = 0
     /// In minor units, over all currencies.
     public var added: UInt128 = 0
     public var taken: UInt128 = 0
 
-    /// A participant has so much more now, or less.
+    /// Records the change of one participant's position.
     mutating func add(_ change: Int128) {
         guard change != 0 else { return }
         participants += 1
@@ -78,6 +78,6 @@ public struct CreditCorrection: Hashable, Sendable {
 }
 
 extension ParticipantID {
-    /// No participant has a higher id. So if the totals are told through this one, all are told.
+    /// No participant has a higher id. So if the totals are reported through this one, all are reported.
     static let highest = ParticipantID(rawValue: .max)
 }

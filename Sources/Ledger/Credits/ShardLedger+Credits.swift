@@ -14,7 +14,8 @@ import ClearingModel
 // After a cut-off, a batch says that no further credits of the old window follow. If there is nothing to pay, this
 // batch has no lines. A shard closes a window when all other shards have said so.
 //
-// Messages may be lost, repeated or late. B is still credited once, because batch 1 is applied only while the cursor is
+// Messages may be lost, duplicated or late. B is still credited exactly once, because batch 1 is applied only while the
+// cursor is
 // 0. A confirmation that arrives twice changes nothing.
 //
 // If one of the two shards loses entries that the other one has seen, the batches no longer fit. Then an operator
@@ -32,7 +33,7 @@ extension ShardLedger {
         openCredits.lineCounts[destination] > 0 || !outgoing[destination].waiting.isEmpty
     }
 
-    /// Whether the destination has to hear of credits or totals, or that there are no more of an earlier window.
+    /// Whether there is something to send to the destination: credits, totals, or the end of an earlier window.
     private func owesBatch(to destination: Int) -> Bool {
         if hasOpenLines(to: destination) || owesTotals(to: destination) { return true }
         return destination != Int(shard.rawValue) && outgoing[destination].completeThrough.next < windowState.open
@@ -86,7 +87,8 @@ extension ShardLedger {
         return halted
     }
 
-    /// Says what to do with a batch. The leader asks before it logs the batch, and every replica before it applies it.
+    /// Says what to do with a batch. The leader calls it before it logs the batch, and every replica before it applies
+    /// it.
     ///
     /// - Parameter after: the cursor after the batches that the leader has proposed but not applied yet.
     public func admission(of batch: CreditBatch, after proposed: CreditCursor? = nil) -> BatchAdmission {
@@ -155,7 +157,7 @@ extension ShardLedger {
         book(Int128(line.amount), for: slot, in: max(window, closedThrough.next)) { $0.add(line) }
     }
 
-    /// Adds an amount to what a participant may still pay, and to what its sponsor may still pay.
+    /// Adds an amount to the available liquidity of a participant and of its sponsor.
     func post(_ amount: Int128, to slot: Int) {
         accounts.rows[slot].available += amount
         let sponsor = Int(accounts.rows[slot].sponsorSlot)

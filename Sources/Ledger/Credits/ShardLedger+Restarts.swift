@@ -1,12 +1,13 @@
 import ClearingModel
 import Wire
 
-// How a stream begins again after one of its shards has lost entries (docs/internals/decisions/0015-credits-start-again.md):
+// How a stream begins again after one of its shards has lost entries
+// (docs/internals/decisions/0015-credits-start-again.md):
 //
 //     source         creditRestart ──▶ batches of totals ──▶ batches of new credits
 //     destination                      corrects what it has credited, and then continues as before
 
-/// An operator's order that the credits to another shard begin again. It is in the log of the source.
+/// An operator's command to restart the credit stream to another shard. It is in the log of the source.
 public struct CreditRestart: WireStruct, Hashable {
     public var destination: ShardID
     /// How often the stream is restarted, this time included.
@@ -53,7 +54,7 @@ extension ShardLedger {
         outgoing[destination].beginAgain(restart.number, with: credits)
     }
 
-    /// The lines of the next batch of totals, and the last participant that is told by them.
+    /// The lines of the next batch of totals, and the last participant that they cover.
     func takeTotals(for destination: Int) -> (lines: [CreditLine], notifiedThrough: ParticipantID) {
         let reported = outgoing[destination].notifiedThrough
         let totals = sentTotals(to: destination).drop { $0.participant <= reported }
@@ -92,8 +93,8 @@ extension ShardLedger {
             (0..<accounts.funds.count).map { CreditTotal(participant: participant(inRow: $0), sum: received[$0]) })
     }
 
-    /// Applies a batch of totals: afterwards, this shard has credited to the told participants what the source has paid
-    /// to them. The source is right, because only the source knows the ids of the payments.
+    /// Applies a batch of totals: afterwards, this shard has credited to the covered participants what the source has
+    /// paid to them. The source is right, because only the source knows the ids of the payments.
     func correct(by batch: CreditBatch, _ lines: [CreditLine]) {
         let source = Int(batch.source.rawValue)
         let (reported, through) = (incoming[source].notifiedThrough, batch.notifiedThrough)

@@ -47,7 +47,7 @@ extension DirectoryLedger {
         secret = new
     }
 
-    /// The faults that a command would have in the current state. Changes nothing.
+    /// The errors that a command would have in the current state. Changes nothing.
     public func errors(in changes: [DirectoryChange]) -> [DirectoryChangeReply.Failure] {
         var new = Additions()
         return changes.enumerated().compactMap { position, change in
@@ -76,7 +76,7 @@ extension DirectoryLedger {
         return DirectoryChangeReply(version: version)
     }
 
-    /// The record that a change without a fault leaves. Only `defaulted` says whether a participant is in default, so
+    /// The record that a valid change leaves. Only `defaulted` says whether a participant is in default, so
     /// that an old copy of the directory cannot end a default.
     private func resolved(_ change: DirectoryChange) -> DirectoryChange {
         switch change {

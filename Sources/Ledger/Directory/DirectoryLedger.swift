@@ -4,9 +4,9 @@ import Wire
 /// The ledger of group 0, the directory: participants and permissions with their last versions, the calendar, the
 /// settlement windows, the merchants and the profiles.
 ///
-/// A command is one `directoryChange` section. If one of its changes has a fault, nothing of the command is applied.
-/// Otherwise each change gets the next version. So a shard can ask for all changes after the version that it knows.
-/// Merchants and profiles take no versions, because shards never ask for them.
+/// A command is one `directoryChange` section. If one of its changes is invalid, nothing of the command is applied.
+/// Otherwise each change gets the next version. So a shard can fetch all changes after the version that it knows.
+/// Merchants and profiles take no versions, because shards never fetch them.
 public final class DirectoryLedger {
     public let cluster: ClusterID
     public let hashKey: SipHash
@@ -21,7 +21,7 @@ public final class DirectoryLedger {
     public internal(set) var lastLedgerTime = WallTime.zero
     /// Version of the last change.
     public internal(set) var version = DirectoryVersion.zero
-    /// Number of all commands in the applied entries, including commands that had a fault.
+    /// Number of all commands in the applied entries, including invalid commands.
     public internal(set) var commandCount: UInt64 = 0
     /// Which settlement window is open, and which one was settled last.
     var book = WindowBook()

@@ -1,6 +1,6 @@
 import ClearingModel
 
-// An example. A purchase is to be paid with F, but the payer's account lacks money. The payer tries it with two other
+// An example. A purchase is to be paid with F, but the payer's account lacks funds. The payer tries it with two other
 // banks at the same time.
 //
 //     note F → R    F has failed                 noted         R is paid
@@ -9,7 +9,7 @@ import ClearingModel
 // If R fails too, the next note is about R. So of all payments for the purchase, only the last one can be accepted.
 
 extension ShardLedger {
-    /// Decides the first note about a payment. The payment must have failed for ever. Otherwise it could still be
+    /// Decides the first note about a payment. The payment must have a final rejection. Otherwise it could still be
     /// accepted, and its successor too.
     ///
     /// - Parameter day: the position of the payment's business day in `days`.

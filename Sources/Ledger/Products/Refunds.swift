@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-// An example. Bank 104 has paid 100 to institution 9. The institution gives 60 back, and then 60 again, perhaps from
+// An example. Bank 104 has paid 100 to institution 9. The institution refunds 60, and then 60 again, perhaps from
 // two programs at the same time. All refunds are debits of institution 9, so its shard decides one after the other.
 //
 //     60    60 of 100 are refunded          accepted
@@ -18,10 +18,10 @@ struct RefundSums {
         /// The first and the second half of the payment's id.
         var parties: UInt64
         var dayAndSequence: UInt64
-        /// Who refunds. Nobody else can send its refunds. A participant that was not paid may say what it likes: it has
-        /// a row of its own.
+        /// The refunding participant. Nobody else can send its refunds. A participant that was not paid may claim
+        /// anything: it has a row of its own.
         var participant: UInt64
-        /// What the payment was.
+        /// The amount of the original.
         var amount: UInt64
         /// Refunds that are accepted or reserved.
         var refunded: UInt64 = 0

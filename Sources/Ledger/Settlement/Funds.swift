@@ -1,17 +1,17 @@
 import ClearingModel
 import Wire
 
-/// What a participant of this shard has at the settlement agent. Payments never read this.
+/// The balance of a participant of this shard at the settlement agent. Payments never read this.
 struct Funds: BitwiseCopyable {
     /// The participant's account slot.
     var slot: Int32
     /// Deposits less withdrawals.
     var prefunded: Int128 = 0
-    /// What all folded windows have brought: credits − debits + dues.
+    /// The result of all settled windows: credits − debits + dues.
     var settled: Int128 = 0
     /// The same of the participants that it sponsors.
     var settledOfSponsored: Int128 = 0
-    /// What the windows that are closed and not folded will bring to it, and to those that it sponsors.
+    /// The result of the windows that are closed and not settled, for it and for those that it sponsors.
     var expected: Int128 = 0
 
     /// What the settlement agent holds for the participant and for those that it sponsors.
@@ -25,7 +25,7 @@ extension Funds: WireStruct {
     mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&settled)
         try coder.field(&prefunded)
-        // Below this, what a participant may pay fits in 128 bits.
+        // Below this, a participant's available liquidity fits in 128 bits.
         try coder.check((settled.magnitude | prefunded.magnitude) >> 104 == 0, "money at the settlement agent", 0)
     }
 }
@@ -37,20 +37,20 @@ extension AccountTable {
         return row < 0 ? .blank : funds[row]
     }
 
-    /// Adds to what is prefunded of a direct participant of this shard. A withdrawal is negative.
+    /// Adds to the prefunded balance of a direct participant of this shard. A withdrawal is negative.
     func prefund(_ amount: Int128, of slot: Int) {
         funds[Int(rows[slot].fundsRow)].prefunded += amount
         rows[slot].available += amount
     }
 
-    /// Adds to what is settled of a participant of this shard.
+    /// Adds to the settled balance of a participant of this shard.
     func settle(_ amount: Int128, of slot: Int) {
         funds[Int(rows[slot].fundsRow)].settled += amount
         let sponsor = Int(rows[slot].sponsorSlot)
         if sponsor >= 0 { funds[Int(rows[sponsor].fundsRow)].settledOfSponsored += amount }
     }
 
-    /// Adds to what the closed windows will bring. A window that is folded is subtracted.
+    /// Adds to the expected result of the closed windows. A window is subtracted when it is settled.
     func expect(_ amount: Int128, of slot: Int) { funds[Int(rows[slot].fundsRow)].expected += amount }
 
     /// Puts back what the newest participant had in a checkpoint, before it is connected with its sponsor. Returns

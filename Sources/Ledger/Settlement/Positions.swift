@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// What one participant has paid and received in one window.
+/// The debits and credits of one participant in one window.
 struct Position: BitwiseCopyable, Equatable {
     var debits: UInt128 = 0
     var credits: UInt128 = 0
@@ -48,17 +48,17 @@ extension Position: WireStruct {
     }
 }
 
-/// What the participants of this shard have paid and received in a window that is over, until the window is folded.
+/// The positions of this shard's participants in a window, from its cut-off until the shard settles it.
 ///
 /// Only participants with payments are in it. So a shard can have many such windows, while another shard is down.
 struct EndedWindow {
-    /// What a window brings to a direct participant, together with those that it sponsors.
+    /// The result of a window for a direct participant, together with those that it sponsors.
     struct Gain {
         var net: Int128 = 0
-        /// What the central bank has to collect. Known when the window is closed.
+        /// The obligation that the central bank has to collect. Known when the window is closed.
         var due: UInt128 = 0
 
-        /// What the participant has more after the settlement.
+        /// By how much settlement changes the participant's balance.
         var money: Int128 { net + Int128(due) }
     }
 
@@ -68,7 +68,7 @@ struct EndedWindow {
     /// By the account slot of the direct participant.
     private var gains: [Int: Gain] = [:]
 
-    /// What each direct participant has more after the settlement, by its account slot.
+    /// By how much settlement changes each direct participant's balance, by its account slot.
     var money: [(slot: Int, amount: Int128)] { gains.keys.sorted().map { ($0, gains[$0]?.money ?? 0) } }
 
     init(_ id: WindowID) { self.id = id }

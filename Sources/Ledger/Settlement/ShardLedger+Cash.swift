@@ -1,11 +1,11 @@
 import ClearingModel
 
-// A participant pays with money that the settlement agent holds for it. The agent reports what it has received (a
-// deposit), and asks before it pays something back (a withdrawal).
+// Prefunding. A participant pays with funds that the settlement agent holds for it. The agent reports what it has
+// received (a deposit), and needs the ledger's acceptance before it pays something back (a withdrawal).
 //
 // The windows are settled one after the other, and a withdrawal must leave enough money for each of them. An example: a
-// bank has 100 at the agent. In window 1 it paid 80, and in window 2 it got 90. Neither is settled. The bank may still
-// pay 110. But if it withdrew more than 20, it could not settle window 1.
+// bank has 100 at the agent. In window 1 it paid 80, and in window 2 it got 90. Neither is settled. The bank has 110
+// available. But if it withdrew more than 20, it could not settle window 1.
 
 extension ShardLedger {
     /// Decides a deposit or a withdrawal. docs/reference/entries.md, "Cash", lists the rules in their order.
@@ -39,7 +39,7 @@ extension ShardLedger {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .withdrawAvailable { return accounts.rows[slot].available }
         #endif
-        // What it has after the open window is never less than what it may still pay without its limit.
+        // Its balance after the open window is never less than its available liquidity without its net debit cap.
         var most = accounts.rows[slot].available - Int128(accounts.rows[slot].netDebitCap)
         var money = accounts.funds(of: slot).total
         most = min(most, money)

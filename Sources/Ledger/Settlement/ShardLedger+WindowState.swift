@@ -64,7 +64,7 @@ extension ShardLedger {
         }
     }
 
-    /// A window that is closed and not folded. Everything about it is in its report.
+    /// A window that is closed and not settled. Everything about it is in its report.
     private func restoreEnded(_ report: WindowReport) throws(WireError) -> EndedWindow {
         var window = EndedWindow(report.window)
         for row in report.rows {

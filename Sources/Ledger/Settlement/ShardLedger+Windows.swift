@@ -1,14 +1,14 @@
 import ClearingModel
 import Wire
 
-// The life of window 3 on a shard:
+// The life cycle of a window on a shard:
 //
 //     open     payments are booked in it                       until an entry names a later open window
 //     ended    credits of other shards still arrive            until every other shard says that they are complete
-//     closed   its report is final: who has to pay what        until the central bank has booked it
-//     folded   its amounts are part of what is settled
+//     closed   its report of net positions is final            until the central bank has booked it
+//     settled  its net positions are part of the settled balances
 //
-// What a participant may pay changes only when a window is folded: it rises by the participant's due.
+// Of these steps, only the last changes a participant's available liquidity: it rises by the participant's due.
 
 extension ShardLedger {
     /// The shards whose credits are missing, so that the next window cannot close. Empty if only the cut-off is
@@ -37,7 +37,7 @@ extension ShardLedger {
             let last = openPositions()
             for slot in last.slots { positions[slot] = Position() }
             ended.append(last)
-            // A shard without a leader hears of several cut-offs at once.
+            // A shard without a leader learns of several cut-offs at once.
             for skipped in windowState.open.rawValue + 1..<windows.open.rawValue {
                 ended.append(EndedWindow(WindowID(skipped)))
             }
@@ -56,22 +56,22 @@ extension ShardLedger {
         return window
     }
 
-    /// Changes what a participant has paid and received in a window that is not closed.
+    /// Changes a participant's position in a window that is not closed.
     ///
-    /// - Parameter amount: how much more the participant has afterwards.
+    /// - Parameter amount: the change of the participant's net position.
     func book(_ amount: Int128, for slot: Int, in window: WindowID, _ change: (inout Position) -> Void) {
         if window >= windowState.open {
             change(&positions[slot])
         } else {
-            ended[position(of: window)].book(amount, for: slot, holder: holder(of: slot), change)
+            ended[offset(of: window)].book(amount, for: slot, holder: holder(of: slot), change)
         }
         post(amount, to: slot)
     }
 
-    /// The place of a window in `ended`.
-    private func position(of window: WindowID) -> Int { Int(window.rawValue - settledThrough.rawValue) - 1 }
+    /// The index of a window in `ended`.
+    private func offset(of window: WindowID) -> Int { Int(window.rawValue - settledThrough.rawValue) - 1 }
 
-    /// Closes and folds every window that is ready for it.
+    /// Closes and settles every window that is ready for it.
     func closeAndSettle() {
         while closedThrough.next < windowState.open, isNextComplete { closeNext() }
         while settledThrough < min(closedThrough, windowState.settled) { settleNext() }
@@ -89,16 +89,16 @@ extension ShardLedger {
     /// one entry may close dozens of them.
     private func closeNext() {
         let window = closedThrough.next
-        let position = position(of: window)
+        let offset = offset(of: window)
         for row in 0..<accounts.funds.count {
             let funds = accounts.funds[row]
             let slot = Int(funds.slot)
             guard ParticipantID(accounts.rows[slot].id).sponsor == nil else { continue }
-            let money = funds.total + funds.expected + ended[position].gain(of: slot).net
-            if money < 0 { ended[position].setDue(money.magnitude, of: slot) }
+            let money = funds.total + funds.expected + ended[offset].gain(of: slot).net
+            if money < 0 { ended[offset].setDue(money.magnitude, of: slot) }
         }
-        for (slot, amount) in ended[position].money { accounts.expect(amount, of: slot) }
-        let rows = ended[position].slots.map { row(of: $0, in: ended[position]) }
+        for (slot, amount) in ended[offset].money { accounts.expect(amount, of: slot) }
+        let rows = ended[offset].slots.map { row(of: $0, in: ended[offset]) }
         let report = KeptReport(
             WindowReport(window: window, rows: rows.sorted { $0.participant < $1.participant }), key: hashKey)
         reports.append(report)

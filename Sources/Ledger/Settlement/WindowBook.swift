@@ -24,7 +24,7 @@ struct WindowBook: WireStruct {
         try coder.field(&cutOffAt)
     }
 
-    /// What an order would bring now.
+    /// The result that an operation would have now.
     func result(of operation: WindowOperation) -> WindowReply.Result {
         switch operation {
         case .cutOff(let window):
@@ -33,13 +33,14 @@ struct WindowBook: WireStruct {
             return WindowState(open: window, settled: windows.settled).isPossible ? .done : .backlog
         case .settled(let window, let digest):
             if window == windows.settled { return digest == self.digest ? .done : .otherDigest }
-            // The digests of earlier windows are not kept. So nobody can say whether this order repeats one of them.
+            // The digests of earlier windows are not kept. So nobody can say whether this operation repeats one of
+            // them.
             return window == windows.settled.next && window < windows.open ? .done : .notNext
         case .schedule: return .done
         }
     }
 
-    /// Carries out an order, if it is the next step.
+    /// Applies an operation, if it is the next step.
     mutating func apply(_ operation: WindowOperation, at time: WallTime) -> WindowReply.Result {
         let result = result(of: operation)
         guard result == .done else { return result }
@@ -56,7 +57,7 @@ struct WindowBook: WireStruct {
         WindowReply(result, windows: windows, digest: digest, scheduleSeconds: scheduleSeconds, cutOffAt: cutOffAt)
     }
 
-    /// The cut-off that the schedule wants: a multiple of its seconds since midnight has passed since the last one.
+    /// The scheduled cut-off: a multiple of its seconds since midnight has passed since the last one.
     func dueCutOff(at wall: WallTime, _ calendar: ClearingCalendar) -> WindowOperation? {
         guard scheduleSeconds > 0 else { return nil }
         let sinceMidnight = wall.rawValue - calendar.start(of: calendar.day(at: wall)).rawValue
@@ -68,16 +69,18 @@ struct WindowBook: WireStruct {
 
 extension DirectoryLedger {
     public var windows: WindowState { book.windows }
-    /// Names what was settled in the last settled window; 0 = none is settled.
+    /// The digest of the last settled window; 0 = none is settled.
     public var windowDigest: UInt64 { book.digest }
     /// How often the leader cuts off by itself; 0 = only operators do.
     public var scheduleSeconds: UInt32 { book.scheduleSeconds }
     /// The ledger time of the last cut-off; 0 = there was none.
     public var cutOffAt: WallTime { book.cutOffAt }
 
-    /// What an order would bring now. Changes nothing.
-    public func reply(to operation: WindowOperation?) -> WindowReply.Result { operation.map { book.result(of: $0) } ?? .done }
+    /// The result that an operation would have now. Changes nothing.
+    public func reply(to operation: WindowOperation?) -> WindowReply.Result {
+        operation.map { book.result(of: $0) } ?? .done
+    }
 
-    /// The cut-off that the schedule wants at this time; `nil` = none is due, or the backlog is full.
+    /// The scheduled cut-off at this time; `nil` = none is due, or the backlog is full.
     public func dueCutOff(at wall: WallTime) -> WindowOperation? { book.dueCutOff(at: wall, calendar) }
 }

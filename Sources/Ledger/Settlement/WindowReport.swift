@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// What the participants of one shard have paid and received in a closed window. It never changes.
+/// The positions of one shard's participants in a closed window. It never changes.
 struct WindowReport: WireStruct {
     var window: WindowID
     /// In strictly ascending order of participants.

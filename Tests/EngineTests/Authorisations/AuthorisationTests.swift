@@ -30,7 +30,7 @@ struct AuthorisationTests {
         payment(
             payer.rawValue, payee.rawValue, amount, sequence: number, instructing: institution.rawValue,
             day: scenario.day, kind: .payout
-        ).asking(timeout: timeout)
+        ).withAuthorisation(timeout: timeout)
     }
 
     /// Sends a record to the leader, with a certificate that names only this participant.
@@ -95,7 +95,7 @@ struct AuthorisationTests {
     @Test("are answered only by those who are asked")
     func strangers() throws {
         let toPayer = debit(1)
-        let toPayee = scenario.payment(2, from: 0, to: 1).asking(Instruction.creditorAuthorises, timeout: 100)
+        let toPayee = scenario.payment(2, from: 0, to: 1).withAuthorisation(Instruction.creditorAuthorises, timeout: 100)
         for (question, asked) in [(toPayer, payer), (toPayee, payee)] {
             #expect(scenario.decide(question)?.outcome == .reserved)
             for other in [payer, payee, institution] where other != asked {
@@ -175,7 +175,7 @@ struct AuthorisationTests {
         let cluster = scenario.cluster
         let (yesterday, today) = (scenario.day.before(1), scenario.day)
         let question = { (number: UInt64) in
-            payment(1, 2, 100, sequence: number, day: yesterday).asking(timeout: 1_200)
+            payment(1, 2, 100, sequence: number, day: yesterday).withAuthorisation(timeout: 1_200)
         }
         #expect(cluster.daysAre { $0 == yesterday...today })
         #expect(scenario.decide(question(1))?.outcome == .reserved)

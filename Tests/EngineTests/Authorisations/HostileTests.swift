@@ -43,7 +43,7 @@ struct HostileTests {
         payment(
             payer.rawValue, hostile.rawValue, 100, sequence: number, instructing: hostile.rawValue, day: scenario.day
         )
-        .asking(Instruction.creditorAuthorises, timeout: 6_000)
+        .withAuthorisation(Instruction.creditorAuthorises, timeout: 6_000)
     }
 
     @Test("reserves nothing unseen, and cannot flood the debtor with void ids")
@@ -80,7 +80,7 @@ struct HostileTests {
     func foreign(isDayClosed: Bool) throws {
         let accepted = scenario.payment(1, from: 0, to: 1)
         let rejected = scenario.payment(2, from: 0, to: 1, amount: Limits.maximumAmount)
-        let reserved = scenario.payment(3, from: 0, to: 1).asking(timeout: 6_000)
+        let reserved = scenario.payment(3, from: 0, to: 1).withAuthorisation(timeout: 6_000)
         let voided = Instruction.queryOrVoid(scenario.payment(4, from: 0, to: 1).id)
         let unknown = scenario.payment(5, from: 0, to: 1)
         var newest = try #require([accepted, rejected, reserved, voided].map { scenario.decide($0) }.last ?? nil)
@@ -90,7 +90,7 @@ struct HostileTests {
             try cluster.require(cluster.daysAre { !$0.contains(accepted.id.day) })
         }
         func guess(_ id: TransactionID, by sender: ParticipantID) -> Instruction {
-            Instruction(id: id, kind: .payout, amount: 1, currency: 156, creditor: sender).asking(2).accepting
+            Instruction(id: id, kind: .payout, amount: 1, currency: 156, creditor: sender).withAuthorisation(2).accepting
         }
         for record in [unknown, accepted, rejected, reserved, voided] {
             let reply = try decide(guess(record.id, by: hostile), as: hostile)

@@ -3,36 +3,39 @@ import Ledger
 import TestKit
 import Testing
 
-/// docs/reference/entries.md: the rules of "Records" for questions and answers, and which records end a reservation.
-@Suite("Questions and answers")
+/// docs/reference/entries.md: the rules of "Records" for authorisations, and which records end a reservation.
+@Suite("Authorisation requests and responses")
 struct AuthorisationResponseTests {
     private let driver = ReservationTests.driver()
-    /// Bank 1 pays 300 to bank 2, and has a second to answer.
-    private let question = payment(1, 2, 300, sequence: 1).asking()
+    /// Bank 1 pays 300 to bank 2, and has a second to respond.
+    private let request = payment(1, 2, 300, sequence: 1).withAuthorisation()
 
-    // MARK: - Questions
+    // MARK: - Requests
 
-    @Test("a question that asks both sides, or gives no time or too much, is unsupported")
+    @Test("a request to both sides, or with no timeout or too long a one, is unsupported")
     func errors() {
         let errors = [
-            question.asking(3), question.asking(timeout: 0), question.asking(timeout: 6_001),
+            request.withAuthorisation(3), request.withAuthorisation(timeout: 0),
+            request.withAuthorisation(timeout: 6_001),
             payment(1, 2, 300, sequence: 1).accepting,
         ]
         for error in errors {
             let driver = ReservationTests.driver()
             #expect(driver.decide(error).outcome == .unsupported)
-            driver.expectKnown(question, .unsupported)
+            driver.expectKnown(request, .unsupported)
         }
-        #expect(driver.decide(question.asking(timeout: 6_000)).outcome == .reserved)
+        #expect(driver.decide(request.withAuthorisation(timeout: 6_000)).outcome == .reserved)
     }
 
-    @Test("above what a permission allows without a question, the debtor's bank must be asked")
+    @Test("above a permission's floor limit, the debtor's bank must authorise")
     func confirmation() {
         let debit = { (amount: UInt64, sequence: UInt64) in payment(1, 2, amount, sequence: sequence, instructing: 6) }
         #expect(driver.decide(debit(100, 1)).outcome == .accepted)
         #expect(driver.decide(debit(101, 2)).outcome == .confirmationRequired)
-        #expect(driver.decide(debit(101, 3).asking(Instruction.creditorAuthorises)).outcome == .confirmationRequired)
-        #expect(driver.decide(debit(101, 4).asking()).outcome == .reserved)
+        #expect(
+            driver.decide(debit(101, 3).withAuthorisation(Instruction.creditorAuthorises)).outcome
+                == .confirmationRequired)
+        #expect(driver.decide(debit(101, 4).withAuthorisation()).outcome == .reserved)
         #expect(driver.decide(payment(1, 2, 101, sequence: 5)).outcome == .accepted)
     }
 
@@ -42,13 +45,13 @@ struct AuthorisationResponseTests {
         var responseTimeout: UInt16
         /// In milliseconds after noon; `nil` = there is none.
         var acceptBy: UInt32?
-        /// The last moment for an answer, in milliseconds after noon.
+        /// The last moment for a response, in milliseconds after noon.
         var last: UInt64
-        var testDescription: String { "time-out \(timeout), answer time \(responseTimeout), \(last) ms" }
+        var testDescription: String { "timeout \(timeout), response timeout \(responseTimeout), \(last) ms" }
     }
 
     @Test(
-        "the payment's time-out counts or the bank's answer time, whichever is longer, and never longer than acceptBy",
+        "the longer of the payment's timeout and the bank's response timeout applies, but acceptBy comes first",
         arguments: [
             Time(timeout: 30, responseTimeout: 10, last: 3_000), Time(timeout: 1, responseTimeout: 10, last: 1_000),
             Time(timeout: 30, responseTimeout: 50, last: 5_000), Time(timeout: 1, responseTimeout: 0, last: 100),
@@ -62,19 +65,19 @@ struct AuthorisationResponseTests {
         for (party, timedOut) in parties {
             for isLate in [false, true] {
                 let driver = ReservationTests.driver()
-                var asked = bank(party == Instruction.debtorAuthorises ? 1 : 2, netDebitCap: 1_000)
-                asked.responseTimeout = time.responseTimeout
-                driver.load([asked])
-                var question = question.asking(party, timeout: time.timeout)
-                if let acceptBy = time.acceptBy { question.acceptBy = 12 * 3_600_000 + acceptBy }
-                #expect(driver.decide(question, at: noon).outcome == .reserved)
+                var authoriser = bank(party == Instruction.debtorAuthorises ? 1 : 2, netDebitCap: 1_000)
+                authoriser.responseTimeout = time.responseTimeout
+                driver.load([authoriser])
+                var request = request.withAuthorisation(party, timeout: time.timeout)
+                if let acceptBy = time.acceptBy { request.acceptBy = 12 * 3_600_000 + acceptBy }
+                #expect(driver.decide(request, at: noon).outcome == .reserved)
                 let wall = WallTime(later(time.last).rawValue + (isLate ? 1 : 0))
-                #expect(driver.decide(question.accepting, at: wall).outcome == (isLate ? timedOut : .accepted))
+                #expect(driver.decide(request.accepting, at: wall).outcome == (isLate ? timedOut : .accepted))
             }
         }
     }
 
-    @Test("the creditor's side is asked, also if it belongs to another shard")
+    @Test("the creditor's side authorises, also if it belongs to another shard")
     func creditor() throws {
         let slots = SlotMap(shardCount: 2)
         let driver = ShardDriver(shard: 1, shardCount: 2, slots: slots)
@@ -83,26 +86,26 @@ struct AuthorisationResponseTests {
         let creditor = try #require(ids.first { slots.home(of: ParticipantID($0)) == ShardID(2) })
         driver.load(ids.map { bank($0, netDebitCap: 1_000) })
         driver.open(testDay)
-        let question = { (sequence: UInt64) in
-            payment(debtor, creditor, 300, sequence: sequence).asking(Instruction.creditorAuthorises)
+        let request = { (sequence: UInt64) in
+            payment(debtor, creditor, 300, sequence: sequence).withAuthorisation(Instruction.creditorAuthorises)
         }
         let sent = { driver.ledger.creditsInFlight(to: ShardID(2), after: .zero) }
-        #expect(driver.decide(question(1), at: noon).outcome == .reserved)
+        #expect(driver.decide(request(1), at: noon).outcome == .reserved)
         #expect(driver.money(debtor) == [700, 300] && sent() == 0)
-        #expect(driver.decide(question(1).accepting).outcome == .accepted)
+        #expect(driver.decide(request(1).accepting).outcome == .accepted)
         #expect(driver.money(debtor) == [700, 0] && sent() == 300)
 
-        driver.decide(question(2))
-        #expect(driver.decide(question(2).expiring, at: later(2_000)).outcome == .creditorTimeout)
-        #expect(driver.decide(question(3)).outcome == .creditorOffline)
+        driver.decide(request(2))
+        #expect(driver.decide(request(2).expiring, at: later(2_000)).outcome == .creditorTimeout)
+        #expect(driver.decide(request(3)).outcome == .creditorOffline)
         #expect(driver.money(debtor) == [700, 0] && sent() == 300)
     }
 
-    // MARK: - Answers
+    // MARK: - Responses
 
-    @Test("an answer that differs from the payment changes nothing, and the right one still counts")
+    @Test("a response that differs from the payment changes nothing, and the right one still counts")
     func altered() {
-        driver.decide(question, at: noon)
+        driver.decide(request, at: noon)
         let changes: [(inout Instruction) -> Void] = [
             { $0.amount += 1 }, { $0.creditor = ParticipantID(3) }, { $0.currency = 840 }, { $0.kindCode += 1 },
             { $0.flags = Instruction.creditorAuthorises }, { $0.acceptBy = 86_000_000 }, { $0.purpose = 9 },
@@ -110,51 +113,51 @@ struct AuthorisationResponseTests {
             { $0.agreement = 9 }, { $0.digest.3 = 9 },
         ]
         for change in changes {
-            for var answer in [question.accepting, question.rejecting(.debitDeclined)] {
-                change(&answer)
-                driver.expectKnown(answer, .reserved)
+            for var response in [request.accepting, request.rejecting(.debitDeclined)] {
+                change(&response)
+                driver.expectKnown(response, .reserved)
             }
         }
         #expect(driver.money(1) == [700, 300])
         // The time-out does not belong to the body.
-        var answer = question.accepting
-        answer.timeoutOrReason = 0
-        #expect(driver.decide(answer).outcome == .accepted)
+        var response = request.accepting
+        response.timeoutOrReason = 0
+        #expect(driver.decide(response).outcome == .accepted)
     }
 
     @Test("a time-out that differs from the payment does not end it")
     func alteredTimeout() {
-        driver.decide(question, at: noon)
-        var other = question.expiring
+        driver.decide(request, at: noon)
+        var other = request.expiring
         other.amount += 1
         driver.expectKnown(other, .reserved, at: later(2_000))
-        #expect(driver.decide(question.expiring).outcome == .debtorTimeout)
+        #expect(driver.decide(request.expiring).outcome == .debtorTimeout)
     }
 
-    @Test("an answer to a payment that nobody has sent changes nothing, and its id stays free")
+    @Test("a response to a payment that nobody has sent changes nothing, and its id stays free")
     func unknown() {
-        for answer in [question.accepting, question.rejecting(.debitDeclined), question.expiring] {
-            let decision = driver.decide(answer)
+        for response in [request.accepting, request.rejecting(.debitDeclined), request.expiring] {
+            let decision = driver.decide(response)
             #expect(decision.outcome == .notReserved && decision.status == .decided)
-            #expect(driver.ledger.lookup(question.id) == nil)
+            #expect(driver.ledger.lookup(request.id) == nil)
         }
         #expect(driver.money(1) == [1_000, 0] && driver.ledger.reservationCount == 0)
-        #expect(driver.decide(question).outcome == .reserved)
+        #expect(driver.decide(request).outcome == .reserved)
     }
 
-    @Test("an answer hears first that its day is not open")
+    @Test("a response for a day that is not open gets dayNotOpen first")
     func otherDay() {
-        let answer = { (day: BusinessDay) in payment(1, 2, 300, sequence: 1, day: day).asking().accepting }
-        #expect(driver.decide(answer(testDay.next)).outcome == .dayNotOpen)
-        #expect(driver.decide(answer(testDay.before(1))).outcome == .dayClosed)
+        let response = { (day: BusinessDay) in payment(1, 2, 300, sequence: 1, day: day).withAuthorisation().accepting }
+        #expect(driver.decide(response(testDay.next)).outcome == .dayNotOpen)
+        #expect(driver.decide(response(testDay.before(1))).outcome == .dayClosed)
     }
 
-    @Test("a payment that asked nobody needs no answer")
-    func unasked() {
+    @Test("a payment without authorisation takes no response")
+    func withoutAuthorisation() {
         let plain = payment(1, 2, 300, sequence: 1)
         driver.decide(plain)
-        driver.expectKnown(question.accepting, .accepted)
-        driver.expectKnown(question.rejecting(.debitDeclined), .accepted)
+        driver.expectKnown(request.accepting, .accepted)
+        driver.expectKnown(request.rejecting(.debitDeclined), .accepted)
         #expect(driver.money(1) == [700, 0])
     }
 }

@@ -40,7 +40,7 @@ struct CalendarTests {
             follow(driver, at(later, hours: 23)) == [
                 .closeDay(BusinessDay(testDay.rawValue - 1)), .closeDay(testDay), .openDay(later), .openDay(later.next),
             ])
-        // The days in between never open any more. So their payments get a final answer, and nobody stays in doubt.
+        // The days in between never open any more. So their payments get a final outcome, and nobody stays in doubt.
         let skipped = BusinessDay(testDay.rawValue + 2)
         #expect(driver.decide(payment(1, 2, 5, sequence: 1, day: skipped)).outcome == .dayClosed)
         #expect(!driver.ledger.isExpired(skipped) && driver.ledger.isExpired(testDay.before(2)))
@@ -52,7 +52,7 @@ struct CalendarTests {
         let (d0, d1, d2) = (testDay, testDay.next, testDay.next.next)
         calendar.overrides.openedThrough = d1
         #expect(calendar.openDays(at: at(d0, hours: 12)) == d0...d1)
-        // An order of the past changes nothing any more.
+        // An override of the past changes nothing any more.
         #expect(calendar.openDays(at: at(d2, hours: 12)) == d2...d2)
         calendar.overrides = CalendarOverrides(heldFrom: d0)
         #expect(calendar.openDays(at: at(d0, hours: 12)) == d0...d0)

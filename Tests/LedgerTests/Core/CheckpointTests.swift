@@ -166,7 +166,7 @@ struct CheckpointTests {
             driver.decide(payment(1, 2, 1, sequence: 1, day: day))
             deltas += driver.ledger.encodeCheckpoint().index
             let window = driver.ledger.windowState.open.rawValue
-            driver.hear(open: window + 1, settled: window)
+            driver.setWindows(open: window + 1, settled: window)
             if day > testDay { driver.entry { _ = $0.add(Marker.closeDay(BusinessDay(day.rawValue - 1))) } }
         }
         #expect(driver.ledger.openDays == [days[3]])

@@ -60,7 +60,7 @@ struct EntryFormatTests {
         let windows = WindowState(open: WindowID(open), settled: WindowID(settled))
         var builder = EntryBuilder()
         let slab = builder.seal(ledgerTime: WallTime(1), firstOrdinal: .zero, windows: windows, flush: false)
-        withExtendedLifetime(slab) { #expect(entryFault(in: slab.bytes, .clearing) == .windows(windows)) }
+        withExtendedLifetime(slab) { #expect(entryError(in: slab.bytes, .clearing) == .windows(windows)) }
     }
 
     @Test("what is built is read back")
@@ -108,8 +108,8 @@ struct EntryFormatTests {
     /// Reads bytes as either kind of entry; only has to come back.
     static func probe(_ bytes: [UInt8]) -> Bool {
         bytes.withUnsafeBytes { bytes in
-            let clearing = entryFault(in: bytes, .clearing)
-            let directory = entryFault(in: bytes, .directory)
+            let clearing = entryError(in: bytes, .clearing)
+            let directory = entryError(in: bytes, .directory)
             if let clearing { #expect(!clearing.description.isEmpty) }
             let view = try? EntryView.read(bytes, group: .clearing)
             _ = view?.sections(key: SipHash(cluster: testCluster))
@@ -155,11 +155,11 @@ struct EntryFormatTests {
         let slab = builder.seal(
             ledgerTime: WallTime(1), firstOrdinal: .zero, windows: .first, flush: false)
         withExtendedLifetime(slab) {
-            #expect(entryFault(in: slab.bytes, .directory) == nil)
-            #expect(entryFault(in: slab.bytes, .clearing) != nil)
+            #expect(entryError(in: slab.bytes, .directory) == nil)
+            #expect(entryError(in: slab.bytes, .clearing) != nil)
         }
         let full = Self.full()
-        withExtendedLifetime(full) { #expect(entryFault(in: full.bytes, .directory) != nil) }
+        withExtendedLifetime(full) { #expect(entryError(in: full.bytes, .directory) != nil) }
     }
 
     @Test("a builder takes what fits and says when it does not")
@@ -180,10 +180,10 @@ struct EntryFormatTests {
         let slab = builder.seal(
             ledgerTime: WallTime(1), firstOrdinal: .zero, windows: .first, flush: false)
         #expect(slab.count <= Limits.maximumEntryBytes)
-        withExtendedLifetime(slab) { #expect(entryFault(in: slab.bytes, .clearing) == nil) }
+        withExtendedLifetime(slab) { #expect(entryError(in: slab.bytes, .clearing) == nil) }
     }
 
-    @Test("a sequence tells how many records can still be numbered; what it seals up to there can be read")
+    @Test("a sequence knows how many records can still be numbered; what it seals up to there can be read")
     func lastOrdinals() {
         var sequence = EntrySequence(
             ledgerTime: WallTime(100), nextOrdinal: Ordinal(Ordinal.count - 2), windows: .first)
@@ -192,7 +192,7 @@ struct EntryFormatTests {
             var builder = EntryBuilder()
             for n in 0..<records { builder.append(payment(1, 2, 3, sequence: UInt64(n))) }
             let slab = sequence.seal(&builder, wall: .zero, flush: true)
-            withExtendedLifetime(slab) { #expect(entryFault(in: slab.bytes, .clearing) == nil) }
+            withExtendedLifetime(slab) { #expect(entryError(in: slab.bytes, .clearing) == nil) }
             #expect(sequence.recordRoom == 0)
         }
     }

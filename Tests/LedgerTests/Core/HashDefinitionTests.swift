@@ -40,7 +40,7 @@ struct HashDefinitionTests {
         return bytes.withUnsafeBytes { SipHash(cluster: testCluster).hash($0) }
     }
 
-    @Test("running hash: sections, windows, records, batches, place", arguments: [UInt64(1), 2])
+    @Test("running hash: sections, windows, records, batches, log position", arguments: [UInt64(1), 2])
     func runningHash(seed: UInt64) throws {
         var world = RandomWorld(seed: seed)
         var hash = world.driver.ledger.runningHash

@@ -27,7 +27,7 @@ struct MarkerTests {
         }
         pass(days[0])
         pass(days[1])
-        driver.hear(open: 2)
+        driver.setWindows(open: 2)
         pass(days[2])
         let whole = driver.ledger.encodeWhole()
         driver.ledger = try ShardLedger(
@@ -35,10 +35,10 @@ struct MarkerTests {
             slots: SlotMap(shardCount: 1), shardCount: 1, options: options)
         #expect(driver.ledger.retainedDays == Array(days[...2]) && !driver.ledger.isExpired(days[0]))
         #expect(driver.ledger.tableFills.first { $0.table == .days }?.ratio == 1)
-        driver.hear(open: 3, settled: 1)
+        driver.setWindows(open: 3, settled: 1)
         pass(days[3])
         #expect(driver.ledger.retainedDays == Array(days[2...3]))
-        driver.hear(open: 4, settled: 3)
+        driver.setWindows(open: 4, settled: 3)
         pass(days[4])
         #expect(driver.ledger.retainedDays == [days[4]])
     }

@@ -14,11 +14,11 @@ struct RandomWorld {
     var comparisons = 0
     /// Credits seen in closed batches, to compare with what the model sent.
     var batched: [ModelLedger.Creditor: ModelLedger.Sum] = [:]
-    /// Every payment that has waited for an answer.
-    var questions: [Instruction] = []
+    /// Every payment that has waited for authorisation.
+    var requests: [Instruction] = []
     /// The ids of all records that have decided something.
     var decided: [TransactionID] = []
-    /// As the directory has decided. The shard hears of it some time later.
+    /// As the directory has decided. The shard learns of it some time later.
     var directory = WindowState.first
     var neighbours = [Neighbour(ShardID(2)), Neighbour(ShardID(3))]
 
@@ -85,7 +85,7 @@ struct RandomWorld {
         decide(records)
     }
 
-    /// Mostly some milliseconds pass, sometimes seconds, so that answers are late, and rarely hours.
+    /// Mostly some milliseconds pass, sometimes seconds, so that responses are late, and rarely hours.
     private mutating func passTime() {
         switch random.below(100) {
         case 0: clock += random.below(7_200_000_000)
@@ -128,7 +128,7 @@ struct RandomWorld {
             #expect(found.status == (wanted.isNew ? .decided : .needsDuplicateCheck))
             #expect(found.index == (wanted.isNew ? driver.index.rawValue : wanted.ordinal))
             #expect(found.slot == UInt16(slot))
-            if !wanted.isNew { comparisons += 1 } else if wanted.outcome == .reserved { questions.append(record) }
+            if !wanted.isNew { comparisons += 1 } else if wanted.outcome == .reserved { requests.append(record) }
             if wanted.isNew { decided.append(record.id) }
         }
         takeBatched(after: before)

@@ -1,20 +1,20 @@
 import ClearingModel
 
-/// Payments that wait for an answer, and those who have to give it.
+/// Payments that wait for authorisation, and their authorisers.
 extension ModelLedger {
     struct Reservation {
         var record: Instruction
         var ordinal: UInt64
-        /// The last ledger time at which an answer counts.
+        /// The last ledger time at which a response counts.
         var deadline: UInt64
         /// The daily sum that has counted the payment.
         var cap: Debtor?
     }
 
-    /// Somebody who was asked.
+    /// An authoriser.
     struct Party {
         var lastResponse: UInt64 = 0
-        /// The ledger time from which it is asked again; 0 = at any time.
+        /// The ledger time from which it gets a request again; 0 = at any time.
         var nextProbe: UInt64 = 0
     }
 
@@ -31,13 +31,13 @@ extension ModelLedger {
         return min(deadline, record.id.day.start(offsetMinutes: 480).rawValue + UInt64(record.acceptBy) * 1_000)
     }
 
-    /// Whether a party is not asked now: it has been silent, or too many questions are open that it got, or that the
+    /// Whether a party gets no request now: it is offline, or too many requests are pending that it got, or that the
     /// instructing participant has sent.
     func isOffline(_ party: ParticipantID, _ instructing: ParticipantID, _ time: WallTime) -> Bool {
         if let known = parties[party], known.nextProbe > time.rawValue { return true }
         let waiting = reservations.count { $0.record.authoriser?.direct == party.direct }
-        let asking = reservations.count { $0.record.id.instructing.direct == instructing.direct }
-        return waiting + asking >= room - reservations.count
+        let instructed = reservations.count { $0.record.id.instructing.direct == instructing.direct }
+        return waiting + instructed >= room - reservations.count
     }
 
     mutating func reserve(_ reservation: Reservation, _ time: WallTime) {
@@ -78,7 +78,7 @@ extension ModelLedger {
         return outcome
     }
 
-    /// A bank that answers a cancelled payment is not silent.
+    /// A bank that responds to a cancelled payment is online.
     mutating func noteResponse(_ record: Instruction, _ ordinal: UInt64) {
         guard record.error == nil, record.act == .accept || record.act == .reject, let party = record.authoriser,
             participants[party] != nil

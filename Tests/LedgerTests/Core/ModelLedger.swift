@@ -34,7 +34,7 @@ struct ModelLedger {
     let shard: ShardID
     let slots: SlotMap
     let fingerprint: Fingerprint
-    /// How many payments may wait for an answer.
+    /// How many payments may wait for authorisation.
     let room: Int
     let refundDays: Int
     /// Of how many payments something may be refunded.
@@ -58,7 +58,7 @@ struct ModelLedger {
     /// Credits that left for other shards, over all time.
     var sent: [Creditor: Sum] = [:]
     var nextOrdinal: UInt64 = 0
-    /// The payments that wait for an answer, oldest first.
+    /// The payments that wait for authorisation, oldest first.
     var reservations: [Reservation] = []
     var parties: [ParticipantID: Party] = [:]
     /// Refunds that are accepted or reserved.

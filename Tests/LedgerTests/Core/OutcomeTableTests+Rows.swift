@@ -3,9 +3,9 @@ import TestKit
 
 /// The table: a record for each outcome.
 extension OutcomeTableTests {
-    static var rows: [Row] { plain + questions + rejections + refunds + notes }
+    static var rows: [Row] { plain + requests + rejections + refunds + notes }
 
-    /// Payments that ask nobody.
+    /// Payments without authorisation.
     private static var plain: [Row] {
         var late = payment(1, 2, 5, sequence: 1)
         late.acceptBy = 11 * 3_600_000
@@ -68,13 +68,13 @@ extension OutcomeTableTests {
         ]
     }
 
-    /// Payments that ask somebody, and how they end without an answer.
-    private static var questions: [Row] {
-        let debtor = payment(1, 2, 5, sequence: 1).asking()
-        let creditor = debtor.asking(Instruction.creditorAuthorises)
+    /// Payments with authorisation, and how they end without a response.
+    private static var requests: [Row] {
+        let debtor = payment(1, 2, 5, sequence: 1).withAuthorisation()
+        let creditor = debtor.withAuthorisation(Instruction.creditorAuthorises)
         let other = payment(1, 2, 5, sequence: 2)
-        // The ordinal of the shard's first record is 0, which also stands for "no answer yet". So a payment that asks
-        // nobody comes first.
+        // The ordinal of the shard's first record is 0, which also stands for "no response yet". So a payment without
+        // authorisation comes first.
         let first = payment(1, 2, 5, sequence: 3)
         return [
             Row(outcome: .reserved, isoReason: nil, disposition: .open, record: debtor),
@@ -86,11 +86,12 @@ extension OutcomeTableTests {
                 outcome: .creditorTimeout, isoReason: "AB05", disposition: .retryable, record: creditor.expiring,
                 before: [creditor, first]),
             Row(
-                outcome: .debtorOffline, isoReason: "AB07", disposition: .retryable, record: other.asking(),
+                outcome: .debtorOffline, isoReason: "AB07", disposition: .retryable, record: other.withAuthorisation(),
                 before: [first, debtor, debtor.expiring]),
             Row(
                 outcome: .creditorOffline, isoReason: "AB08", disposition: .retryable,
-                record: other.asking(Instruction.creditorAuthorises), before: [first, creditor, creditor.expiring]),
+                record: other.withAuthorisation(Instruction.creditorAuthorises),
+                before: [first, creditor, creditor.expiring]),
         ]
     }
 
@@ -114,7 +115,7 @@ extension OutcomeTableTests {
         ]
     }
 
-    /// Why a bank says no.
+    /// The decline reasons.
     private static var rejections: [Row] {
         let reasons: [(outcome: Outcome, isoReason: String, disposition: Outcome.Disposition)] = [
             (.accountInsufficientFunds, "AM04", .resumable), (.debtorAccountClosed, "AC05", .resumable),
@@ -123,11 +124,11 @@ extension OutcomeTableTests {
             (.agreementExpired, "MD20", .resumable), (.payerNotVerified, "BE01", .resumable),
             (.debitDeclined, "AG07", .final),
         ]
-        let question = payment(1, 2, 5, sequence: 1).asking()
+        let request = payment(1, 2, 5, sequence: 1).withAuthorisation()
         return reasons.map { reason in
             Row(
                 outcome: reason.outcome, isoReason: reason.isoReason, disposition: reason.disposition,
-                record: question.rejecting(reason.outcome), before: [question])
+                record: request.rejecting(reason.outcome), before: [request])
         }
     }
 }

@@ -45,7 +45,7 @@ struct OutcomeTableTests {
         #expect(row.outcome.isoReason == row.isoReason)
         #expect(row.outcome.row.disposition == row.disposition)
         // The id keeps this outcome, whatever comes under it later. Nothing is stored for a day that is not open, or
-        // for an answer to a payment that does not wait.
+        // for a response to a payment that is not reserved.
         let hit = driver.ledger.lookup(row.record.id)
         #expect(hit?.outcome == (row.outcome.isKept ? row.outcome : nil))
         let good = payment(
@@ -132,8 +132,8 @@ struct OutcomeTableTests {
         #expect(pay(5, .agreementDebit) == .accepted)
     }
 
-    @Test("above what a permission allows without a question, only the debtor itself can pay")
-    func unasked() {
+    @Test("above a permission's floor limit, only the debtor itself can pay without authorisation")
+    func withoutAuthorisation() {
         let driver = Self.driver()
         #expect(driver.decide(payment(1, 2, 400, sequence: 1, instructing: 6)).outcome == .accepted)
         #expect(driver.decide(payment(1, 2, 401, sequence: 2, instructing: 6)).outcome == .confirmationRequired)
@@ -144,7 +144,7 @@ struct OutcomeTableTests {
         #expect(driver.decide(payment(1, 2, 1, sequence: 4, instructing: 6)).outcome == .confirmationRequired)
     }
 
-    @Test("an indirect participant is checked against its own limit and its sponsor's")
+    @Test("an indirect participant is checked against its own net debit cap and its sponsor's")
     func sponsor() {
         let driver = ShardDriver()
         let indirect = sponsored(1, by: 1, netDebitCap: 80)
@@ -184,13 +184,13 @@ struct OutcomeTableTests {
         let void = Instruction.queryOrVoid(first.id)
         #expect(ShardLedger.compare(new: first, stored: first) == .duplicate)
         #expect(ShardLedger.compare(new: changed, stored: first) == .idConflict)
-        // An answer has the body of its payment: it differs in the act, and in bytes 54 and 55.
-        var answer = first
-        answer.kindCode |= 2 << 5
-        answer.timeoutOrReason = 9
-        #expect(ShardLedger.compare(new: answer, stored: first) == .duplicate)
-        answer.kindCode += 1
-        #expect(ShardLedger.compare(new: answer, stored: first) == .idConflict)
+        // A response has the body of its payment: it differs in the act, and in bytes 54 and 55.
+        var response = first
+        response.kindCode |= 2 << 5
+        response.timeoutOrReason = 9
+        #expect(ShardLedger.compare(new: response, stored: first) == .duplicate)
+        response.kindCode += 1
+        #expect(ShardLedger.compare(new: response, stored: first) == .idConflict)
         #expect(ShardLedger.compare(new: payment(1, 2, 5, sequence: 2), stored: first) == .chooseAnotherSequence)
         #expect(ShardLedger.compare(new: void, stored: first) == .duplicate)
         #expect(ShardLedger.compare(new: first, stored: void) == .duplicate)

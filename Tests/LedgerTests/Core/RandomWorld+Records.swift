@@ -13,7 +13,8 @@ extension RandomWorld {
             id: id, kind: before?.kind ?? (id.sponsor == nil ? random.pick(kinds) : .indirect),
             status: random.chance(75) ? .active : random.pick(ParticipantStatus.allCases),
             currency: before?.currency ?? (random.chance(90) ? 156 : 840),
-            netDebitCap: random.below(random.chance(40) ? 6_000_000 : 60_000), responseTimeout: UInt16(random.below(30)),
+            netDebitCap: random.below(random.chance(40) ? 6_000_000 : 60_000),
+            responseTimeout: UInt16(random.below(30)),
             isInDefault: random.chance(5))
     }
 
@@ -34,12 +35,12 @@ extension RandomWorld {
         if random.chance(5) { return randomCash() }
         if random.chance(10) { return randomRefund() }
         if random.chance(5), let note = randomNote() { return note }
-        let isAsked = random.chance(40)
+        let isAuthorised = random.chance(40)
         let other = BusinessDay(testDay.rawValue - 1 + UInt16(random.below(8)))
         let day = model.openDays.isEmpty || random.chance(5) ? other : random.pick(model.openDays)
-        // Few parties are asked, so that some of them have just left a question unanswered.
-        let debtor = UInt32(1 + random.below(isAsked ? 11 : 45))
-        let sequence = random.below(isAsked ? 3_000 : 30)
+        // There are few authorisers, so that some of them are offline.
+        let debtor = UInt32(1 + random.below(isAuthorised ? 11 : 45))
+        let sequence = random.below(isAuthorised ? 3_000 : 30)
         let id = TransactionID(
             debtor: Self.id(debtor),
             instructing: Self.id(random.chance(50) ? debtor : UInt32(random.chance(97) ? 1 + random.below(10) : 50)),
@@ -47,13 +48,14 @@ extension RandomWorld {
         if random.chance(3) { return .queryOrVoid(id) }
         var record = Instruction(
             id: id, kind: random.pick(InstructionKind.allCases.filter(\.isPlain)), amount: 1 + random.below(3_000),
-            currency: random.chance(97) ? 156 : 840, creditor: Self.id(UInt32(1 + random.below(isAsked ? 11 : 43))))
+            currency: random.chance(97) ? 156 : 840, creditor: Self.id(UInt32(1 + random.below(isAuthorised ? 11 : 43)))
+        )
         if random.chance(2) { record.amount = 0 }
         if random.chance(2) { record.amount = Limits.maximumAmount + random.below(2) }
         if random.chance(10) { record.acceptBy = UInt32(random.below(86_400_000)) }
-        if isAsked {
+        if isAuthorised {
             let timeout = 1 + random.below(random.chance(70) ? 30 : UInt64(Limits.longestTimeout))
-            record = record.asking(UInt8(1 + random.below(2)), timeout: UInt16(timeout))
+            record = record.withAuthorisation(UInt8(1 + random.below(2)), timeout: UInt16(timeout))
             if random.chance(20) { sign(&record) }
         }
         if random.chance(2) { record.flags = UInt8(random.below(4)) }
@@ -94,10 +96,10 @@ extension RandomWorld {
             debtor: debtor, instructing: debtor, day: random.pick(model.openDays + [testDay]),
             sequence: 20_000 + random.below(3_000))
         let refund = Instruction.refund(1 + random.below(4_500), of: original, id: id)
-        return random.chance(30) ? refund.asking(UInt8(1 + random.below(2)), timeout: 20) : refund
+        return random.chance(30) ? refund.withAuthorisation(UInt8(1 + random.below(2)), timeout: 20) : refund
     }
 
-    /// Makes a signing of a payment. Only some ask the debtor's bank, as they must.
+    /// Makes a signing of a payment. Only some name the debtor's bank as authoriser, as they must.
     private mutating func sign(_ record: inout Instruction) {
         record.kindCode = InstructionKind.sign.rawValue
         record.maximumAmount = random.next()
@@ -119,17 +121,17 @@ extension RandomWorld {
     /// are for payments that nobody has sent.
     private mutating func randomEnd() -> Instruction? {
         let waiting = model.reservations.map(\.record)
-        let known = waiting.isEmpty || random.chance(25) ? Array(questions.suffix(20)) : waiting
+        let known = waiting.isEmpty || random.chance(25) ? Array(requests.suffix(20)) : waiting
         guard !known.isEmpty else { return nil }
-        var question = random.pick(known)
-        if random.chance(8) { question.amount += 1 }
-        if random.chance(8) { question.id.dayAndSequence ^= 1 << 40 }
+        var request = random.pick(known)
+        if random.chance(8) { request.amount += 1 }
+        if random.chance(8) { request.id.dayAndSequence ^= 1 << 40 }
         switch random.below(100) {
-        case 0..<35: return question.kind == .sign ? question.accepting(agreement: random.below(4)) : question.accepting
-        case 35..<80: return question.rejecting(random.pick(Self.reasons))
-        case 88..<92: return question.cancelling
-        case 80..<88: return .queryOrVoid(question.id)
-        default: return question.expiring
+        case 0..<35: return request.kind == .sign ? request.accepting(agreement: random.below(4)) : request.accepting
+        case 35..<80: return request.rejecting(random.pick(Self.reasons))
+        case 88..<92: return request.cancelling
+        case 80..<88: return .queryOrVoid(request.id)
+        default: return request.expiring
         }
     }
 }

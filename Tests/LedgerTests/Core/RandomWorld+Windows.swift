@@ -3,12 +3,12 @@ import Ledger
 import TestKit
 import Testing
 
-/// Another shard, as far as this one hears of it: a stream of credit batches.
+/// Another shard, as far as this one sees it: a stream of credit batches.
 struct Neighbour {
     let shard: ShardID
     private var last = CreditCursor.start
     private var completeThrough: UInt32 = 0
-    /// Sent and not applied yet, because this shard has not heard of the window.
+    /// Sent and not applied yet, because this shard has not learned of the window.
     private var waiting: CreditBatch?
 
     init(_ shard: ShardID) { self.shard = shard }
@@ -35,14 +35,14 @@ struct Neighbour {
 }
 
 extension RandomWorld {
-    /// The directory orders a cut-off, or the central bank has booked a window.
+    /// The directory cuts off, or the central bank has booked a window.
     mutating func moveWindows() {
         var next = directory
         if random.chance(60) { next.open = next.open.next } else { next.settled = next.settled.next }
         if next.isPossible { directory = next }
     }
 
-    /// What the shard hears from the others in its next entry.
+    /// What the shard receives from the others in its next entry.
     mutating func batchesOfNeighbours() -> [CreditBatch] {
         let creditors = model.participants.keys.filter { slots.home(of: $0) == ShardID(1) }.sorted()
         var batches: [CreditBatch] = []

@@ -4,12 +4,12 @@ import TestKit
 import Testing
 import Wire
 
-@Suite("Checkpoints between a question and its answer")
+@Suite("Checkpoints between an authorisation request and its response")
 struct ReservationCheckpointTests {
     private let driver = ReservationTests.driver()
     /// Institution 6 debits bank 1. All of them count under one daily cap of 600.
-    private let questions = (UInt64(1)...4).map {
-        payment(1, 2, 100, sequence: $0, instructing: 6).asking(timeout: 30)
+    private let requests = (UInt64(1)...4).map {
+        payment(1, 2, 100, sequence: $0, instructing: 6).withAuthorisation(timeout: 30)
     }
 
     /// A replica that starts from a state and parts of the index.
@@ -19,10 +19,10 @@ struct ReservationCheckpointTests {
         return replica
     }
 
-    @Test("a restored replica knows what waits and who is silent, and goes on like the original")
+    @Test("a restored replica knows what is reserved and who is offline, and continues like the original")
     func goesOn() throws {
-        for question in questions { driver.decide(question, at: noon) }
-        let unanswered = payment(3, 2, 100, sequence: 1).asking()
+        for request in requests { driver.decide(request, at: noon) }
+        let unanswered = payment(3, 2, 100, sequence: 1).withAuthorisation()
         driver.decide(unanswered, at: noon)
         #expect(driver.decide(unanswered.expiring, at: later(1_500)).outcome == .debtorTimeout)
 
@@ -32,11 +32,11 @@ struct ReservationCheckpointTests {
         #expect(replica.ledger.reservationCount == 4 && replica.money(1) == [600, 400])
 
         let records = [
-            questions[0].accepting, questions[1].rejecting(.accountBlocked), .queryOrVoid(questions[2].id),
-            questions[3].expiring, payment(3, 2, 100, sequence: 2).asking(),
+            requests[0].accepting, requests[1].rejecting(.accountBlocked), .queryOrVoid(requests[2].id),
+            requests[3].expiring, payment(3, 2, 100, sequence: 2).withAuthorisation(),
             // With it, the daily cap is used up to the last cent.
-            payment(1, 2, 400, sequence: 5, instructing: 6).asking(),
-            payment(1, 2, 1, sequence: 6, instructing: 6).asking(),
+            payment(1, 2, 400, sequence: 5, instructing: 6).withAuthorisation(),
+            payment(1, 2, 1, sequence: 6, instructing: 6).withAuthorisation(),
         ]
         let outcomes: [Outcome?] = [
             .accepted, .accountBlocked, .voided, .reserved, .debtorOffline, .reserved, .permissionLimitExceeded,
@@ -44,7 +44,7 @@ struct ReservationCheckpointTests {
         for one in [driver, replica] {
             let decisions = one.entry(at: later(2_000)) { builder in for record in records { builder.append(record) } }
             #expect(decisions.map(\.outcome) == outcomes)
-            #expect(one.decide(questions[3].expiring, at: later(3_001)).outcome == .debtorTimeout)
+            #expect(one.decide(requests[3].expiring, at: later(3_001)).outcome == .debtorTimeout)
         }
         #expect(replica.decisions == driver.decisions && replica.ledger.runningHash == driver.ledger.runningHash)
         #expect(replica.ledger.stateHash == driver.ledger.stateHash)
@@ -52,11 +52,11 @@ struct ReservationCheckpointTests {
 
     @Test("an end in a later part of the index replaces the reservation in an earlier one")
     func laterPart() throws {
-        for question in questions { driver.decide(question, at: noon) }
+        for request in requests { driver.decide(request, at: noon) }
         var parts = driver.ledger.encodeCheckpoint().index
-        driver.decide(questions[0].accepting)
+        driver.decide(requests[0].accepting)
         parts += driver.ledger.encodeCheckpoint().index
-        driver.decide(questions[1].rejecting(.debitDeclined))
+        driver.decide(requests[1].rejecting(.debitDeclined))
         let content = driver.ledger.encodeCheckpoint()
         parts += content.index
         try #require(parts.count == 3)
@@ -65,8 +65,8 @@ struct ReservationCheckpointTests {
         #expect(whole.state == content.state)
         for some in [parts, parts + parts, whole.index] {
             let replica = try restored(content.state, some)
-            let found = questions.map { replica.ledger.lookup($0.id) }
-            #expect(found == questions.map { driver.ledger.lookup($0.id) })
+            let found = requests.map { replica.ledger.lookup($0.id) }
+            #expect(found == requests.map { driver.ledger.lookup($0.id) })
             #expect(found.map { $0?.outcome } == [.accepted, .debitDeclined, .reserved, .reserved])
             #expect(replica.ledger.stateHash == driver.ledger.stateHash)
         }
@@ -80,10 +80,10 @@ struct ReservationCheckpointTests {
 
     @Test("damaged reservations are refused, and none is trapped on")
     func damage() throws {
-        driver.decide(questions[0], at: noon)
+        driver.decide(requests[0], at: noon)
         let content = driver.ledger.encodeCheckpoint()
         let state = Array(content.state.bytes)
-        let place = try #require(state.firstRange(of: questions[0].withBytes { Array($0) })?.lowerBound)
+        let place = try #require(state.firstRange(of: requests[0].withBytes { Array($0) })?.lowerBound)
         func isRefused(_ offset: Int, _ byte: UInt8) -> Bool {
             var bytes = state
             bytes[place + offset] = byte
@@ -94,7 +94,7 @@ struct ReservationCheckpointTests {
         #expect(isRefused(-1, 3), "an unknown code")
         #expect(isRefused(-1, 1), "a permission for the debtor, which does not exist")
         #expect(isRefused(3, 0x7F), "an unknown debtor")
-        #expect(isRefused(47, 0), "a reservation that asks nobody")
+        #expect(isRefused(47, 0), "a reservation without an authoriser")
         for offset in -21..<state.count - place {
             for byte in [0, 1, 0xFF] as [UInt8] { _ = isRefused(offset, byte) }
         }

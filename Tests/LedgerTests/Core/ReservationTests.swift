@@ -5,7 +5,7 @@ import Testing
 import Wire
 
 /// docs/reference/entries.md, "What reserving does" and "Ends".
-@Suite("A payment that waits for an answer")
+@Suite("A payment that waits for authorisation")
 struct ReservationTests {
     /// Banks 1 to 5 with 1,000 each, a participant that bank 1 sponsors, and institution 6, which may debit the banks.
     static func driver(reservations: Int = Limits.reservations) -> ShardDriver {
@@ -17,7 +17,7 @@ struct ReservationTests {
         )
         driver.load(banks + [institution, sponsored(1, by: 1, netDebitCap: 500)], [permission])
         driver.open(testDay)
-        // The ordinal of the first record is 0, which also stands for "no answer yet". So no question gets it.
+        // The ordinal of the first record is 0, which also stands for "no response yet". So no request gets it.
         driver.decide(.queryOrVoid(payment(5, 5, 1, sequence: 1_000).id))
         return driver
     }
@@ -26,78 +26,78 @@ struct ReservationTests {
     static let indirect = sponsored(1, by: 1).id.rawValue
 
     private let driver = Self.driver()
-    /// Bank 1 pays 300 to bank 2, and has a second to answer.
-    private let question = payment(1, 2, 300, sequence: 1).asking()
+    /// Bank 1 pays 300 to bank 2, and has a second to respond.
+    private let request = payment(1, 2, 300, sequence: 1).withAuthorisation()
 
     // MARK: - Ends
 
-    @Test("is paid after a yes")
-    func yes() {
-        let reserved = driver.decide(question, at: noon)
+    @Test("is paid after an approval")
+    func approval() {
+        let reserved = driver.decide(request, at: noon)
         #expect(reserved.outcome == .reserved && reserved.status == .decided)
         #expect(driver.ledger.reservationCount == 1)
         #expect(driver.money(1) == [700, 300] && driver.money(2) == [1_000, 0])
-        driver.expectKnown(question, .reserved)
+        driver.expectKnown(request, .reserved)
 
-        let end = driver.decide(question.accepting, at: later(500))
+        let end = driver.decide(request.accepting, at: later(500))
         #expect(end.outcome == .accepted && end.status == .decided && end.index == driver.index.rawValue)
         #expect(driver.ledger.reservationCount == 0)
         #expect(driver.money(1) == [700, 0] && driver.money(2) == [1_300, 0])
-        // The index names the answer now, which has the bytes of the payment.
-        #expect(driver.ledger.lookup(question.id)?.ordinal == Ordinal(3))
-        #expect(ShardLedger.compare(new: question, stored: question.accepting) == .duplicate)
+        // The index names the response now, which has the bytes of the payment.
+        #expect(driver.ledger.lookup(request.id)?.ordinal == Ordinal(3))
+        #expect(ShardLedger.compare(new: request, stored: request.accepting) == .duplicate)
     }
 
     @Test(
-        "costs nothing after a no, and keeps the bank's reason",
+        "costs nothing after a decline, and keeps the bank's reason",
         arguments: Outcome.allCases.filter { Outcome.declineReasons.contains($0) })
     func no(reason: Outcome) {
-        driver.decide(question, at: noon)
-        #expect(driver.decide(question.rejecting(reason)).outcome == reason)
-        #expect(driver.ledger.lookup(question.id)?.outcome == reason)
+        driver.decide(request, at: noon)
+        #expect(driver.decide(request.rejecting(reason)).outcome == reason)
+        #expect(driver.ledger.lookup(request.id)?.outcome == reason)
         #expect(driver.money(1) == [1_000, 0] && driver.money(2) == [1_000, 0])
         #expect(driver.ledger.reservationCount == 0)
     }
 
     @Test("can be made void")
     func void() {
-        driver.decide(question, at: noon)
-        #expect(driver.decide(.queryOrVoid(question.id)).outcome == .voided)
+        driver.decide(request, at: noon)
+        #expect(driver.decide(.queryOrVoid(request.id)).outcome == .voided)
         #expect(driver.money(1) == [1_000, 0] && driver.ledger.reservationCount == 0)
     }
 
     @Test("ends by itself, but not before its time")
     func timeout() {
-        driver.decide(question, at: noon)
-        driver.expectKnown(question.expiring, .reserved, at: later(1_000))
+        driver.decide(request, at: noon)
+        driver.expectKnown(request.expiring, .reserved, at: later(1_000))
         #expect(driver.money(1) == [700, 300])
-        #expect(driver.decide(question.expiring).outcome == .debtorTimeout)
+        #expect(driver.decide(request.expiring).outcome == .debtorTimeout)
         #expect(driver.money(1) == [1_000, 0] && driver.ledger.reservationCount == 0)
     }
 
-    @Test("has timed out when the answer is late, whatever the answer is")
+    @Test("has timed out when the response is late, whatever it says")
     func late() {
-        for answer in [question.accepting, question.rejecting(.accountBlocked), .queryOrVoid(question.id)] {
+        for response in [request.accepting, request.rejecting(.accountBlocked), .queryOrVoid(request.id)] {
             let driver = Self.driver()
-            driver.decide(question, at: noon)
-            #expect(driver.decide(answer, at: later(1_001)).outcome == .debtorTimeout)
+            driver.decide(request, at: noon)
+            #expect(driver.decide(response, at: later(1_001)).outcome == .debtorTimeout)
             #expect(driver.money(1) == [1_000, 0] && driver.money(2) == [1_000, 0])
         }
     }
 
-    @Test("ends once: later records hear how")
+    @Test("ends once: later records get its outcome")
     func endsOnce() throws {
         let records = [
-            question, question.accepting, question.rejecting(.accountBlocked), .queryOrVoid(question.id),
-            question.expiring,
+            request, request.accepting, request.rejecting(.accountBlocked), .queryOrVoid(request.id),
+            request.expiring,
         ]
         for (end, wall) in zip(records, [noon, noon, noon, noon, later(2_000)]).dropFirst() {
             let driver = Self.driver()
-            driver.decide(question, at: noon)
+            driver.decide(request, at: noon)
             let outcome = try #require(driver.decide(end, at: wall).outcome)
             let money = driver.money(1)
             for record in records { driver.expectKnown(record, outcome) }
-            driver.expectKnown(question.accepting, outcome, at: later(5_000))
+            driver.expectKnown(request.accepting, outcome, at: later(5_000))
             #expect(driver.money(1) == money && money[1] == 0)
         }
     }
@@ -106,43 +106,43 @@ struct ReservationTests {
 
     @Test("takes its money from the sponsor too")
     func sponsor() {
-        let question = { (sequence: UInt64) in payment(Self.indirect, 2, 300, sequence: sequence).asking() }
-        #expect(driver.decide(question(1)).outcome == .reserved)
+        let request = { (sequence: UInt64) in payment(Self.indirect, 2, 300, sequence: sequence).withAuthorisation() }
+        #expect(driver.decide(request(1)).outcome == .reserved)
         #expect(driver.money(Self.indirect) == [200, 300] && driver.money(1) == [700, 0])
         #expect(driver.decide(payment(1, 2, 701, sequence: 2)).outcome == .insufficientFunds)
         #expect(driver.decide(payment(Self.indirect, 2, 201, sequence: 3)).outcome == .insufficientFunds)
-        #expect(driver.decide(question(1).rejecting(.debitDeclined)).outcome == .debitDeclined)
+        #expect(driver.decide(request(1).rejecting(.debitDeclined)).outcome == .debitDeclined)
         #expect(driver.money(Self.indirect) == [500, 0] && driver.money(1) == [1_000, 0])
-        driver.decide(question(4))
-        #expect(driver.decide(question(4).accepting).outcome == .accepted)
+        driver.decide(request(4))
+        #expect(driver.decide(request(4).accepting).outcome == .accepted)
         #expect(driver.money(Self.indirect) == [200, 0] && driver.money(1) == [700, 0])
     }
 
     @Test("belongs to the window in which it is accepted")
     func windows() {
-        driver.hear(open: 7)
-        #expect(driver.decide(question, at: noon).window == WindowID(7))
-        driver.hear(open: 8)
-        let end = driver.decide(question.accepting)
+        driver.setWindows(open: 7)
+        #expect(driver.decide(request, at: noon).window == WindowID(7))
+        driver.setWindows(open: 8)
+        let end = driver.decide(request.accepting)
         #expect(end.outcome == .accepted && end.window == WindowID(8))
         let rows = driver.ledger.position(of: ParticipantID(1)).rows
         #expect(rows == [PositionRow(window: WindowID(8), postedDebits: 300, postedCredits: 0)])
     }
 
-    @Test("is paid after a yes, whatever has become of the limits")
+    @Test("is paid after an approval, whatever has become of the caps")
     func promised() {
-        driver.decide(question, at: noon)
+        driver.decide(request, at: noon)
         driver.load([bank(1, netDebitCap: 100)])
         #expect(driver.money(1) == [-200, 300])
-        #expect(driver.decide(question.accepting).outcome == .accepted)
+        #expect(driver.decide(request.accepting).outcome == .accepted)
         #expect(driver.money(1) == [-200, 0] && driver.money(2) == [1_300, 0])
     }
 
     // MARK: - Daily caps
 
-    /// Institution 6 debits bank 1 after a question. The cap is 600.
+    /// Institution 6 debits bank 1 with authorisation. The cap is 600.
     private func debit(_ amount: UInt64, _ sequence: UInt64) -> Instruction {
-        payment(1, 2, amount, sequence: sequence, instructing: 6).asking()
+        payment(1, 2, amount, sequence: sequence, instructing: 6).withAuthorisation()
     }
 
     @Test("counts under the daily cap, unless it is not paid in the end")

@@ -23,10 +23,10 @@ struct ReservedFundsTests {
     }
 
     /// Institution 6 debits a bank in favour of bank 2.
-    private func debit(_ amount: UInt64, _ sequence: UInt64, of bank: UInt32 = 1, asking party: UInt8 = 2)
+    private func debit(_ amount: UInt64, _ sequence: UInt64, of bank: UInt32 = 1, authoriser party: UInt8 = 2)
         -> Instruction
     {
-        payment(bank, 2, amount, sequence: sequence, instructing: 6).asking(party, timeout: 6_000)
+        payment(bank, 2, amount, sequence: sequence, instructing: 6).withAuthorisation(party, timeout: 6_000)
     }
 
     private func apply(_ stop: Stop) -> Outcome {
@@ -54,9 +54,10 @@ struct ReservedFundsTests {
     }
 
     @Test(
-        "gets nothing for a yes after an operator has stopped the payment", arguments: Stop.allCases, [1, 2] as [UInt8])
+        "gets nothing for an approval after an operator has stopped the payment", arguments: Stop.allCases,
+        [1, 2] as [UInt8])
     func stopped(_ stop: Stop, party: UInt8) {
-        let debit = debit(100, 1, asking: party)
+        let debit = debit(100, 1, authoriser: party)
         #expect(driver.decide(debit, at: noon).outcome == .reserved)
         let outcome = apply(stop)
         #expect(driver.decide(debit.accepting).outcome == outcome)
@@ -66,10 +67,10 @@ struct ReservedFundsTests {
 
     @Test("gets nothing of an indirect participant whose sponsor has defaulted since")
     func sponsor() {
-        let question = payment(ReservationTests.indirect, 2, 100, sequence: 1).asking()
-        #expect(driver.decide(question, at: noon).outcome == .reserved)
-        #expect(driver.decide(question.accepting).outcome == .accepted)
-        let second = payment(ReservationTests.indirect, 2, 100, sequence: 2).asking()
+        let request = payment(ReservationTests.indirect, 2, 100, sequence: 1).withAuthorisation()
+        #expect(driver.decide(request, at: noon).outcome == .reserved)
+        #expect(driver.decide(request.accepting).outcome == .accepted)
+        let second = payment(ReservationTests.indirect, 2, 100, sequence: 2).withAuthorisation()
         driver.decide(second)
         #expect(apply(.debtorInDefault) == driver.decide(second.accepting).outcome)
     }
@@ -78,7 +79,7 @@ struct ReservedFundsTests {
     func cap() throws {
         driver.load([], [permission()])
         #expect(driver.decide(debit(100, 1), at: noon).outcome == .reserved)
-        #expect(driver.decide(debit(100, 2, asking: 1)).outcome == .reserved)
+        #expect(driver.decide(debit(100, 2, authoriser: 1)).outcome == .reserved)
         let whole = driver.ledger.encodeWhole()
         driver.ledger = try ShardLedger(
             restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
@@ -86,14 +87,15 @@ struct ReservedFundsTests {
         #expect(driver.decide(debit(51, 3)).outcome == .permissionLimitExceeded)
         #expect(driver.decide(debit(50, 4)).outcome == .reserved)
         #expect(driver.decide(debit(250, 5, of: 3)).outcome == .reserved, "another debtor")
-        #expect(driver.decide(payment(1, 2, 500, sequence: 6).asking()).outcome == .reserved, "the bank's own")
+        #expect(
+            driver.decide(payment(1, 2, 500, sequence: 6).withAuthorisation()).outcome == .reserved, "the bank's own")
         driver.decide(debit(100, 1).accepting)
         #expect(driver.decide(debit(100, 7)).outcome == .reserved)
     }
 
-    @Test("loses a reservation that the debtor cancels, and that is no answer of the asked party")
+    @Test("loses a reservation that the debtor cancels, and that is no response of the authoriser")
     func cancel() {
-        let (silent, debit) = (debit(1, 1).asking(2, timeout: 1), debit(100, 2))
+        let (silent, debit) = (debit(1, 1).withAuthorisation(2, timeout: 1), debit(100, 2))
         driver.decide(silent, at: noon)
         driver.decide(debit)
         driver.decide(silent.expiring, at: later(2_000))
@@ -103,7 +105,7 @@ struct ReservedFundsTests {
         driver.expectKnown(debit.accepting, .voided)
         // Nobody can take an id before its payment comes.
         #expect(driver.decide(self.debit(1, 4).cancelling).outcome == .notReserved)
-        #expect(self.debit(1, 5, asking: 1).cancelling.error == .malformed)
+        #expect(self.debit(1, 5, authoriser: 1).cancelling.error == .malformed)
     }
 
     @Test("learns nothing about a debtor without a permission")

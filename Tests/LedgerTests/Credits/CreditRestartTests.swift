@@ -27,7 +27,7 @@ struct CreditRestartTests {
         #expect(lost > 0)
     }
 
-    @Test("a restart of credits that run changes no position, however often it is ordered")
+    @Test("restarting a healthy credit stream changes no position, however often it is requested")
     func healthy() throws {
         var world = ForgetfulShards(seed: 5, count: 3)
         for _ in 0..<300 { world.step() }
@@ -47,7 +47,7 @@ struct CreditRestartTests {
         try world.expectOnlyKnownPayments()
     }
 
-    @Test("money of a lost payment is taken back in the first window that is not closed, and told")
+    @Test("money of a lost payment is taken back in the first window that is not closed, and reported")
     func closedWindow() throws {
         let world = TwoShards(seed: 4)
         var shards = world.shards
@@ -55,7 +55,7 @@ struct CreditRestartTests {
         shards[0].decide(payment(debtor, creditor, 700, sequence: 1))
         let (saved, index) = (shards[0].ledger.encodeWhole(), shards[0].index)
         shards[0].decide(payment(debtor, creditor, 200, sequence: 2))
-        for shard in shards { shard.hear(open: 2) }
+        for shard in shards { shard.setWindows(open: 2) }
         for _ in 0..<4 { shards.exchangeCredits() }
         let destination = shards[1]
         #expect(destination.ledger.closedThrough == WindowID(1))
@@ -63,10 +63,10 @@ struct CreditRestartTests {
 
         let source = ShardDriver(try CheckpointTests.restored(shards[0], state: saved.state, deltas: saved.index))
         (source.index, source.term) = (index, Term(2))
-        source.hear(open: 2)
+        source.setWindows(open: 2)
         shards[0] = source
         source.entry(flush: true) { _ = $0.add(CreditRestart(destination: ShardID(2), number: 1)) }
-        // Its credits of window 1 are in no batch yet. So it tells nothing, and then pays them again.
+        // Its credits of window 1 are in no batch yet. So it reports no totals, and then pays them again.
         let totals = source.ledger.unconfirmedBatches(to: ShardID(2))[0]
         #expect(totals.isTotals && totals.lineCount == 0)
         destination.entry { _ = $0.add(totals) }
@@ -97,7 +97,7 @@ struct CreditRestartTests {
         #expect(destination.ledger.haltedStreams.map(\.reason) == [.mismatch])
 
         source.entry { _ = $0.add(CreditRestart(destination: ShardID(2), number: 2)) }
-        // The same order again, and an older one, change nothing.
+        // The same command again, and an older one, change nothing.
         source.entry(flush: true) { _ = $0.add(CreditRestart(destination: ShardID(2), number: 2)) }
         source.entry(flush: true) {
             _ = $0.add(CreditRestart(destination: ShardID(2), number: 1))
@@ -127,7 +127,7 @@ struct CreditRestartTests {
         let (source, destination) = (world.shards[0], world.shards[1])
         let (debtor, creditor) = (world.people[0][0], world.people[1][0])
         source.entry(flush: true) { $0.append(payment(debtor, creditor, 1, sequence: 1)) }
-        for shard in world.shards { shard.hear(open: 2) }
+        for shard in world.shards { shard.setWindows(open: 2) }
         source.entry(flush: true) { $0.append(payment(debtor, creditor, 20, sequence: 2)) }
         source.entry { _ = $0.add(CreditRestart(destination: ShardID(2), number: 1)) }
         #expect(source.ledger.unconfirmedBatches(to: ShardID(2)).isEmpty)
@@ -147,7 +147,7 @@ struct CreditRestartTests {
         let world = TwoShards(seed: 4)
         let (destination, creditor) = (world.shards[1], world.people[1][0])
         let samples = CreditStreamTests()
-        destination.hear(open: 3)
+        destination.setWindows(open: 3)
         destination.entry { _ = $0.add(samples.batch(1, to: creditor, window: 3, complete: 2)) }
         #expect(destination.ledger.closedThrough == WindowID(2))
         let first = samples.batch(BatchNumber.start(of: 1).next.rawValue, to: creditor, window: 2)

@@ -39,12 +39,12 @@ struct TwoShards {
             records.append(payment(debtor, creditor, 1 + random.below(1_000), sequence: sequence))
         }
         let incoming = batches.filter { $0.destination == shards[shard].ledger.shard }
-        let answers = confirmations.filter { $0.source == shards[shard].ledger.shard }
+        let responses = confirmations.filter { $0.source == shards[shard].ledger.shard }
         var taken: [CreditBatch] = []
         if !incoming.isEmpty, random.chance(60) {
             taken = (0...Int(random.below(3))).map { _ in random.pick(incoming) }
         }
-        let confirmed = answers.isEmpty || random.chance(50) ? nil : random.pick(answers)
+        let confirmed = responses.isEmpty || random.chance(50) ? nil : random.pick(responses)
         let flush = random.chance(40)
         let before = shards[shard].ledger.incomingCursor(from: ShardID(UInt16(2 - shard)))
         shards[shard].entry(flush: flush) { builder in
@@ -257,11 +257,11 @@ struct CreditStreamTests {
         let ahead = batch(1, to: creditor, window: 3)
         let before = destination.money(creditor)
         #expect(destination.ledger.admission(of: ahead) == .waitsForWindow(WindowID(3)))
-        destination.hear(open: 2)
+        destination.setWindows(open: 2)
         destination.entry { _ = $0.add(ahead) }
         #expect(destination.ledger.ignored.batches == 1 && destination.money(creditor) == before)
         // The header of the entry that brings the batch may name its window first.
-        destination.hear(open: 3)
+        destination.setWindows(open: 3)
         destination.entry { _ = $0.add(ahead) }
         #expect(destination.money(creditor) == [before[0] + 5, 0])
         let rows = destination.ledger.position(of: ParticipantID(creditor)).rows
@@ -278,7 +278,7 @@ struct CreditStreamTests {
         ]
         for second in bad {
             let destination = TwoShards(seed: 4).shards[1]
-            destination.hear(open: 3)
+            destination.setWindows(open: 3)
             destination.entry { _ = $0.add(first) }
             #expect(destination.ledger.closedThrough == WindowID(2))
             let money = destination.money(creditor)
@@ -331,7 +331,7 @@ struct CreditStreamTests {
         let (source, destination) = (world.shards[0], world.shards[1])
         let (debtor, creditor) = (world.people[0][0], world.people[1][0])
         for n in 1...10 { source.entry(flush: true) { $0.append(payment(debtor, creditor, 1, sequence: UInt64(n))) } }
-        for driver in [source, destination] { driver.hear(open: 2) }
+        for driver in [source, destination] { driver.setWindows(open: 2) }
         #expect(source.decide(payment(debtor, creditor, 100, sequence: 11)).window == WindowID(2))
         var windows: [WindowID] = []
         for _ in 0..<3 {
@@ -378,7 +378,7 @@ struct CreditStreamTests {
             #expect(added)
             let slab = builder.seal(
                 ledgerTime: WallTime(1), firstOrdinal: .zero, windows: .first, flush: false)
-            withExtendedLifetime(slab) { #expect(entryFault(in: slab.bytes, .clearing) == nil) }
+            withExtendedLifetime(slab) { #expect(entryError(in: slab.bytes, .clearing) == nil) }
         }
     }
 
@@ -401,7 +401,7 @@ struct CreditStreamTests {
         let driver = ShardDriver(try CheckpointTests.restored(source, state: Slab(state), deltas: content.index))
         driver.index = source.index
         #expect(driver.ledger.creditsInFlight(to: ShardID(2), after: .zero) == sum)
-        if endsWindow { driver.hear(open: 2) }
+        if endsWindow { driver.setWindows(open: 2) }
         driver.entry(flush: true)
         let batches = driver.ledger.unconfirmedBatches(to: ShardID(2))
         let lines = batches.flatMap(\.lines)

@@ -27,7 +27,8 @@ struct ForgetfulShards {
 
     private static let netDebitCap: UInt64 = 1 << 40
     private static let participants: [Participant] =
-        (1...16).map { bank($0, netDebitCap: netDebitCap) } + (1...8).map { sponsored(1, by: $0, netDebitCap: netDebitCap) }
+        (1...16).map { bank($0, netDebitCap: netDebitCap) }
+        + (1...8).map { sponsored(1, by: $0, netDebitCap: netDebitCap) }
 
     init(seed: UInt64, count: Int) {
         random = SeededRandom(seed: seed)
@@ -73,7 +74,7 @@ struct ForgetfulShards {
         let arrived = batches.filter { $0.destination == shard }
         let taken = arrived.isEmpty ? [] : (0..<Int(random.below(6))).map { _ in random.pick(arrived) }
         let confirmed = confirmations.filter { $0.source == shard }.suffix(Int(random.below(3)))
-        if random.chance(20) { driver.hear(open: openWindow) }
+        if random.chance(20) { driver.setWindows(open: openWindow) }
         let decisions = driver.entry(flush: random.chance(40)) { builder in
             for record in records { builder.append(record) }
             for batch in taken { _ = builder.add(batch) }
@@ -114,7 +115,7 @@ struct ForgetfulShards {
         return paid[place].count - old.paid.count
     }
 
-    /// Restarts the credits from and to a shard, as its operator orders after a loss.
+    /// Restarts the credits from and to a shard, as its operator would after a loss.
     func restartCredits(of place: Int) {
         for other in shards.indices where other != place {
             restartCredits(from: place, to: other)
@@ -134,7 +135,7 @@ struct ForgetfulShards {
     /// Everything arrives. Then all windows but the open one are closed, and no credits are left.
     func settleDown() {
         for _ in 0..<40 {
-            for driver in shards { driver.hear(open: openWindow) }
+            for driver in shards { driver.setWindows(open: openWindow) }
             shards.exchangeCredits()
         }
         for driver in shards {

@@ -27,9 +27,9 @@ final class DirectoryDriver {
         }
     }
 
-    func apply(_ order: WindowOperation, at wall: WallTime = .zero) -> WindowReply? {
+    func apply(_ operation: WindowOperation, at wall: WallTime = .zero) -> WindowReply? {
         var builder = EntryBuilder()
-        let added = builder.add(order)
+        let added = builder.add(operation)
         precondition(added)
         guard case .window(let reply) = apply(&builder, at: wall).first else { return nil }
         return reply
@@ -59,29 +59,44 @@ final class DirectoryDriver {
 struct DirectoryLedgerTests {
     func permission(
         _ instructing: UInt32, _ debtors: Permission.Debtors, kinds: InstructionKinds = .payments, amount: UInt64 = 5,
-        unasked: UInt64 = 5, cap: UInt64 = 0
+        direct: UInt64 = 5, cap: UInt64 = 0
     ) -> DirectoryChange {
         .permission(
             Permission(
                 instructing: ParticipantID(instructing), debtors: debtors, kinds: kinds, maximumAmount: amount,
-                floorLimit: unasked, dailyCap: cap))
+                floorLimit: direct, dailyCap: cap))
     }
 
-    @Test("every fault, and nothing of a faulty command applied")
+    @Test("every error, and nothing of an invalid command is applied")
     func errors() {
         let bad: [(DirectoryChange, DirectoryError)] = [
             (.participant(bank(0)), .invalidID), (.participant(bank(1 << 20)), .invalidID),
             (.participant(bank(1 << 20 | 1)), .invalidID),
-            (.participant(Participant(id: ParticipantID(9), kind: .indirect, currency: 156, netDebitCap: 1)), .invalidID),
-            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 0, netDebitCap: 1)), .invalidCurrency),
-            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 157, netDebitCap: 1)), .invalidCurrency),
-            (.participant(Participant(id: ParticipantID(9), kind: .bank, currency: 1_000, netDebitCap: 1)), .invalidCurrency),
+            (
+                .participant(Participant(id: ParticipantID(9), kind: .indirect, currency: 156, netDebitCap: 1)),
+                .invalidID
+            ),
+            (
+                .participant(Participant(id: ParticipantID(9), kind: .bank, currency: 0, netDebitCap: 1)),
+                .invalidCurrency
+            ),
+            (
+                .participant(Participant(id: ParticipantID(9), kind: .bank, currency: 157, netDebitCap: 1)),
+                .invalidCurrency
+            ),
+            (
+                .participant(Participant(id: ParticipantID(9), kind: .bank, currency: 1_000, netDebitCap: 1)),
+                .invalidCurrency
+            ),
             (.participant(bank(9, netDebitCap: Limits.maximumNetDebitCap + 1)), .amountTooLarge),
             (
                 .participant(Participant(id: ParticipantID(1), kind: .acquirer, currency: 156, netDebitCap: 1)),
                 .immutableField
             ),
-            (.participant(Participant(id: ParticipantID(1), kind: .bank, currency: 840, netDebitCap: 1)), .immutableField),
+            (
+                .participant(Participant(id: ParticipantID(1), kind: .bank, currency: 840, netDebitCap: 1)),
+                .immutableField
+            ),
             (.participant(sponsored(1, by: 0)), .unknownSponsor), (.participant(sponsored(1, by: 8)), .unknownSponsor),
             (.participant(sponsored(2, by: 1, currency: 840)), .unknownSponsor),
             (permission(9, .every(.bank)), .unknownInstructing),
@@ -92,7 +107,7 @@ struct DirectoryLedgerTests {
             (permission(1, .every(.bank), kinds: InstructionKinds(rawValue: 1 << 40)), .unknownKinds),
             (permission(1, .every(.bank), kinds: InstructionKinds(.queryOrVoid)), .unknownKinds),
             (permission(1, .every(.bank), amount: Limits.maximumAmount + 1), .amountTooLarge),
-            (permission(1, .every(.bank), unasked: Limits.maximumAmount + 1), .amountTooLarge),
+            (permission(1, .every(.bank), direct: Limits.maximumAmount + 1), .amountTooLarge),
             (permission(1, .every(.bank), cap: Limits.maximumNetDebitCap + 1), .amountTooLarge),
             (.calendar(CalendarOverrides(openedThrough: BusinessDay(60_000))), .dayOutOfReach),
             (.calendar(CalendarOverrides(heldFrom: BusinessDay(60_000))), .dayOutOfReach),
@@ -227,7 +242,7 @@ struct DirectoryLedgerTests {
         var random = SeededRandom(seed: seed)
         let (driver, late) = (DirectoryDriver(), DirectoryDriver())
         let shard = ShardDriver()
-        // An empty directory still has a calendar to tell.
+        // An empty directory still has a calendar to send.
         let first = try #require(driver.ledger.update(after: .zero, maxBytes: 1_000))
         #expect(first.through == first.newest && first.participants.isEmpty)
         var commands: [[DirectoryChange]] = [(1...200).map { .participant(bank($0)) }]
@@ -282,8 +297,10 @@ struct DirectoryLedgerTests {
         let (driver, late) = (DirectoryDriver(), DirectoryDriver())
         for directory in [driver, late] { directory.apply([(1...60).map { .participant(bank($0)) }]) }
         let shard = ShardDriver()
-        // Participant 50 has changed since. So the page that passes its old place does not have it.
-        driver.apply([[.participant(bank(50, netDebitCap: 7)), .calendar(CalendarOverrides(openedThrough: BusinessDay(1)))]])
+        // Participant 50 has changed since. So the page that passes its old version does not have it.
+        driver.apply([
+            [.participant(bank(50, netDebitCap: 7)), .calendar(CalendarOverrides(openedThrough: BusinessDay(1)))]
+        ])
         let first = try #require(driver.ledger.update(after: .zero, maxBytes: 1_450))
         #expect(first.through == DirectoryVersion(52))
         shard.entry { _ = $0.add(first) }

@@ -10,7 +10,7 @@ struct MerchantTests {
         driver.ledger.list(DirectoryListRequest(.merchants, cursor: id, maximumItems: count))
     }
 
-    @Test("take no version, so no shard hears of them")
+    @Test("take no version, so no shard receives them")
     func versions() {
         let driver = DirectoryDriver()
         driver.apply([[.participant(bank(1))]])

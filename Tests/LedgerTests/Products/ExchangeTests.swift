@@ -2,7 +2,7 @@ import ClearingModel
 import TestKit
 import Testing
 
-/// An FX provider has a participant for each currency. Both payments ask it.
+/// An FX provider has a participant for each currency. It authorises both legs.
 @Suite("Two currencies in one cluster")
 struct ExchangeTests {
     @Test("the payee's money is reserved before the payer pays, and both get what they want")
@@ -15,7 +15,9 @@ struct ExchangeTests {
             payment(1, 2, 0, sequence: 1).id, paying: 62_000, currency: 156, to: ParticipantID(2),
             for: ExchangeOrder(amount: 8_000, payee: ParticipantID(4), provider: ParticipantID(3)), timeout: 600)
         let destinationLeg = try #require(sourceLeg.destinationLeg(in: 978))
-        let outcomes = [sourceLeg, destinationLeg, sourceLeg.accepting, destinationLeg.accepting].map { driver.decide($0).outcome }
+        let outcomes = [sourceLeg, destinationLeg, sourceLeg.accepting, destinationLeg.accepting].map {
+            driver.decide($0).outcome
+        }
         #expect(outcomes == [.reserved, .reserved, .accepted, .accepted])
         #expect((UInt32(1)...4).map { driver.money($0)[0] } == [8_000, 62_000, 2_000, 18_000])
         // No payment mixes the two.

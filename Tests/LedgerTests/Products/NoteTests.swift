@@ -27,7 +27,8 @@ struct NoteTests {
         let notes = successors.map { note(failed, $0) }
         let decisions = driver.entry { builder in for note in notes + notes { builder.append(note) } }
         #expect(decisions.map(\.outcome) == [.noted, .noted, .noted, .noted])
-        #expect(decisions.map(\.status) == [.decided, .needsDuplicateCheck, .needsDuplicateCheck, .needsDuplicateCheck])
+        #expect(
+            decisions.map(\.status) == [.decided, .needsDuplicateCheck, .needsDuplicateCheck, .needsDuplicateCheck])
         #expect(ShardLedger.compare(new: notes[0], stored: notes[0]) == .duplicate)
         #expect(ShardLedger.compare(new: notes[1], stored: notes[0]) == .idConflict)
         driver.expectKnown(failed, .insufficientFunds)
@@ -36,13 +37,13 @@ struct NoteTests {
 
     @Test("a payment that is accepted, reserved or unknown cannot be resumed, and its note may come later")
     func notFailed() {
-        let asked = payment(2, 3, 5, sequence: 1).asking()
+        let authoriser = payment(2, 3, 5, sequence: 1).withAuthorisation()
         let paid = payment(2, 3, 5, sequence: 2)
-        #expect(driver.decide(note(asked, paid)).outcome == .notFailed)
-        #expect(driver.decide(asked).outcome == .reserved)
-        #expect(driver.decide(note(asked, paid)).outcome == .notFailed)
-        #expect(driver.decide(asked.rejecting(.accountBlocked)).outcome == .accountBlocked)
-        #expect(driver.decide(note(asked, paid)).outcome == .noted)
+        #expect(driver.decide(note(authoriser, paid)).outcome == .notFailed)
+        #expect(driver.decide(authoriser).outcome == .reserved)
+        #expect(driver.decide(note(authoriser, paid)).outcome == .notFailed)
+        #expect(driver.decide(authoriser.rejecting(.accountBlocked)).outcome == .accountBlocked)
+        #expect(driver.decide(note(authoriser, paid)).outcome == .noted)
         // The next note of the purchase is about the successor.
         #expect(driver.decide(paid).outcome == .accepted)
         #expect(driver.decide(note(paid, successors[1])).outcome == .notFailed)
@@ -61,7 +62,7 @@ struct NoteTests {
     @Test("after a restart, a note is still the first one, and a payment still failed")
     func checkpoint() throws {
         driver.decide(failed)
-        driver.decide(successors[0].asking())
+        driver.decide(successors[0].withAuthorisation())
         driver.decide(note(failed, successors[0]))
         driver.decide(.queryOrVoid(successors[0].id))
         let content = driver.ledger.encodeCheckpoint()

@@ -14,7 +14,7 @@ private struct RefundWorld {
     /// What was given back of each payment, also of those that the shard has forgotten.
     var refunded: [TransactionID: UInt64] = [:]
     var reached: Set<Outcome> = []
-    /// Refunds that wait for bank 2, and the last moment for its answer.
+    /// Refunds that wait for bank 2, and the last moment for its response.
     private var waiting: [(refund: Instruction, deadline: UInt64)] = []
     private var day = testDay
     private var clock = noon.rawValue
@@ -45,7 +45,7 @@ private struct RefundWorld {
         let age = UInt16(random.below(35))
         let original = payment(2, 1, Self.paid, sequence: random.below(3), day: day.before(age))
         var refunds = [refund(of: original)]
-        if random.chance(40) { refunds[0] = refunds[0].asking(Instruction.creditorAuthorises, timeout: 100) }
+        if random.chance(40) { refunds[0] = refunds[0].withAuthorisation(Instruction.creditorAuthorises, timeout: 100) }
         // Two programs at the same time.
         if random.chance(30) { refunds.append(refund(of: original)) }
         let decisions = driver.entry(at: WallTime(clock)) { builder in
@@ -81,9 +81,9 @@ private struct RefundWorld {
         return outcome
     }
 
-    /// Bank 2 says yes or no, bank 1 cancels its refund, or nobody has answered in time.
-    private mutating func end(_ question: (refund: Instruction, deadline: UInt64)) {
-        let (refund, isLate) = (question.refund, clock > question.deadline)
+    /// Bank 2 approves or declines, bank 1 cancels its refund, or the authorisation times out.
+    private mutating func end(_ request: (refund: Instruction, deadline: UInt64)) {
+        let (refund, isLate) = (request.refund, clock > request.deadline)
         let ends: [(record: Instruction, outcome: Outcome)] = [
             (refund.accepting, .accepted), (refund.rejecting(.creditorAccountClosed), .creditorAccountClosed),
             (.queryOrVoid(refund.id), .voided),

@@ -48,13 +48,13 @@ struct RefundTests {
         #expect(driver.decide(refund(40, 5)).outcome == .accepted)
     }
 
-    @Test("money that waits for an answer counts, and comes back with a no")
+    @Test("a reserved refund counts, and a decline releases it")
     func reserved() {
         let driver = driver()
-        let asked = refund(70, 1).asking(Instruction.creditorAuthorises)
-        #expect(driver.decide(asked).outcome == .reserved)
+        let authoriser = refund(70, 1).withAuthorisation(Instruction.creditorAuthorises)
+        #expect(driver.decide(authoriser).outcome == .reserved)
         #expect(driver.decide(refund(40, 2)).outcome == .refundExceeded)
-        #expect(driver.decide(asked.rejecting(.creditorAccountClosed)).outcome == .creditorAccountClosed)
+        #expect(driver.decide(authoriser.rejecting(.creditorAccountClosed)).outcome == .creditorAccountClosed)
         // Nothing is refunded now, so the next refund says again what was paid.
         var other = paid
         other.amount = 90
@@ -66,8 +66,8 @@ struct RefundTests {
     func days() throws {
         let driver = driver(days: 2)
         #expect(driver.decide(refund(60, 1)).outcome == .accepted)
-        let asked = refund(10, 2).asking(Instruction.creditorAuthorises)
-        #expect(driver.decide(asked).outcome == .reserved)
+        let authoriser = refund(10, 2).withAuthorisation(Instruction.creditorAuthorises)
+        #expect(driver.decide(authoriser).outcome == .reserved)
         driver.open(testDay.next)
         let content = driver.ledger.encodeCheckpoint()
         let restored = try CheckpointTests.restored(driver, state: content.state, deltas: content.index)
@@ -77,7 +77,7 @@ struct RefundTests {
             #expect(one.decide(refund(60, 3)).outcome == .refundExceeded)
             one.open(BusinessDay(testDay.rawValue + 2))
             #expect(one.decide(refund(1, 4)).outcome == .notRefundable)
-            #expect(one.decide(asked.rejecting(.debitDeclined)).outcome == .debitDeclined)
+            #expect(one.decide(authoriser.rejecting(.debitDeclined)).outcome == .debitDeclined)
             // Another shard may have opened the next day already.
             let next = payment(2, 1, 100, sequence: 1, day: BusinessDay(testDay.rawValue + 3))
             #expect(one.decide(refund(1, 5, of: next)).outcome == .accepted)
@@ -124,7 +124,9 @@ struct RefundTests {
     @Test("a refund goes to who has paid, and names the payment")
     func fields() {
         let good = refund(5, 1)
-        #expect(good.error == nil && good.asking().error == nil && good.asking().accepting.error == nil)
+        #expect(
+            good.error == nil && good.withAuthorisation().error == nil
+                && good.withAuthorisation().accepting.error == nil)
         var bad = good
         bad.creditor = ParticipantID(3)
         #expect(bad.error == .malformed && bad.productFieldError != nil)

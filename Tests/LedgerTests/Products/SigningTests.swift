@@ -15,7 +15,7 @@ struct SigningTests {
             maximumAmount: 1 << 40 | 5, validUntil: testDay.next, timeout: 10)
     }
 
-    @Test("the bank's yes gives the agreement its number, and makes the first payment")
+    @Test("the bank's approval gives the agreement its number, and makes the first payment")
     func both() {
         let signing = signing(100)
         #expect(driver.decide(signing).outcome == .reserved)
@@ -24,22 +24,22 @@ struct SigningTests {
         driver.expectKnown(signing.accepting, .reserved)
         #expect(driver.decide(signing.accepting(agreement: 77)).outcome == .accepted)
         #expect(driver.money(1) == [900, 0] && driver.money(2) == [1_100, 0])
-        let yes = signing.accepting(agreement: 77)
-        for again in [signing, yes] {
+        let approval = signing.accepting(agreement: 77)
+        for again in [signing, approval] {
             driver.expectKnown(again, .accepted)
-            #expect(ShardLedger.compare(new: again, stored: yes) == .duplicate)
-            #expect(ShardLedger.compare(new: yes, stored: again) == .duplicate)
+            #expect(ShardLedger.compare(new: again, stored: approval) == .duplicate)
+            #expect(ShardLedger.compare(new: approval, stored: again) == .duplicate)
         }
         // The first number counts.
         let otherNumber = signing.accepting(agreement: 78)
         driver.expectKnown(otherNumber, .accepted)
-        #expect(ShardLedger.compare(new: otherNumber, stored: yes) == .idConflict)
-        var otherAmount = yes
+        #expect(ShardLedger.compare(new: otherNumber, stored: approval) == .idConflict)
+        var otherAmount = approval
         otherAmount.maximumAmount += 1
         #expect(ShardLedger.compare(new: otherAmount, stored: signing) == .idConflict)
     }
 
-    @Test("a no leaves neither an agreement nor a payment")
+    @Test("a decline leaves neither an agreement nor a payment")
     func neither() {
         let signing = signing(100)
         driver.decide(signing)
@@ -53,12 +53,12 @@ struct SigningTests {
         #expect(driver.decide(signing).outcome == .reserved)
         #expect(driver.decide(signing.accepting(agreement: 77)).outcome == .accepted)
         #expect(driver.money(1) == [1_000, 0] && driver.money(2) == [1_000, 0])
-        driver.hear(open: 2)
+        driver.setWindows(open: 2)
         driver.entry()
         #expect(driver.ledger.report(of: WindowID(1))?.rows.isEmpty == true)
     }
 
-    @Test("a signing always asks the debtor's bank, and only the bank's yes has an agreement number")
+    @Test("the debtor's bank authorises every signing, and only the bank's approval has an agreement number")
     func fields() {
         let good = signing(5)
         #expect(good.error == nil && good.maximumAmount == 1 << 40 | 5 && good.validUntil == testDay.next)
@@ -68,7 +68,8 @@ struct SigningTests {
         #expect(bytes[0..<8].elementsEqual([5, 0, 0, 0, 0, 1, 0, 0]))
         #expect(bytes[8..<16].elementsEqual([0x2D, 0x51, 0, 0, 0, 0, 0, 0]))
         let changes: [(inout Instruction) -> Void] = [
-            { $0.flags = Instruction.creditorAuthorises }, { $0.agreement = 1 }, { $0.relatedID.dayAndSequence |= 1 << 16 },
+            { $0.flags = Instruction.creditorAuthorises }, { $0.agreement = 1 },
+            { $0.relatedID.dayAndSequence |= 1 << 16 },
         ]
         for change in changes {
             var signing = good

@@ -7,15 +7,16 @@ import Wire
 /// docs/reference/entries.md, "Cash".
 @Suite("Deposits and withdrawals")
 struct CashTests {
-    /// Banks 1 and 2 with a limit of 1,000, bank 3 without one, a participant that bank 1 sponsors, regulator 7, and
-    /// the settlement agents 8 (suspended) and 9.
+    /// Banks 1 and 2 with a net debit cap of 1,000, bank 3 without one, a participant that bank 1 sponsors, regulator
+    /// 7, and the settlement agents 8 (suspended) and 9.
     static func driver() -> ShardDriver {
         let driver = ShardDriver()
         func other(_ id: UInt32, _ kind: ParticipantKind, _ status: ParticipantStatus = .active) -> Participant {
             Participant(id: ParticipantID(id), kind: kind, status: status, currency: 156, netDebitCap: 0)
         }
         driver.load([
-            bank(1, netDebitCap: 1_000), bank(2, netDebitCap: 1_000), bank(3, netDebitCap: 0), sponsored(1, by: 1, netDebitCap: 500),
+            bank(1, netDebitCap: 1_000), bank(2, netDebitCap: 1_000), bank(3, netDebitCap: 0),
+            sponsored(1, by: 1, netDebitCap: 500),
             other(7, .regulator), other(8, .settlementAgent, .suspended), other(9, .settlementAgent),
         ])
         driver.open(testDay)
@@ -80,7 +81,7 @@ struct CashTests {
             (cash(.deposit, 5, of: 9, by: 9, sequence: 1), .unsupported),
             (changed { $0.currency = 840 }, .currencyNotAccepted),
             (changed { $0.creditor = ParticipantID(2) }, .unsupported), (changed { $0.acceptBy = 1 }, .unsupported),
-            (good.asking(), .unsupported), (good.asking().accepting, .unsupported),
+            (good.withAuthorisation(), .unsupported), (good.withAuthorisation().accepting, .unsupported),
             (changed { $0.id = payment(1, 2, 5, sequence: 1, instructing: 9, day: testDay.next).id }, .dayNotOpen),
         ]
         for (record, outcome) in rows {
@@ -94,24 +95,24 @@ struct CashTests {
     func ruleB() {
         #expect(outcome(.deposit, 100, 1) == .accepted)
         driver.decide(payment(3, 1, 80, sequence: 2))
-        driver.hear(open: 2)
+        driver.setWindows(open: 2)
         driver.decide(payment(1, 3, 90, sequence: 3))
         #expect(driver.money(3) == [110, 0])
         #expect(outcome(.withdrawal, 21, 4) == .insufficientFunds)
         // The first settlement leaves 20, and the second one 110. Then the bank can have what it was paid.
-        driver.hear(open: 3, settled: 1)
+        driver.setWindows(open: 3, settled: 1)
         driver.entry()
         #expect(outcome(.withdrawal, 21, 5) == .insufficientFunds)
-        driver.hear(open: 3, settled: 2)
+        driver.setWindows(open: 3, settled: 2)
         driver.entry()
         #expect(outcome(.withdrawal, 111, 6) == .insufficientFunds && outcome(.withdrawal, 110, 7) == .accepted)
         #expect(driver.ledger.position(of: ParticipantID(3)).prefunded == -10)
     }
 
-    @Test("a bank cannot withdraw what is reserved, what its participants have paid, or its limit")
+    @Test("a bank cannot withdraw what is reserved, what its participants have paid, or its net debit cap")
     func otherClaims() {
         #expect(outcome(.deposit, 100, 1, of: 1) == .accepted)
-        #expect(driver.decide(payment(1, 2, 30, sequence: 2).asking(), at: noon).outcome == .reserved)
+        #expect(driver.decide(payment(1, 2, 30, sequence: 2).withAuthorisation(), at: noon).outcome == .reserved)
         #expect(outcome(.withdrawal, 71, 3, of: 1) == .insufficientFunds)
         driver.decide(payment(Self.indirect, 2, 50, sequence: 4))
         #expect(outcome(.withdrawal, 21, 5, of: 1) == .insufficientFunds)

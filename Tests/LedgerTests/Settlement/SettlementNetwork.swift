@@ -4,7 +4,7 @@ import TestKit
 import Testing
 
 /// Some shards, the windows of the directory, and a central bank. Everything happens in random order: payments,
-/// questions, answers, deposits, withdrawals, cut-offs and settlements. Credits come late, repeated and out of order.
+/// authorisations, deposits, withdrawals, cut-offs and settlements. Credits come late, repeated and out of order.
 struct SettlementNetwork {
     private var random: SeededRandom
     private let shards: [ShardDriver]
@@ -13,7 +13,7 @@ struct SettlementNetwork {
     private var accounts: [ParticipantID: Int128] = [:]
     private var batches: [CreditBatch] = []
     private var confirmations: [CreditConfirmation] = []
-    private var questions: [Instruction] = []
+    private var requests: [Instruction] = []
     private var sequence: UInt64 = 0
     /// What has happened, so that a test can say whether it has seen enough.
     private(set) var counts = (withdrawn: 0, refused: 0, due: 0, settled: 0)
@@ -48,7 +48,7 @@ struct SettlementNetwork {
         case 1, 2: _ = settle()
         case 3: move(.deposit, 1 + random.below(100), of: random.pick(Self.banks))
         case 4, 5: move(.withdrawal, 1 + random.below(150), of: random.pick(Self.banks))
-        case 6...8: answer()
+        case 6...8: respond()
         case 9, 10: entry(on: random.pick(shards))
         default: pay()
         }
@@ -62,14 +62,14 @@ struct SettlementNetwork {
         guard debtor != creditor else { return }
         sequence += 1
         var record = payment(debtor.rawValue, creditor.rawValue, 1 + random.below(60), sequence: sequence)
-        if random.chance(30) { record = record.asking(timeout: Limits.longestTimeout) }
-        if decide(record) == .reserved { questions.append(record) }
+        if random.chance(30) { record = record.withAuthorisation(timeout: Limits.longestTimeout) }
+        if decide(record) == .reserved { requests.append(record) }
     }
 
-    private mutating func answer() {
-        guard !questions.isEmpty else { return }
-        let question = questions.remove(at: Int(random.below(UInt64(questions.count))))
-        _ = decide(random.chance(70) ? question.accepting : question.rejecting(.debitDeclined))
+    private mutating func respond() {
+        guard !requests.isEmpty else { return }
+        let request = requests.remove(at: Int(random.below(UInt64(requests.count))))
+        _ = decide(random.chance(70) ? request.accepting : request.rejecting(.debitDeclined))
     }
 
     private mutating func move(_ kind: InstructionKind, _ amount: UInt64, of bank: ParticipantID) {
@@ -145,7 +145,7 @@ struct SettlementNetwork {
         for row in rows {
             let direct = row.participant.direct
             accounts[direct, default: 0] += row.net + Int128(row.due)
-            // A participant owes no more than its limit. Without a limit it can always pay.
+            // A participant owes no more than its net debit cap. With a cap of 0 it can always pay.
             let netDebitCap = direct == row.participant ? Self.netDebitCap(of: direct) : 0
             #expect(row.due <= UInt128(netDebitCap), "participant \(row.participant) in window \(window)")
             if row.due > 0 { counts.due += 1 }
@@ -177,7 +177,7 @@ struct SettlementNetwork {
 @Suite("Settlement over several shards")
 struct SettlementNetworkTests {
     @Test(
-        "positions add up to 0, and whoever has prefunded and has no limit can always pay",
+        "positions add up to 0, and whoever has prefunded and has no net debit cap can always pay",
         arguments: [UInt64(1), 2, 3, 4, 5, 6, 7, 8])
     func history(seed: UInt64) {
         var network = SettlementNetwork(seed: seed)

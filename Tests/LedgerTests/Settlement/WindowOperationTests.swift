@@ -5,7 +5,7 @@ import Testing
 import Wire
 
 /// docs/reference/entries.md, "Applying an entry of the directory".
-@Suite("Orders about windows")
+@Suite("Window operations")
 struct WindowOperationTests {
     private let driver = DirectoryDriver()
 
@@ -13,60 +13,60 @@ struct WindowOperationTests {
         WindowState(open: WindowID(open), settled: WindowID(settled))
     }
 
-    /// What an order brings is known before.
-    private func order(_ order: WindowOperation, at wall: WallTime = .zero) -> WindowReply.Result? {
-        let expected = driver.ledger.reply(to: order)
-        let reply = driver.apply(order, at: wall)
+    /// The result of an operation is known before it is applied.
+    private func apply(_ operation: WindowOperation, at wall: WallTime = .zero) -> WindowReply.Result? {
+        let expected = driver.ledger.reply(to: operation)
+        let reply = driver.apply(operation, at: wall)
         #expect(reply?.result == expected && reply?.windows == driver.ledger.windows)
         return reply?.result
     }
 
-    @Test("open one window after the other, and settle them in this order; a repeated order changes nothing")
+    @Test("open one window after the other, and settle them in this order; operations are idempotent")
     func steps() {
         #expect(driver.ledger.windows == .first && driver.ledger.reply(to: nil) == .done)
-        #expect(order(.settled(WindowID(1), digest: 5)) == .notNext && order(.cutOff(WindowID(3))) == .notNext)
-        #expect(order(.cutOff(WindowID(2)), at: noon) == .done && driver.ledger.cutOffAt == noon)
-        #expect(order(.cutOff(WindowID(2))) == .done && driver.ledger.cutOffAt == noon)
-        #expect(order(.cutOff(WindowID(3))) == .done && driver.ledger.windows == windows(3, 0))
-        #expect(order(.settled(WindowID(2), digest: 6)) == .notNext)
-        #expect(order(.settled(WindowID(1), digest: 5)) == .done && driver.ledger.windowDigest == 5)
-        #expect(order(.settled(WindowID(1), digest: 5)) == .done)
-        #expect(order(.settled(WindowID(1), digest: 6)) == .otherDigest)
-        #expect(order(.settled(WindowID(2), digest: 6)) == .done && order(.settled(WindowID(3), digest: 7)) == .notNext)
-        // The digest of window 1 is forgotten, so nobody can say whether this is the same order again.
-        #expect(order(.settled(WindowID(1), digest: 5)) == .notNext)
+        #expect(apply(.settled(WindowID(1), digest: 5)) == .notNext && apply(.cutOff(WindowID(3))) == .notNext)
+        #expect(apply(.cutOff(WindowID(2)), at: noon) == .done && driver.ledger.cutOffAt == noon)
+        #expect(apply(.cutOff(WindowID(2))) == .done && driver.ledger.cutOffAt == noon)
+        #expect(apply(.cutOff(WindowID(3))) == .done && driver.ledger.windows == windows(3, 0))
+        #expect(apply(.settled(WindowID(2), digest: 6)) == .notNext)
+        #expect(apply(.settled(WindowID(1), digest: 5)) == .done && driver.ledger.windowDigest == 5)
+        #expect(apply(.settled(WindowID(1), digest: 5)) == .done)
+        #expect(apply(.settled(WindowID(1), digest: 6)) == .otherDigest)
+        #expect(apply(.settled(WindowID(2), digest: 6)) == .done && apply(.settled(WindowID(3), digest: 7)) == .notNext)
+        // The digest of window 1 is forgotten, so nobody can say whether this is the same operation again.
+        #expect(apply(.settled(WindowID(1), digest: 5)) == .notNext)
         #expect(driver.ledger.windows == windows(3, 2) && driver.ledger.windowDigest == 6)
         #expect(driver.ledger.version == .zero && driver.ledger.commandCount == 0)
     }
 
     @Test("stop at 64 windows that are not settled, and go on after the next settlement")
     func backlog() {
-        #expect(order(.schedule(seconds: 1)) == .done)
-        for window in UInt32(2)...64 { #expect(order(.cutOff(WindowID(window))) == .done) }
-        #expect(order(.cutOff(WindowID(65))) == .backlog && driver.ledger.windows == windows(64, 0))
+        #expect(apply(.schedule(seconds: 1)) == .done)
+        for window in UInt32(2)...64 { #expect(apply(.cutOff(WindowID(window))) == .done) }
+        #expect(apply(.cutOff(WindowID(65))) == .backlog && driver.ledger.windows == windows(64, 0))
         #expect(driver.ledger.dueCutOff(at: noon) == nil)
-        #expect(order(.settled(WindowID(1), digest: 1)) == .done)
+        #expect(apply(.settled(WindowID(1), digest: 1)) == .done)
         #expect(driver.ledger.dueCutOff(at: noon) == .cutOff(WindowID(65)))
-        #expect(order(.cutOff(WindowID(65))) == .done)
+        #expect(apply(.cutOff(WindowID(65))) == .done)
     }
 
     @Test("a schedule wants a cut-off at midnight of the calendar, and then after so many seconds each")
     func schedule() {
         #expect(driver.ledger.dueCutOff(at: noon) == nil)
-        #expect(order(.schedule(seconds: 7_200)) == .done && driver.ledger.scheduleSeconds == 7_200)
+        #expect(apply(.schedule(seconds: 7_200)) == .done && driver.ledger.scheduleSeconds == 7_200)
         #expect(driver.ledger.dueCutOff(at: noon) == .cutOff(WindowID(2)))
-        #expect(order(.cutOff(WindowID(2)), at: later(5)) == .done)
+        #expect(apply(.cutOff(WindowID(2)), at: later(5)) == .done)
         #expect(driver.ledger.dueCutOff(at: later(6)) == nil && driver.ledger.dueCutOff(at: later(7_199_999)) == nil)
         #expect(driver.ledger.dueCutOff(at: later(7_200_000)) == .cutOff(WindowID(3)))
         // A clock that goes back wants nothing.
         #expect(driver.ledger.dueCutOff(at: noon) == nil)
         // 50,000 seconds do not divide a day. The last window before midnight is shorter.
         let midnight = testDay.next.start(offsetMinutes: 480).rawValue
-        #expect(order(.schedule(seconds: 50_000)) == .done)
-        #expect(order(.cutOff(WindowID(3)), at: WallTime(midnight - 36_000_000_000)) == .done)
+        #expect(apply(.schedule(seconds: 50_000)) == .done)
+        #expect(apply(.cutOff(WindowID(3)), at: WallTime(midnight - 36_000_000_000)) == .done)
         #expect(driver.ledger.dueCutOff(at: WallTime(midnight - 1)) == nil)
         #expect(driver.ledger.dueCutOff(at: WallTime(midnight)) == .cutOff(WindowID(4)))
-        #expect(order(.schedule(seconds: 0)) == .done)
+        #expect(apply(.schedule(seconds: 0)) == .done)
         #expect(driver.ledger.dueCutOff(at: WallTime(midnight)) == nil)
     }
 
@@ -75,7 +75,7 @@ struct WindowOperationTests {
         for sent in [
             WindowOperation.schedule(seconds: 60), .cutOff(WindowID(2)), .cutOff(WindowID(3)),
             .settled(WindowID(1), digest: 9),
-        ] { #expect(order(sent, at: noon) == .done) }
+        ] { #expect(apply(sent, at: noon) == .done) }
         let restored = try DirectoryLedger(
             restoring: driver.ledger.encodeState(), cluster: testCluster,
             maximumParticipants: Limits.maximumParticipants)

@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/reference/entries.md, "Closing and folding windows".
+/// docs/reference/entries.md, "Closing and settling windows".
 @Suite("Windows of a shard")
 struct WindowTests {
     @Test("close when all other shards have sent their credits; the reports add up to 0")
@@ -16,14 +16,14 @@ struct WindowTests {
         here.decide(payment(debtor, neighbour, 10, sequence: 2))
         let money = [here.money(debtor), here.money(neighbour)]
 
-        here.hear(open: 2)
+        here.setWindows(open: 2)
         for _ in 0..<3 { world.shards.exchangeCredits() }
         #expect(here.ledger.windowState.open == WindowID(2) && here.ledger.closedThrough == .zero)
         #expect(here.ledger.awaitedShards == [ShardID(2)] && here.ledger.report(of: WindowID(1)) == nil)
         // The other shard has all credits. It lacks only the cut-off.
         #expect(there.ledger.closedThrough == .zero && there.ledger.awaitedShards.isEmpty)
 
-        there.hear(open: 2)
+        there.setWindows(open: 2)
         for _ in 0..<3 { world.shards.exchangeCredits() }
         #expect([here, there].allSatisfy { $0.ledger.closedThrough == WindowID(1) && $0.ledger.awaitedShards.isEmpty })
         let rows = try [here, there].map { try #require($0.ledger.report(of: WindowID(1))).rows }
@@ -38,16 +38,16 @@ struct WindowTests {
         #expect([here.money(debtor), here.money(neighbour)] == money)
     }
 
-    @Test("are folded after their settlement: only what the central bank has collected can be paid again")
-    func folding() throws {
+    @Test("are settled on the shard after the directory: only what the central bank has collected can be paid again")
+    func settling() throws {
         let driver = CashTests.driver()
         driver.decide(cash(.deposit, 100, of: 1, by: 9, sequence: 1))
         driver.decide(payment(1, 2, 130, sequence: 1))
-        driver.hear(open: 3)
+        driver.setWindows(open: 3)
         driver.entry()
         #expect(driver.ledger.closedThrough == WindowID(2) && driver.ledger.settledThrough == .zero)
         #expect(driver.money(1) == [970, 0] && driver.money(2) == [1_130, 0])
-        driver.hear(open: 3, settled: 1)
+        driver.setWindows(open: 3, settled: 1)
         driver.entry()
         #expect(driver.ledger.settledThrough == WindowID(1))
         #expect(driver.money(1) == [1_000, 0] && driver.money(2) == [1_130, 0])
@@ -57,14 +57,14 @@ struct WindowTests {
         #expect(driver.ledger.report(of: WindowID(1))?.rows.map(\.due) == [30, 0])
     }
 
-    @Test("are not folded before they are closed, even if the directory says that they are settled")
+    @Test("are not settled on the shard before they are closed, even if the directory says that they are settled")
     func settledEarly() {
         let world = TwoShards(seed: 3)
         let driver = world.shards[0]
-        driver.hear(open: 5, settled: 4)
+        driver.setWindows(open: 5, settled: 4)
         driver.entry()
         #expect(driver.ledger.closedThrough == .zero && driver.ledger.settledThrough == .zero)
-        world.shards[1].hear(open: 5, settled: 4)
+        world.shards[1].setWindows(open: 5, settled: 4)
         for _ in 0..<3 { world.shards.exchangeCredits() }
         #expect(driver.ledger.closedThrough == WindowID(4) && driver.ledger.settledThrough == WindowID(4))
     }
@@ -74,7 +74,7 @@ struct WindowTests {
         let driver = CashTests.driver()
         let indirect = CashTests.indirect
         func dues(of window: UInt32) -> [UInt32: UInt128] {
-            driver.hear(open: window + 1)
+            driver.setWindows(open: window + 1)
             driver.entry()
             let rows = driver.ledger.report(of: WindowID(window))?.rows ?? []
             return Dictionary(uniqueKeysWithValues: rows.map { ($0.participant.rawValue, $0.due) })
@@ -94,9 +94,9 @@ struct WindowTests {
         let driver = CashTests.driver()
         driver.decide(cash(.deposit, 100, of: 1, by: 9, sequence: 1))
         driver.decide(payment(CashTests.indirect, 2, 150, sequence: 1))
-        driver.hear(open: 2)
+        driver.setWindows(open: 2)
         driver.decide(payment(2, 1, 20, sequence: 2))
-        driver.hear(open: 3)
+        driver.setWindows(open: 3)
         driver.entry()
         #expect(driver.ledger.closedThrough == WindowID(2) && driver.ledger.settledThrough == .zero)
         #expect(driver.ledger.report(of: WindowID(1))?.rows.map(\.due) == [50, 0, 0])
@@ -105,9 +105,9 @@ struct WindowTests {
         let restored = ShardDriver(try CheckpointTests.restored(driver, state: content.state, deltas: content.index))
         restored.index = driver.index
         for driver in [driver, restored] {
-            driver.hear(open: 3, settled: 1)
+            driver.setWindows(open: 3, settled: 1)
             driver.decide(payment(1, 2, 25, sequence: 3))
-            driver.hear(open: 4, settled: 1)
+            driver.setWindows(open: 4, settled: 1)
             driver.entry()
             #expect(driver.ledger.settledThrough == WindowID(1))
             #expect(driver.ledger.report(of: WindowID(3))?.rows.map(\.due) == [5, 0])
@@ -115,14 +115,14 @@ struct WindowTests {
         #expect(restored.ledger.stateHash == driver.ledger.stateHash)
     }
 
-    @Test("a shard that hears of many cut-offs at once closes all of them, and forgets the oldest reports")
+    @Test("a shard that learns of many cut-offs at once closes all of them, and forgets the oldest reports")
     func manyWindows() throws {
         let driver = CashTests.driver()
         let kept = UInt32(Limits.keptReports)
         for round in 0..<4 {
             driver.decide(payment(1, 2, 5, sequence: UInt64(round)))
             let last = driver.ledger.windowState.open.rawValue
-            driver.hear(open: last + 50, settled: last)
+            driver.setWindows(open: last + 50, settled: last)
             driver.entry()
             #expect(driver.ledger.closedThrough.rawValue == last + 49)
             #expect(driver.ledger.report(of: WindowID(last))?.rows.count == 2)
