@@ -33,7 +33,7 @@ extension Certificates {
             }
             for name in names {
                 file = certificate(name)
-                let stored = try trust.look(at: FileStore.bytes(file))
+                let stored = try trust.inspect(FileStore.bytes(file))
                 let holders = stored.uris.compactMap { CertificateHolder(uri: $0, cluster: cluster) }
                 entries.append(Entry(name: name, holders: holders, stored: stored))
             }
@@ -49,7 +49,7 @@ extension Certificates {
     func refusal(of node: NodeID) -> NodeStatus.NotVoting? {
         let name = Self.name(of: node)
         guard let trust = try? Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()),
-            let stored = try? trust.look(at: FileStore.bytes(certificate(name))), stored.status != .valid
+            let stored = try? trust.inspect(FileStore.bytes(certificate(name))), stored.status != .valid
         else { return nil }
         return NodeStatus.NotVoting(
             "its certificate is \(stored.status.rawValue)", do: "suanpan cluster certificates --renew \(name)")

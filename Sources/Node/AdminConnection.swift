@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What a caller of the admin port asks for.
+/// A request to the admin port.
 struct AdminRequest: Hashable {
     let method: String
     /// Without the query.
@@ -15,9 +15,9 @@ struct AdminRequest: Hashable {
     }
 }
 
-/// One HTTP connection. It takes one request, sends one answer, and closes.
+/// One HTTP connection. It takes one request, sends one response, and closes.
 ///
-/// It reads only when the server tells it to, and nothing after the request.
+/// It reads only when the server allows it, and nothing after the request.
 final class AdminConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -29,7 +29,7 @@ final class AdminConnection: ChannelInboundHandler {
         case answering
     }
 
-    /// The connection ignores what a longer request still has to say.
+    /// The connection ignores the rest of a longer request.
     private static let maximumRequestBytes = 16 << 10
     private static let emptyLine = Array("\r\n\r\n".utf8)
 
@@ -78,7 +78,7 @@ final class AdminConnection: ChannelInboundHandler {
             guard case .receiving = state else { return }
             received.append(byte)
             let isWhole = byte == 10 && received.suffix(4) == Self.emptyLine[...]
-            // A TLS client sends no empty line. It gets an answer at its first byte, which is not a letter.
+            // A TLS client sends no empty line. It gets a response at its first byte, which is not a letter.
             if isWhole || received.count == Self.maximumRequestBytes || received[0] < 32 {
                 state = .waiting(AdminRequest(received))
                 server.requestArrived()
@@ -87,7 +87,7 @@ final class AdminConnection: ChannelInboundHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        // The caller sends nothing more. It may still wait for the answer to a whole request.
+        // The caller sends nothing more. It may still wait for the response to a complete request.
         if case .receiving = state, event as? ChannelEvent == .inputClosed { close() }
     }
 

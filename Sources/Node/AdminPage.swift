@@ -1,7 +1,7 @@
 import Foundation
 import NIOCore
 
-/// The answer of the admin server to one request.
+/// The response of the admin server to one request.
 public struct AdminPage: Sendable {
     /// 200, or an error: 503 means that the node is not ready.
     public var status = 200

@@ -20,7 +20,7 @@ public final class AdminServer {
     private var hasResponded = false
 
     public var port: Int { listener?.port ?? 0 }
-    /// The part of the places for connections that is taken.
+    /// The utilisation of the connection limit.
     var fill: Double { Double(connections.count) / Double(Self.maximumConnections) }
 
     private init(_ pages: [String: () -> AdminPage], timeout: TimeAmount) {
@@ -31,7 +31,7 @@ public final class AdminServer {
     /// Call it on the event loop.
     ///
     /// - Parameters:
-    ///   - timeout: the time that a whole request may take, and the time that a caller may leave its answer unread.
+    ///   - timeout: the time that a whole request may take, and the time that a caller may leave its response unread.
     ///   - pages: has a function for each path, which makes the page.
     public static func bind(
         on loop: any EventLoop, address: String, port: Int, timeout: TimeAmount = .seconds(10),
@@ -60,7 +60,7 @@ public final class AdminServer {
         rounds = loop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.round) { _ in server.value.beginRound() }
     }
 
-    /// Accepts and answers nobody any more.
+    /// Closes the listener and all connections.
     public func close() {
         rounds?.cancel()
         listener?.close()
@@ -74,7 +74,7 @@ public final class AdminServer {
         listener?.accept()
     }
 
-    /// Makes room for the new connection by closing the oldest. So silent callers cannot keep others out.
+    /// Makes room for the new connection by closing the oldest. So idle callers cannot keep others out.
     func opened(_ connection: AdminConnection) {
         connections.append(connection)
         if connections.count > Self.maximumConnections { connections.removeFirst().close() }
@@ -82,7 +82,7 @@ public final class AdminServer {
 
     func closed(_ connection: AdminConnection) { connections.removeAll { $0 === connection } }
 
-    /// Answers the first request of a round at once. All others wait for the next round.
+    /// Serves the first request of a round at once. All others wait for the next round.
     func requestArrived() {
         if !hasResponded { answer() }
     }

@@ -7,7 +7,7 @@ import Wire
 /// The thread copies the bytes into this memory first. The page cache would copy them too, so the copy costs nothing
 /// extra. Without the page cache, a synced write of 8 to 32 KiB on ext4 takes a quarter less CPU and a fifth less time.
 struct BlockBuffer: ~Copyable {
-    /// Offset, length and address of a write are multiples of this number. Log groups have the same alignment.
+    /// Offset, length and address of a write are multiples of this number. Write batches have the same alignment.
     static let blockBytes = 4_096
 
     private var memory = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 20, alignment: blockBytes)

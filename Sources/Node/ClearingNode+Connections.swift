@@ -26,7 +26,7 @@ extension ClearingNode: SecureConnectionDelegate {
         if let dialled = dial?.peer, authority.node != dialled {
             log.write(.wrongPeer,
                 ["peer": "\(dialled)", "uris": "\(peer)"])
-            engine.notReached(dialled, why: "another node answers at its address")
+            engine.notReached(dialled, why: "another node has its address")
             return connection.abort()
         }
         dial?.established()
@@ -49,7 +49,7 @@ extension ClearingNode: SecureConnectionDelegate {
     public func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
         let id = ConnectionID(connection.token)
         let bytes = throughGate(bytes, from: id)
-        // The engine must not take a cut link for one on which something arrives.
+        // The engine must not take a partitioned link for one on which something arrives.
         if !bytes.isEmpty { engine.received(bytes, on: id, now: clock.monotonic) }
     }
 
@@ -84,7 +84,7 @@ extension ClearingNode: SecureConnectionDelegate {
         endLongIteration()
     }
 
-    /// Looks up the other nodes while they are not connected. A node may have moved. When it calls, its new address
+    /// Looks up the other nodes while they are not connected. A node may have moved. When it connects, its new address
     /// must be known already: see `ConnectionLimits`.
     func findCallers() {
         for node in configuration.topology.nodes
@@ -97,7 +97,7 @@ extension ClearingNode: SecureConnectionDelegate {
         }
     }
 
-    /// The address for a log message, with the number of the node that has this address.
+    /// The address for a log message, with the id of the node that has this address.
     private func caller(_ connection: SecureConnection) -> String {
         let node = addresses.node(at: connection.remoteHost)
         return connection.remoteAddress + (node.map { ", the address of node \($0)" } ?? "")

@@ -5,11 +5,11 @@ import NIOCore
 import TLS
 import Wire
 
-/// Faults on purpose, which the node reads from a file, and distances between cities.
+/// Injected faults, which the node reads from a file, and emulated latency between cities.
 ///
 ///     faults.json ── at the start, at SIGUSR1 ──▶ link gates, clients, disk gate, clock ──▶ /status
 extension ClearingNode {
-    /// Reads `faults.json` and carries it out. After an error, the node keeps the faults that it has.
+    /// Reads `faults.json` and applies it. After an error, the node keeps the faults that it has.
     func readFaults() {
         do {
             guard let new = try configuration.faults() else { return }
@@ -48,7 +48,7 @@ extension ClearingNode {
     // MARK: Gates
 
     /// Gives a new connection its gate, if it needs one: links to other nodes if this node takes faults or the other
-    /// one is far away, and clients while they are cut off.
+    /// one is far away, and clients while they are partitioned.
     ///
     /// - Parameter peer: the other node; `nil` = a client.
     func makeGate(for id: ConnectionID, to peer: NodeID? = nil) {
@@ -88,7 +88,7 @@ extension ClearingNode {
         connection.close()
     }
 
-    /// Breaks the connection if its gate asks for it. Otherwise lets go on in time what waits there.
+    /// Resets the connection if its gate requires it. Otherwise schedules the release of what waits there.
     private func attend(to gate: LinkGate, on id: ConnectionID) {
         if !gate.isBroken { return awaitRelease(of: gate) }
         // Not now, because the TLS session of the connection may be at work.

@@ -8,7 +8,7 @@ import NIOPosix
 import TLS
 import Text
 
-/// Why a node cannot start, or why it stopped without being told to.
+/// Why a node cannot start, or why it stopped without a signal.
 public struct NodeFailure: Error, Sendable, CustomStringConvertible {
     /// True if somebody has to correct the data directory, certificates, addresses or topology (exit code 78). All
     /// other failures may go away by themselves (exit code 1), so systemd starts the node again.
@@ -31,7 +31,7 @@ extension NodeFailure {
 extension ClearingNode {
     /// Runs one node until it receives SIGINT or SIGTERM, or cannot continue.
     ///
-    /// The first signal makes the node hand over its leadership, answer open requests, and stop. The second ends it.
+    /// The first signal makes the node transfer its leadership, reply to open requests, and stop. The second ends it.
     ///
     /// - Parameter configure: reads the configuration. If it cannot be read, the node's log says why, as it does for
     ///   every `NodeFailure`.
@@ -147,7 +147,7 @@ extension ClearingNode {
                 connection.account = FairScheduler.Account.handshake(from: address, node: node).rawValue
                 if let oldest = connectionLimits.begin(connection, isFromNode: node != nil) {
                     log.write(.handshakeEvicted,
-                        ["others": "\(connectionLimits.handshakes)"])
+                        ["limit": "\(connectionLimits.handshakes)"])
                     oldest.abort()
                 }
                 return connection

@@ -11,7 +11,7 @@ import Wire
 ///                     ▲                          │
 ///                     └────────── output ◀───────┘
 /// ```
-/// In each turn, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this class runs on the
+/// In each loop iteration, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this class runs on the
 /// event loop.
 public final class ClearingNode {
     let configuration: NodeConfiguration
@@ -29,16 +29,16 @@ public final class ClearingNode {
     var scheduler: FairScheduler
     var memory = ClientMemory()
     var refusedHandshakes: UInt64 = 0
-    /// Times of the ends of turns.
+    /// The durations of `endIteration`.
     var iterationTime = DurationHistogram()
     var commitTime = DurationHistogram()
-    /// How long shards stood still when this node became their leader.
+    /// The failover times of the shards that this node has taken over.
     var failoverTime = DurationHistogram()
     var longestIteration = LongestIteration()
     private var iterationEnded = MonotonicTime(0)
     /// True while the node itself works, and not the event loop.
     private var isInIteration = false
-    /// The timer ends a turn every 5 ms, if the loop comes to it.
+    /// The timer ends an iteration every 5 ms, if the loop comes to it.
     private static let longIteration = MonotonicTime.Span.milliseconds(10)
     var listener: Listener?
     /// Has the node's certificate.
@@ -52,7 +52,7 @@ public final class ClearingNode {
     var timers: [RepeatedTask] = []
     /// One for each other node.
     var dials: [Dial] = []
-    /// The faults on purpose that the node has now, and what they did on connections that have ended.
+    /// The active injected faults, and what they did on connections that have ended.
     var faults = NodeFaults()
     var faultReport = NodeFaultReport()
     /// `nil` if this node takes no faults.
@@ -86,7 +86,7 @@ public final class ClearingNode {
             now: clock.monotonic, wall: clock.wall)
     }
 
-    // MARK: Turns
+    // MARK: Loop iterations
 
     /// Starts the recovery from disk. The engine accepts requests when the recovery is complete.
     func start(disks: DiskThreads) {
@@ -104,7 +104,7 @@ public final class ClearingNode {
         loop.execute { node.value.endScheduledIteration() }
     }
 
-    /// Ends a turn that has already lasted long. Thousands of connections may end, or send something, in one pass of
+    /// Ends an iteration that has already lasted long. Thousands of connections may end, or send something, in one pass of
     /// the event loop. Without this function, the other nodes would hear nothing until the pass is over.
     func endLongIteration() {
         guard !isInIteration, clock.monotonic - iterationEnded >= Self.longIteration else { return }
@@ -135,8 +135,8 @@ public final class ClearingNode {
         if !scheduler.nobodyWaits { scheduleNextIteration() }
     }
 
-    /// Clients wait for their share of the next turn. The short pause lets the loop read its sockets first, because NIO
-    /// runs a task without a pause before it looks at them.
+    /// Clients wait for their share of the next iteration. The short pause lets the loop read its sockets first, because NIO
+    /// runs a task without a pause before it polls them.
     private func scheduleNextIteration() {
         guard !iterationIsScheduled else { return }
         iterationIsScheduled = true
@@ -183,7 +183,7 @@ public final class ClearingNode {
 
     // MARK: End
 
-    /// Accepts no new work and hands over its leadership. Then the node ends, at the latest after a second or the next
+    /// Accepts no new work and transfers its leadership. Then the node ends, at the latest after a second or the next
     /// call.
     func drain() {
         guard !isEnding, engine.isRunning else { return end(.stopped) }
@@ -196,7 +196,7 @@ public final class ClearingNode {
 
     private func awaitDrained(until deadline: MonotonicTime) {
         if engine.isDrained || clock.monotonic >= deadline {
-            // The other nodes connect again as soon as they receive the goodbye. This node must not answer them.
+            // The other nodes connect again as soon as they receive the goodbye. This node must not accept them.
             listener?.close()
             for dial in dials { dial.connector.unwant() }
             engine.sayGoodbye()

@@ -3,8 +3,7 @@ import ClearingModel
 import Dispatch
 import TLS
 
-/// Limits the memory that all clients together take with requests that have not arrived whole, with bytes that wait for
-/// their turn, and with answers that nobody reads.
+/// Limits the memory that all clients together use for incomplete requests, for bytes that wait in the scheduler, and for unread replies.
 struct ClientMemory {
     private static let interval = MonotonicTime.Span.milliseconds(100)
     /// With less traffic than this since the last check, too little can have changed.
@@ -68,7 +67,7 @@ extension ClearingNode {
             log.write(.clientEvicted,
                 [
                     "client": "\(connection.peer?.description ?? "?")", "from": "\(connection.remoteAddress)",
-                    "bytes": "\(bytes)", "action": "read the answers, and send whole requests",
+                    "bytes": "\(bytes)", "action": "read the replies, and send complete requests",
                 ])
             connection.abort()
         }

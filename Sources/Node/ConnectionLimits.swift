@@ -1,13 +1,12 @@
 import ClearingModel
 import TLS
 
-/// Limits the number of connections by kind, so that one kind never takes the places of another:
+/// Limits the number of connections by kind, so that one kind never starves another:
 ///
-///     open files = reserved for the node + links to other nodes + greetings + operators + clients
+///     open files = reserved for the node + links to other nodes + handshakes + operators + clients
 ///
-/// A *greeting* is a connection whose TLS handshake is not complete, so the node does not know the caller yet. If there
-/// are too many greetings, the node closes the oldest one of the machines that have most. So callers that stay silent
-/// cannot keep others out. Greetings from the address of a node are closed last.
+/// Until its TLS handshake is complete, a caller is not authenticated. If there are too many handshakes, the node closes the oldest one of the machines that have most. So callers that stay silent
+/// cannot keep others out. Handshakes from the address of a node are closed last.
 public struct ConnectionLimits {
     private struct Handshake {
         var connection: SecureConnection
@@ -19,22 +18,22 @@ public struct ConnectionLimits {
     public let handshakes: Int
     private var waiting: [ObjectIdentifier: Handshake] = [:]
     private var handshakeCount: UInt64 = 0
-    /// Clients without a place that are being told so, the oldest first.
+    /// Clients above the limit that are being sent a refusal, the oldest first.
     private var leaving: [SecureConnection] = []
 
-    /// The part of the places for greetings that is taken.
+    /// The utilisation of the limit for handshakes.
     var handshakeFill: Double { Double(waiting.count) / Double(handshakes) }
 
     /// For log files, checkpoints, connections to other nodes, and for those who read metrics. A node that cannot open
     /// its next log file stops. Without this reserve, anybody could stop the node by opening many connections.
     private static let reserved = 512
     private static let fewest = 64
-    /// So many clients above the limit hear why they are refused. This takes up to 2 seconds, and a place in the reserve.
+    /// So many clients above the limit get the reason for their refusal. This takes up to 2 seconds, and a descriptor of the reserve.
     private static let turnedAway = 64
     /// If all callers hang up at the same time, the event loop closes this many connections in one pass. Each takes up
     /// to 0.1 ms, and payments wait for it.
     private static let maximumHandshakes = 128
-    /// For each node: its connection, the connection that replaces it, and the greetings of both.
+    /// For each node: its connection, the connection that replaces it, and the handshakes of both.
     private static let perNode = 4
 
     /// - Parameter descriptors: how many files and sockets the process may have open.
@@ -46,7 +45,7 @@ public struct ConnectionLimits {
 
     /// Adds a connection whose handshake begins.
     ///
-    /// - Returns: an earlier greeting that must be closed now, if there are too many.
+    /// - Returns: an earlier handshake that must be closed now, if there are too many.
     public mutating func begin(_ connection: SecureConnection, isFromNode: Bool) -> SecureConnection? {
         // Never the new one: it is not in its channel yet, so it could not close the socket.
         let closed = waiting.count < handshakes ? nil : leastWanted
@@ -64,7 +63,7 @@ public struct ConnectionLimits {
         return callers.filter { crowds[$0.connection.account] == largest }.min { $0.order < $1.order }?.connection
     }
 
-    /// Adds a client that has no place, and is being told so.
+    /// Adds a client above the limit, which is being sent a refusal.
     ///
     /// - Returns: an earlier one that must be closed now, if there are too many.
     mutating func turnAway(_ connection: SecureConnection) -> SecureConnection? {

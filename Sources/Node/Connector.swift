@@ -3,8 +3,7 @@ import NIOCore
 import NIOPosix
 import TLS
 
-/// Keeps one outgoing connection to another node. If the connection fails or ends, the connector tries again. The
-/// pauses between the attempts grow. Use it only on the event loop.
+/// Keeps one outgoing connection to another node. If the connection fails or ends, the connector tries again. It backs off exponentially. Use it only on the event loop.
 ///
 ///     idle ──want()──▶ connecting ──▶ connected ──ended()──▶ waiting ──▶ connecting …
 ///                          └── failed ──▶ waiting
@@ -43,9 +42,9 @@ public final class Connector {
     /// - Parameters:
     ///   - address: an IP address or a name, which is looked up for each attempt.
     ///   - localAddress: the IP address from which this node connects; `nil` = any. On one machine every node has its
-    ///     own, so that a firewall can cut off a single node.
-    ///   - seed: for the random part of the pauses.
-    ///   - isNeeded: asked after each pause. While it says no, the connector only pauses again.
+    ///     own, so that a firewall can isolate a single node.
+    ///   - seed: for the jitter of the pauses.
+    ///   - isNeeded: called after each pause. While it returns false, the connector only pauses again.
     ///   - make: makes the TLS connection for each attempt that reached the other node.
     ///   - failed: called after each attempt that reached nobody. The connector tries again by itself.
     public init(
@@ -72,7 +71,7 @@ public final class Connector {
         if state == .idle { connect() }
     }
 
-    /// Connects once more while the present connection goes on. The owner closes that one when the new one works.
+    /// Connects once more while the current connection stays open. The owner closes that one when the new one works.
     public func renew() {
         loop.preconditionInEventLoop()
         if state == .connected { connect() }
@@ -147,7 +146,7 @@ public final class Connector {
         }
     }
 
-    /// A random pause, at least half of the full one, so that nodes do not all connect again at the same time.
+    /// A pause with jitter, at least half of the full one, so that nodes do not all connect again at the same time.
     private func nextPause() -> TimeAmount {
         let doublings = min(max(failures - 1, 0), 16)
         let full = min(Self.firstPause.nanoseconds << Int64(doublings), Self.longestPause.nanoseconds)

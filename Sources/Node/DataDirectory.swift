@@ -2,7 +2,7 @@ import CPlatform
 import Glibc
 
 public enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// Another process has locked the directory. `pid` is its process number, if the lock file contains one.
+    /// Another process has locked the directory. `pid` is its process id, if the lock file contains one.
     case inUse(path: String, pid: Int?)
     case failed(what: String, path: String, code: Int32)
 

@@ -4,7 +4,7 @@ import LogStore
 import Synchronization
 import Wire
 
-/// Causes the disk troubles of `NodeFaults.Disk`. One gate serves all disk threads of a node.
+/// Injects the disk faults of `NodeFaults.Disk`. One gate serves all disk threads of a node.
 ///
 /// ```
 ///  operation ──▶ check: full disk, n-th write or sync ──▶ performed ──▶ hold: stall, slow sync ──▶ result
@@ -49,9 +49,9 @@ public final class DiskGate: Sendable {
     }
 
     private let state = Mutex(State())
-    /// While there is no trouble, an operation only looks at this value, and takes no lock.
+    /// While there is no fault, an operation only reads this value, and takes no lock.
     private let hasFaults = Atomic<Bool>(false)
-    /// Each disk thread sleeps at its own mailbox. Every change of the trouble wakes all of them.
+    /// Each disk thread sleeps at its own mailbox. Every change of the faults wakes all of them.
     private let changes: [DiskOperation.Lane: Mailbox<Void>] = [
         .write: Mailbox(), .read: Mailbox(), .background: Mailbox(),
     ]
@@ -67,7 +67,7 @@ public final class DiskGate: Sendable {
     /// Operations that failed, or found no free space.
     public var failedOperations: UInt64 { failed.load(ordering: .relaxed) }
 
-    /// Changes the trouble. An operation that waits goes on at once if the new trouble allows it. Only the event loop
+    /// Changes the faults. A waiting operation resumes at once if the new faults allow it. Only the event loop
     /// may call this.
     public func set(_ faults: NodeFaults.Disk) {
         state.withLock { state in
@@ -79,7 +79,7 @@ public final class DiskGate: Sendable {
         for mailbox in changes.values { mailbox.post([()]) }
     }
 
-    /// Lets all operations go on, and holds no further ones. The disk threads are about to end.
+    /// Releases all operations, and holds no further ones. The disk threads are about to end.
     func stopHolding() {
         for mailbox in changes.values { mailbox.close() }
     }
@@ -92,7 +92,7 @@ public final class DiskGate: Sendable {
         let (breaks, isFull) = state.withLock { state in (state.breaks(operation), state.faults.isFull) }
         guard breaks || isFull && operation.kind.needsSpace(in: directory) else { return }
         failed.add(1, ordering: .relaxed)
-        throw directory.error(breaks ? EIO : ENOSPC, "fault on purpose in")
+        throw directory.error(breaks ? EIO : ENOSPC, "injected fault in")
     }
 
     /// The free space that the node sees, on a disk that has so many free bytes.

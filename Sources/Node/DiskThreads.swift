@@ -41,7 +41,7 @@ public final class DiskThreads: Sendable {
     private let threads: [PosixThread]
 
     /// - Parameters:
-    ///   - gate: causes troubles on purpose. Each gate belongs to one `DiskThreads`.
+    ///   - gate: injects faults. Each gate belongs to one `DiskThreads`.
     ///   - deliver: called on the disk threads. It has to pass the batch to the event loop.
     public init(directory: DataDirectory, gate: DiskGate? = nil, deliver: @escaping @Sendable (DiskBatch) -> Void) {
         self.gate = gate
@@ -64,7 +64,7 @@ public final class DiskThreads: Sendable {
 
     /// Performs the waiting operations, delivers their results, and ends the threads. Call once, not from `deliver`.
     ///
-    /// The gate lets all operations go on. So a node can stop while its disk stalls on purpose.
+    /// The gate releases all operations. So a node can stop during an injected disk stall.
     public func stop() {
         for (_, _, jobs) in lanes { jobs.close() }
         gate?.stopHolding()
@@ -94,7 +94,7 @@ public final class DiskThreads: Sendable {
                 done.timings.append(DiskTiming(work: operation.kind.work, lane: lane, span: end - start))
                 start = end
                 let changed = performer.takeChangedNames()
-                // Tell the others before the completion is delivered. Otherwise they could use an old descriptor next.
+                // Notify the others before the completion is delivered. Otherwise they could use an old descriptor next.
                 if !changed.isEmpty { for other in others { other.post([.forget(changed)]) } }
                 if case .bytes(let slab) = result { readBytes += slab.count }
                 if operation.kind.isAwaited || readBytes >= Self.deliveredBytes {

@@ -5,12 +5,10 @@ import NIOPosix
 import Synchronization
 import TLS
 
-/// Shares the time of the event loop between those who connect to this node, so that nobody can delay the other nodes,
-/// or others who connect.
+/// Shares the time of the event loop between clients, so that none can delay the other nodes or other clients.
 ///
 /// In each pass of the loop, all clients together get `clientTime`, and all TLS handshakes together `handshakeTime`.
-/// Bytes that arrive later wait in their connection for the next pass. Then each account in turn has one piece of its
-/// bytes handled: the account of a participant has all its connections, and that of a machine all its handshakes. Bytes
+/// Bytes that arrive later wait in their connection for the next pass. Then the accounts are served round-robin, one piece each: the account of a participant has all its connections, and that of a machine all its handshakes. Bytes
 /// from nodes never wait.
 struct FairScheduler {
     static let clientTime = MonotonicTime.Span.milliseconds(2)
@@ -23,14 +21,14 @@ struct FairScheduler {
     private var handshakes = Queue(time: handshakeTime)
     /// What the loop is working on: since when, and whether it is a client or a handshake.
     private var work: (since: MonotonicTime, isHandshaking: Bool)?
-    /// The connection whose turn it is.
+    /// The connection that is scheduled now.
     private var chosen: SecureConnection?
 
     init(passes: LoopPasses) { self.passes = passes }
 
     var nobodyWaits: Bool { clients.isEmpty && handshakes.isEmpty }
 
-    /// Whether a connection may have its next piece handled now. If not, the connection joins the line.
+    /// Whether a connection may have its next piece handled now. If not, the connection joins the queue.
     mutating func mayReceive(_ connection: SecureConnection, now: MonotonicTime) -> Bool {
         stopWork(now)
         let account = Account(rawValue: connection.account)
@@ -58,7 +56,7 @@ struct FairScheduler {
         account == .node || (account.isHandshaking ? handshakes.isOpen : clients.isOpen)
     }
 
-    /// The connection whose turn it is, if there is time left in this turn. The caller lets it go on.
+    /// The next connection, if there is time left in this pass. The caller resumes it.
     mutating func next(now: MonotonicTime) -> SecureConnection? {
         stopWork(now)
         chosen = clients.next() ?? handshakes.next()
@@ -86,9 +84,9 @@ struct FairScheduler {
     }
 }
 
-/// Counts how often the event loop has looked at its sockets.
+/// Counts how often the event loop has polled its sockets.
 ///
-/// NIO first runs all tasks that are due. While turns follow each other without a pause, it never comes to the sockets.
+/// NIO first runs all tasks that are due. While iterations follow each other without a pause, it never comes to the sockets.
 final class LoopPasses: NIOEventLoopMetricsDelegate {
     private let passes = Atomic(0)
     var count: Int { passes.load(ordering: .relaxed) }
@@ -97,7 +95,7 @@ final class LoopPasses: NIOEventLoopMetricsDelegate {
 }
 
 extension FairScheduler {
-    /// Who the work for a connection is counted for.
+    /// Who is charged for the work of a connection.
     struct Account: Hashable {
         let rawValue: UInt64
         private static let handshakeBit: UInt64 = 1 << 63
@@ -108,7 +106,7 @@ extension FairScheduler {
 
         /// A connection whose TLS handshake is not complete, so only its address is known.
         ///
-        /// - Parameter node: the node that has this address. Strangers in the same network have another account.
+        /// - Parameter node: the node that has this address. Other callers in the same network have another account.
         static func handshake(from address: SocketAddress?, node: NodeID?) -> Account {
             let caller = node?.hashValue ?? (address?.machine).hashValue
             return Account(rawValue: UInt64(UInt(bitPattern: caller)) | handshakeBit)
@@ -128,7 +126,7 @@ extension FairScheduler {
         var isHandshaking: Bool { rawValue & Self.handshakeBit != 0 }
     }
 
-    /// The connections that wait, and the time that their kind has used in this turn.
+    /// The connections that wait, and the time that their kind has used in this pass.
     private struct Queue {
         let time: MonotonicTime.Span
         var used = MonotonicTime.Span.zero
@@ -145,7 +143,7 @@ extension FairScheduler {
             waiting.join(connection, of: connection.account)
         }
 
-        /// The connection whose turn it is, if there is time left.
+        /// The next connection, if there is time left.
         mutating func next() -> SecureConnection? {
             while used < time, let connection = waiting.next() {
                 connection.isQueued = false
@@ -156,8 +154,7 @@ extension FairScheduler {
     }
 }
 
-/// The longest turn of the event loop in the last minute or two, in processor time of its thread. A turn is everything
-/// that the loop does between two ends of turns.
+/// The longest loop iteration in the last minute or two, in CPU time of its thread. An iteration is everything that the loop does between two calls of `endIteration`.
 struct LongestIteration {
     private static let window = MonotonicTime.Span.seconds(60)
     private var cpu: UInt64 = 0

@@ -1,14 +1,12 @@
 import ClearingModel
 import Wire
 
-/// Stands between the engine and one connection. Holds, delays or breaks what passes: for faults on purpose, and for
-/// distances between cities.
+/// Sits between the engine and one connection. Holds, delays or breaks what passes: for injected faults, and for emulated latency between cities.
 ///
 ///     output of the engine ──▶ [outgoing] ──▶ connection
 ///                   engine ◀── [incoming] ◀── connection
 ///
-/// Nothing is lost while the connection lives, as with TCP, which sends lost packets again. So what a cut link holds
-/// goes on when the cut ends. If the connection ends first, it is gone. The gate has no clock: the owner calls
+/// Nothing is lost while the connection lives, as with TCP, which sends lost packets again. So what a partitioned link holds is delivered when the partition heals. If the connection ends first, it is gone. The gate has no clock: the owner calls
 /// `release` at `nextDue`.
 public final class LinkGate {
     /// The most bytes that may wait, in both directions together. With more, the connection breaks.
@@ -21,14 +19,14 @@ public final class LinkGate {
     /// If true, the owner must end the connection with a TCP reset. Until then nothing passes any more.
     public private(set) var isBroken = false
 
-    /// - Parameter distance: how long everything takes to the peer, even without a fault.
+    /// - Parameter distance: the one-way latency to the peer, even without a fault.
     public init(to peer: NodeID?, distance: MonotonicTime.Span = .zero) {
         self.peer = peer
         incoming = Direction(distance: .zero)
         outgoing = Direction(distance: distance)
     }
 
-    /// Changes the faults. What waits goes on with the new delay and rate.
+    /// Changes the faults. What waits is released with the new delay and rate.
     public func set(incoming: NodeFaults.Way, outgoing: NodeFaults.Way, now: MonotonicTime) {
         self.incoming.set(incoming, now)
         self.outgoing.set(outgoing, now)
@@ -88,7 +86,7 @@ private struct Direction {
         var part: OutputQueue.Part
     }
 
-    /// With a rate, large parts go on in pieces of this size, as on a slow line. If they came whole, the other node
+    /// With a rate, large parts are released in pieces of this size, as on a slow link. If they came whole, the other node
     /// would hear nothing for seconds, and end the connection.
     private static let pieceBytes = 16 << 10
 
@@ -96,7 +94,7 @@ private struct Direction {
     private var fault = NodeFaults.Way()
     private var held: [Held] = []
     private(set) var heldBytes = 0
-    /// When the line has carried everything that waits, at its rate.
+    /// When the link has carried everything that waits, at its rate.
     private var lineIsFree = MonotonicTime.zero
     /// Bytes that had to wait because of a fault.
     private(set) var delayedBytes: UInt64 = 0
@@ -106,7 +104,7 @@ private struct Direction {
     /// Whether the next bytes have to wait. They also wait behind others, so that the order stays.
     var mustWait: Bool { !held.isEmpty || distance > .zero || !fault.isClear }
 
-    /// `nil` while nothing waits, and during a cut.
+    /// `nil` while nothing waits, and during a partition.
     var nextDue: MonotonicTime? { fault.isPartitioned ? nil : held.first?.due }
 
     mutating func set(_ fault: NodeFaults.Way, _ now: MonotonicTime) {

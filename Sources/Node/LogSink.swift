@@ -81,7 +81,7 @@ public final class LogSink: Sendable {
     }
 
     /// Waits until all earlier lines are written, and how often they were repeated. Waits at most a second, because a
-    /// stopped sink never answers. Call it before and after the last line of a process, and never on the event loop.
+    /// stopped sink never responds. Call it before and after the last line of a process, and never on the event loop.
     public func flush() {
         let mark = Mailbox<Void>()
         queue.post([.flush(mark)])

@@ -25,7 +25,7 @@ public struct NodeConfiguration: Sendable {
     /// Absolute path of the directory with the log and the checkpoints.
     public var dataDirectory: String
     public var certificates: CertificateFiles
-    /// Path of `faults.json`: the faults that this node causes in itself, on purpose. `nil` = it takes none.
+    /// Path of `faults.json`: the faults that this node injects into itself. `nil` = it takes none.
     public var faultsFile: String?
     /// Where everybody may read `/metrics` and `/healthz`; `nil` = nowhere.
     public var metrics: (address: String, port: UInt16)?

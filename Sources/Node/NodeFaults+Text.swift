@@ -9,7 +9,7 @@ extension NodeFaults {
                 texts.append("\(direction) node \(link.peer): \(way.text)")
             }
         }
-        if areClientsPartitioned { texts.append("clients are cut off") }
+        if areClientsPartitioned { texts.append("clients are partitioned") }
         if !disk.isClear { texts.append("disk: \(disk.text)") }
         if clockMilliseconds != 0 {
             texts.append("clock: \(clockMilliseconds.magnitude) ms \(clockMilliseconds > 0 ? "ahead" : "behind")")
@@ -23,11 +23,11 @@ extension NodeFaults {
         var kinds: [(kind: String, peer: String)] = []
         for link in links {
             let ways = [link.incoming, link.outgoing]
-            if ways.contains(where: \.isPartitioned) { kinds.append(("cut", "\(link.peer)")) }
+            if ways.contains(where: \.isPartitioned) { kinds.append(("partition", "\(link.peer)")) }
             if ways.contains(where: \.isSlow) { kinds.append(("slow", "\(link.peer)")) }
             if ways.contains(where: \.breaks) { kinds.append(("reset", "\(link.peer)")) }
         }
-        if areClientsPartitioned { kinds.append(("cut", "clients")) }
+        if areClientsPartitioned { kinds.append(("partition", "clients")) }
         if !disk.isClear { kinds.append(("disk", "")) }
         if clockMilliseconds != 0 { kinds.append(("clock", "")) }
         return kinds
@@ -39,10 +39,10 @@ extension NodeFaults.Way {
 
     fileprivate var text: String {
         var words: [String] = []
-        if breaks { words.append("the connection breaks") }
-        if isPartitioned { words.append("nothing passes") }
-        if delayMilliseconds > 0 { words.append("\(delayMilliseconds) ms late") }
-        if let bytesPerSecond { words.append("\(bytesPerSecond) bytes a second") }
+        if breaks { words.append("connection reset") }
+        if isPartitioned { words.append("partitioned") }
+        if delayMilliseconds > 0 { words.append("\(delayMilliseconds) ms delay") }
+        if let bytesPerSecond { words.append("\(bytesPerSecond) bytes/s") }
         return words.joined(separator: ", ")
     }
 }

@@ -1,7 +1,7 @@
 import CPlatform
 import ClearingModel
 
-/// The clocks of this process. With `wallOffset`, the wall clock is wrong on purpose.
+/// The clocks of this process. `wallOffset` injects clock skew.
 public struct ProcessClock: Sendable {
     /// Added to the wall clock, in microseconds.
     public var wallOffset: Int64 = 0
@@ -13,10 +13,10 @@ public struct ProcessClock: Sendable {
 
     /// User and system time of the process, in nanoseconds.
     public static var cpu: UInt64 { suanpan_process_cpu_nanoseconds() }
-    /// Processor time of the calling thread, in nanoseconds.
+    /// CPU time of the calling thread, in nanoseconds.
     static var threadCPU: UInt64 { suanpan_thread_cpu_nanoseconds() }
 
-    /// Bytes of the process in memory.
+    /// The resident set size.
     public static var residentBytes: UInt64 { suanpan_resident_bytes() }
 }
 

@@ -4,7 +4,7 @@ import NIOPosix
 import TLS
 
 /// The kernel ends a connection if the other side does not respond for this long. This covers two cases. A machine that
-/// lost its power cannot close its connections. And a client that never reads would keep its answers in memory for
+/// lost its power cannot close its connections. And a client that never reads would keep its replies in memory for
 /// ever.
 public let socketTimeout = TimeAmount.seconds(30)
 
@@ -12,7 +12,7 @@ extension Channel {
     /// Sets the options of a new connection. Called on the event loop.
     func configure(timeout: TimeAmount) throws {
         let options = try SecureConnection.setOptions(of: self)
-        // How many milliseconds the other side may leave sent bytes unconfirmed, or refuse to receive more. The limit
+        // How many milliseconds the other side may leave sent bytes unacknowledged, or refuse to receive more. The limit
         // also applies to keep-alive probes, where it replaces their maximum number (tcp(7)).
         let milliseconds = Int(timeout.nanoseconds / 1_000_000)
         try options.setOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: milliseconds)

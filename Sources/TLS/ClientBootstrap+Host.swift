@@ -5,7 +5,7 @@ extension ClientBootstrap {
     /// Connects to a host. Call it on the event loop.
     ///
     /// A name is looked up for each connection, because a node may move to another address. The addresses of a name are
-    /// tried one after the other. Who answers there is not certain before the TLS handshake: the certificate says it.
+    /// tried one after the other. The peer is not authenticated before the TLS handshake.
     ///
     /// - Parameters:
     ///   - host: a name or an IP address.
@@ -25,8 +25,8 @@ extension ClientBootstrap {
                 let found = reachable.isEmpty ? all : reachable
                 connect(toOneOf: found[...], port: port) { result in
                     let addresses = found.compactMap(\.ipAddress).sorted().joined(separator: ", ")
-                    let place = addresses == host ? host : "\(host) (\(addresses))"
-                    done(result.mapError { SocketError($0, address: place, port: port, local: local) })
+                    let target = addresses == host ? host : "\(host) (\(addresses))"
+                    done(result.mapError { SocketError($0, address: target, port: port, local: local) })
                 }
             } catch {
                 done(.failure(SocketError(error, address: host, port: port, local: local)))

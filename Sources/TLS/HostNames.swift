@@ -5,7 +5,7 @@ import Synchronization
 
 /// Why the addresses of a host are not known.
 public enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What the resolver has said, for example "Name or service not known".
+    /// The resolver's error, for example "Name or service not known".
     case failed(String)
     case noAnswer
 
@@ -17,11 +17,10 @@ public enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Looks up the addresses of hosts, while the event loops of those who ask go on.
+/// Looks up the addresses of hosts, while the event loops of the callers keep running.
 ///
 /// The system's resolver blocks its thread, for half a minute if the name server is dead, and nobody can interrupt it.
-/// So each name has a thread of its own while it is looked up, and no name waits for another one. Whoever asks for the
-/// same name meanwhile gets the same answer.
+/// So each name has a thread of its own while it is looked up, and no name waits for another one. Concurrent callers for the same name share its answer.
 ///
 /// The last good answer for each name is kept. It is given if a lookup fails or takes longer than 100 ms, because a
 /// host is probably still where it was. So a dead name server stops nobody who has known the address before.
@@ -29,7 +28,7 @@ public enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
 /// Nobody waits for longer than a second at a time. An answer that comes later stays for another second. Without this,
 /// those who pause at that moment would miss it, and the next lookup would take as long again.
 ///
-///     event loop ──asks, and looks again and again──▶ lookup ◀──answer── thread
+///     event loop ──starts, and polls──▶ lookup ◀──answer── thread
 ///
 /// The thread may outlive the event loop, and an event loop that has ended must get no more work. So the thread knows
 /// no event loop: it leaves its answer in the lookup.
@@ -55,7 +54,7 @@ public final class HostNames: Sendable {
             return .success(earlier)
         }
 
-        /// Whether those who ask now need another lookup.
+        /// Whether new callers need another lookup.
         var isOver: Bool { end.withLock { $0.map { $0.staysUntil <= .now() } ?? false } }
 
         func ended(_ answer: Answer) {
@@ -85,19 +84,19 @@ public final class HostNames: Sendable {
     ///   - done: called on the event loop, after a second at the latest. If the loop ends first, it is never called.
     public func find(_ host: String, on loop: any EventLoop, done: @escaping (Answer) -> Void) {
         if let address = try? SocketAddress(ipAddress: host, port: 0) { return done(.success([address])) }
-        look(into: lookup(of: host), after: Self.firstPause, on: loop, done: done)
+        poll(into: lookup(of: host), after: Self.firstPause, on: loop, done: done)
     }
 
     /// Each pause is twice as long as the one before. So the answer comes early after a short lookup, and the event
     /// loop has little to do during a long one.
-    private func look(
+    private func poll(
         into lookup: Lookup, after pause: TimeAmount, on loop: any EventLoop, done: @escaping (Answer) -> Void
     ) {
         loop.assumeIsolated().scheduleTask(in: pause) { [self] () -> Void in
             if let answer = lookup.answer { return done(answer) }
-            // The lookup goes on. Whoever asks for this name again waits for the same answer.
+            // The lookup continues. The next caller for this name waits for the same answer.
             guard pause < Self.lastPause else { return done(.failure(.noAnswer)) }
-            look(into: lookup, after: pause * 2, on: loop, done: done)
+            poll(into: lookup, after: pause * 2, on: loop, done: done)
         }
     }
 

@@ -1,6 +1,6 @@
 import COpenSSL
 
-/// Answers that there is no password. Otherwise OpenSSL would ask for one on the terminal.
+/// Supplies no password. Otherwise OpenSSL would prompt for one on the terminal.
 let noPassword: @convention(c) (UnsafeMutablePointer<CChar>?, Int32, Int32, UnsafeMutableRawPointer?) -> Int32 =
     { _, _, _, _ in -1 }
 

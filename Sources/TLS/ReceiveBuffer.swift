@@ -2,10 +2,10 @@ import NIOCore
 
 /// Gives all connections of an event loop the same memory for what they read from their sockets.
 ///
-/// NIO's own allocators keep a large buffer for each connection. That is 64 KiB or more for a client that says nothing.
+/// NIO's own allocators keep a large buffer for each connection. That is 64 KiB or more for an idle client.
 /// NIO keeps the buffer of a connection's first read for ever, so the first read gets a small buffer of its own.
 struct ReceiveBuffer: RecvByteBufferAllocator {
-    /// As much as a busy connection gets between two turns. With 256 KiB, entries are smaller, and a
+    /// As much as a busy connection gets between two loop iterations. With 256 KiB, entries are smaller, and a
     /// payment costs 6% more.
     static let sharedBytes = 1 << 20
     private static let firstBytes = 64

@@ -55,7 +55,7 @@ extension SecureConnection {
         buffers.putBack(received: buffer)
     }
 
-    /// Handles the bytes that had to wait, as far as the delegate allows it now and the peer reads its answers.
+    /// Handles the bytes that had to wait, as far as the delegate allows it now and the peer reads its replies.
     public func resume() {
         guard heldBytes > 0, held.readableBytes > 0, phase != .closed, !receiving else { return }
         // While this function works on the bytes, `held` is empty, so a call from inside does nothing.
@@ -72,7 +72,7 @@ extension SecureConnection {
 
     var mayReadMuch: Bool { delegate?.mayReadMuch(self) ?? false }
 
-    /// Handles bytes piece by piece, while the delegate allows it and the peer reads its answers.
+    /// Handles bytes piece by piece, while the delegate allows it and the peer reads its replies.
     private func handle(_ buffer: inout ByteBuffer) {
         while buffer.readableBytes > 0, phase != .closed, isKeepingUp, delegate?.mayReceive(self) ?? false {
             buffer.readWithUnsafeReadableBytes { bytes in
@@ -94,7 +94,7 @@ extension SecureConnection {
         if !queue.isEmpty || phase == .closing { pump() } else { readOn() }
     }
 
-    /// Reads again when the peer has read enough of its answers. Bytes that are held come first.
+    /// Reads again when the peer has read enough of its replies. Bytes that are held come first.
     private func readOn() {
         applyReading()
         if isKeepingUp, !isQueued { resume() }
@@ -106,7 +106,7 @@ extension SecureConnection {
     }
 
     private func endOfStream() {
-        // After its goodbye the peer may end its stream, while this side may still send.
+        // After its `close_notify` the peer may end its stream, while this side may still send.
         do {
             try session.endOfStream()
         } catch {
@@ -225,7 +225,7 @@ extension SecureConnection {
         if phase == .closing, closeNotifyLeft, session.state == .inputEnded { end(.goodbye) }
     }
 
-    /// Closes the socket at once and tells the delegate the reason.
+    /// Closes the socket at once and reports the reason to the delegate.
     func end(_ reason: ConnectionEnd) {
         guard phase != .closed else { return }
         let context = context
@@ -237,11 +237,11 @@ extension SecureConnection {
         phase = .closed
         cancelDeadline()
         queue = PlaintextQueue()
-        let told = delegate
+        let owner = delegate
         // The delegate may hold this connection. Without this line, the two would keep each other alive.
         delegate = nil
         context = nil
-        told?.connectionClosed(self, reason: reason)
+        owner?.connectionClosed(self, reason: reason)
     }
 
     func startDeadline(_ after: TimeAmount, _ reason: ConnectionEnd) {

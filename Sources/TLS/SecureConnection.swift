@@ -8,17 +8,17 @@ import Wire
 public protocol SecureConnectionDelegate: AnyObject {
     /// The handshake is done and the peer's certificate is verified. Bytes may be sent from now on.
     func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity)
-    /// Asked before each piece of what the peer sent is handled. After `false` the connection keeps its bytes and reads
-    /// no more. The delegate calls `resume` later, and is asked again.
+    /// Called before each piece of what the peer sent is handled. After `false` the connection keeps its bytes and reads
+    /// no more. The delegate calls `resume` later, and is called again.
     func mayReceive(_ connection: SecureConnection) -> Bool
-    /// Asked before each read from the socket. After `false` the connection reads only what fits into one piece. What
+    /// Called before each read from the socket. After `false` the connection reads only what fits into one piece. What
     /// has to wait should wait in the socket, because it would cost memory here.
     func mayReadMuch(_ connection: SecureConnection) -> Bool
     /// Bytes from the peer. They are valid only inside this call, and may start and end anywhere in a message.
     func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer)
     /// All bytes that the socket had are delivered. This is the place to process them together.
     func connectionReadComplete(_ connection: SecureConnection)
-    /// The peer said goodbye and sends nothing more. Answers may still be sent; then call `close`.
+    /// The peer sent `close_notify`, and sends nothing more. Replies may still be sent; then call `close`.
     func connectionInputEnded(_ connection: SecureConnection)
     func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd)
 }
@@ -29,12 +29,12 @@ extension SecureConnectionDelegate {
 }
 
 public enum ConnectionEnd: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The normal end: this side called `close`, or the peer said goodbye.
+    /// The normal end: this side called `close`, or the peer sent `close_notify`.
     case goodbye
     case aborted
     /// TLS refused or broke the connection. `truncated` means that the peer disappeared, perhaps because it was killed.
     case tls(TLSError)
-    /// The peer's machine did not answer for too long, or its process read nothing.
+    /// The peer's machine did not respond for too long, or its process read nothing.
     case silence
     case socket(String)
 
@@ -43,7 +43,7 @@ public enum ConnectionEnd: Error, Hashable, Sendable, CustomStringConvertible {
         case .goodbye: "closed"
         case .aborted: "aborted by this side"
         case .tls(let error): error.description
-        case .silence: "the peer did not read or answer for too long"
+        case .silence: "the peer did not read or respond for too long"
         case .socket(let text): text
         }
     }
@@ -51,25 +51,25 @@ public enum ConnectionEnd: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// The last handler in the pipeline of a connection. It owns the TLS session and passes plaintext to its delegate.
 ///
-/// Everything runs on the channel's event loop. `send` only queues bytes. One `flush` in each turn of the loop encrypts
+/// Everything runs on the channel's event loop. `send` only queues bytes. One `flush` in each loop iteration encrypts
 /// them, in full records, from the queued slabs directly into the buffer for the socket. Bytes are encrypted only when
 /// the socket can take them. Until then they wait as plaintext, and `queuedBytes` counts them.
 public final class SecureConnection: ChannelInboundHandler {
     public typealias InboundIn = ByteBuffer
     public typealias OutboundOut = ByteBuffer
 
-    /// Time limit for the handshake, from connect or accept on.
+    /// Timeout for the handshake, from connect or accept on.
     static let handshakeTimeout = TimeAmount.seconds(5)
-    /// Time limit for `close`: queued bytes have to leave, and the peer has to close too.
+    /// Timeout for `close`: queued bytes have to leave, and the peer has to close too.
     private static let closeTimeout = TimeAmount.seconds(2)
 
     /// For the owner's use: the number of the connection in its tables.
     public var token: UInt64 = 0
-    /// For the owner's use: who the connection's work is counted for, and whether the connection waits for `resume`.
+    /// For the owner's use: the account that is charged for the connection's work, and whether the connection waits for `resume`.
     public var account: UInt64 = 0
     public var isQueued = false
     /// When more plaintext than this waits for the socket, the connection stops reading until half of it has left. So a
-    /// peer that sends requests but reads no answers has to wait. Set this on one side only: if both sides stopped
+    /// peer that sends requests but reads no replies has to wait. Set this on one side only: if both sides stopped
     /// reading, they would wait for ever.
     public var queueLimit: Int? { didSet { applyReading() } }
     /// `nil` until the handshake is done.
@@ -138,12 +138,12 @@ public final class SecureConnection: ChannelInboundHandler {
         pump()
     }
 
-    /// Sends the queued bytes, says goodbye and closes. It closes after `closeTimeout` in any case.
+    /// Sends the queued bytes and `close_notify`, and closes. It closes after `closeTimeout` in any case.
     public func close() {
         guard phase == .open || phase == .handshaking else { return }
         guard phase == .open else { return end(.aborted) }
         phase = .closing
-        // Reading must be on, to see the peer's goodbye.
+        // Reading must be on, to see the peer's `close_notify`.
         applyReading()
         startDeadline(Self.closeTimeout, .goodbye)
         pump()
@@ -159,7 +159,7 @@ public final class SecureConnection: ChannelInboundHandler {
         end(.aborted)
     }
 
-    /// Whether the peer reads its answers, so that it may send more.
+    /// Whether the peer reads its replies, so that it may send more.
     var isKeepingUp: Bool {
         let limit = queueLimit ?? .max
         return phase == .closing || queue.byteCount + unsentReplies <= (isReading ? limit : limit / 2)

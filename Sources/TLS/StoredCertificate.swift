@@ -1,7 +1,7 @@
 import COpenSSL
 import ClearingModel
 
-/// What a certificate says, and whether it is accepted now. For people who look after certificates.
+/// The contents of a certificate, and whether it is accepted now. For operators.
 public struct StoredCertificate: Hashable, Sendable {
     public enum Status: String, Hashable, Sendable {
         case valid
@@ -14,7 +14,7 @@ public struct StoredCertificate: Hashable, Sendable {
 
     /// In the order of the certificate.
     public let uris: [String]
-    /// Certificates begin an hour before they are issued, see `CertificateValidity`.
+    /// Certificates are valid from an hour before they are issued, see `CertificateValidity`.
     public let issued: WallTime
     public let end: WallTime
     /// A short name of the authority that issued it. `nil` = that authority is not trusted.
@@ -24,18 +24,18 @@ public struct StoredCertificate: Hashable, Sendable {
 
 extension Trust {
     /// Reads a certificate from its PEM text.
-    public func look(at pem: [UInt8]) throws(TLSError) -> StoredCertificate {
-        try look(at: Certificate.read(pem: pem, what: "certificate")[0])
+    public func inspect(_ pem: [UInt8]) throws(TLSError) -> StoredCertificate {
+        try inspect(Certificate.read(pem: pem, what: "certificate")[0])
     }
 
     /// The certificates of the authorities themselves.
     public func inspectAuthorities() throws(TLSError) -> [StoredCertificate] {
         var found: [StoredCertificate] = []
-        for authority in authorities { found.append(try look(at: authority)) }
+        for authority in authorities { found.append(try inspect(authority)) }
         return found
     }
 
-    private func look(at certificate: Certificate) throws(TLSError) -> StoredCertificate {
+    private func inspect(_ certificate: Certificate) throws(TLSError) -> StoredCertificate {
         let error = try verify(certificate)
         let status: StoredCertificate.Status =
             switch error {
@@ -53,7 +53,7 @@ extension Trust {
 }
 
 extension Certificate {
-    /// Tells authorities apart: the first eight digits of the key's SHA-256.
+    /// An authority's fingerprint: the first eight digits of the key's SHA-256.
     var shortName: String {
         keyDigest.prefix(4).map { byte in (byte < 16 ? "0" : "") + String(byte, radix: 16) }.joined()
     }

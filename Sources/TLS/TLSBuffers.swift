@@ -2,7 +2,7 @@ import NIOCore
 
 /// Large buffers that all sessions of one event loop share. A session needs them only while it is working.
 ///
-/// So a quiet connection needs only its OpenSSL state, and the shared buffers stay in the processor's cache.
+/// So a quiet connection needs only its OpenSSL state, and the shared buffers stay in the CPU cache.
 public final class TLSBuffers {
     /// Maximum size of the plaintext that the application gets at a time.
     public static let plaintextBytes = 256 << 10

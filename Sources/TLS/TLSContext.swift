@@ -31,7 +31,7 @@ extension TLSCredentials {
         let error = try Trust(self).verify(identity().chain[0])
         guard error != X509_V_OK else { return }
         let isTime = [X509_V_ERR_CERT_NOT_YET_VALID, X509_V_ERR_CERT_HAS_EXPIRED].contains(error)
-        // OpenSSL's words for this error do not tell what to do.
+        // OpenSSL's message for this error does not say what to do.
         let hint =
             error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY
             ? " (no authority in the CA file has issued it: use a new certificate, or the right CA file)" : ""
@@ -48,7 +48,7 @@ extension TLSCredentials {
         }
     }
 
-    /// What this side shows to others.
+    /// The certificate that this side presents.
     fileprivate typealias Identity = (chain: [Certificate], key: PrivateKey)
 
     fileprivate func identity() throws(TLSError) -> Identity {
@@ -90,7 +90,7 @@ public final class TLSContext {
 
     deinit { SSL_CTX_free(current) }
 
-    /// Seconds until the own certificate ends, by this machine's clock. Negative after its end. `nil` = there is no
+    /// Seconds until the own certificate expires, by this machine's clock. Negative afterwards. `nil` = there is no
     /// certificate.
     public var certificateSecondsLeft: Int? {
         guard let certificate = SSL_CTX_get0_certificate(current) else { return nil }

@@ -51,7 +51,7 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
         case .protocolViolation(let detail): "TLS protocol violation: \(detail)"
         case .tooManyKeyUpdates: "the peer changes its TLS keys more often than once a megabyte"
         case .handshakeTimeout: "the TLS handshake took too long"
-        case .truncated: "the connection ended without a TLS goodbye"
+        case .truncated: "the connection ended without a TLS close_notify"
         case .badMaterial(let what, let detail): "\(what) cannot be read: \(detail)"
         case .keyMismatch: "the private key does not belong to the certificate: check both files"
         case .foreignRevocationList:

@@ -25,7 +25,7 @@ public final class TLSSession {
         case established(PeerIdentity)
         /// Bytes from the peer. They are valid only inside the call.
         case plaintext(UnsafeRawBufferPointer)
-        /// The peer said goodbye. No plaintext follows.
+        /// The peer sent `close_notify`. No plaintext follows.
         case inputEnded
     }
 
@@ -129,7 +129,7 @@ public final class TLSSession {
         if let failure { throw fail(failure) }
     }
 
-    /// Says goodbye. After that nothing can be sent. Does nothing before the handshake is done.
+    /// Sends `close_notify`. After that nothing can be sent. Does nothing before the handshake is done.
     public func finish(into ciphertext: inout ByteBuffer) {
         guard canSend else { return }
         outputEnded = true

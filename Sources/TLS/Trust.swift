@@ -1,6 +1,6 @@
 import COpenSSL
 
-/// Whom one side trusts: the holders of certificates that one of the cluster's authorities has issued and not revoked.
+/// The trust store. It accepts the holders of certificates that one of the cluster's authorities has issued and not revoked.
 public struct Trust {
     let authorities: [Certificate]
     let lists: [RevocationList]
@@ -48,7 +48,7 @@ public struct Trust {
         }
     }
 
-    /// Tells OpenSSL whom to trust. Returns whether it has understood.
+    /// Fills OpenSSL's trust store. Returns whether that succeeded.
     func fill(_ store: OpaquePointer?) -> Bool {
         guard authorities.allSatisfy({ X509_STORE_add_cert(store, $0.pointer) == 1 }),
             lists.allSatisfy({ X509_STORE_add_crl(store, $0.pointer) == 1 })
@@ -69,10 +69,9 @@ public struct Trust {
         return X509_STORE_CTX_get_error(verification)
     }
 
-    /// Why somebody who was trusted before is not trusted any more. `nil` = nothing has changed. The time does not
-    /// count: a connection may outlive its certificate.
+    /// Why somebody who was trusted before is not trusted any more. `nil` = nothing has changed. Expiry is ignored: a connection may outlive its certificate.
     ///
-    /// This compares digests and no signatures, because a node asks it for thousands of connections at once.
+    /// This compares digests and no signatures, because a node calls it for thousands of connections at once.
     func distrust(of peer: PeerIdentity) -> Distrust? {
         if revoked.contains(peer.mark) { return .revoked }
         return keys.contains(peer.authorityKey) ? nil : .authorityRemoved

@@ -4,7 +4,7 @@ import Wire
 
 /// What is fault injection, and that nothing of it stays behind.
 extension RealProcesses {
-    @Test func aNodeThatIsCutOffLosesItsShardsAlsoAfterARestart() throws {
+    @Test func aPartitionedNodeLosesItsShardsAlsoAfterARestart() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--allow-faults")
         defer { cluster.end() }
         let victim = try cluster.awaitLeader(of: 1)
@@ -16,7 +16,7 @@ extension RealProcesses {
 
         let cut = try cluster.mustRun(["cluster", "partition", "\(victim)"])
         #expect(cut.out.contains("partition between node \(victim) and all others"), "\(cut)")
-        let sample = "suanpan_fault_active{kind=\"cut\",peer=\"\(victim == 1 ? 2 : 1)\"}"
+        let sample = "suanpan_fault_active{kind=\"partition\",peer=\"\(victim == 1 ? 2 : 1)\"}"
         #expect(try cluster.metrics(of: victim)[sample] == 1)
         try eventually("another node leads") { try isReplaced() }
         try eventually("a payment is decided") { try cluster.submit(Payment(sequence: 1)).code == 0 }
@@ -29,7 +29,7 @@ extension RealProcesses {
         #expect(status.out.contains("fault injection, cut between"), "\(status)")
 
         let heal = try cluster.mustRun(["cluster", "heal"])
-        #expect(heal.out.contains("ended: cut between"), "\(heal)")
+        #expect(heal.out.contains("ended: partition between"), "\(heal)")
         try cluster.awaitCaughtUp()
         #expect(try cluster.mustRun(["cluster", "faults", "--json"]).out == "[]\n")
     }
@@ -65,14 +65,14 @@ extension RealProcesses {
         try cluster.awaitCaughtUp()
         #expect(try cluster.node(2).pid != before)
 
-        // Links, disks and clocks break only in nodes that allow it. The message has the command for this.
+        // Network, disk and clock faults need nodes that allow them. The message has the command for this.
         let refused = try cluster.run("cluster", "disk", "3", "--stall")
         #expect(refused.code == 78, "\(refused)")
         #expect(refused.error.contains("'suanpan cluster restart 3 --allow-faults --dir "), "\(refused)")
         try cluster.mustRun(["cluster", "restart", "3", "--allow-faults"])
         try cluster.mustRun(["cluster", "disk", "3", "--stall"])
         let other = try cluster.run("cluster", "clock", "1", "--ahead", "3s")
-        #expect(other.error.contains("node 1 takes no faults"), "\(other)")
+        #expect(other.error.contains("fault injection is disabled on node 1"), "\(other)")
 
         /// The watchdog of a process that writes this before it ends.
         func watch(_ lastWords: String) throws {
@@ -83,6 +83,6 @@ extension RealProcesses {
         try watch("done")
         #expect(try cluster.mustRun(["cluster", "faults"]).out.contains("stalled disk of node 3"))
         try watch("")
-        #expect(try cluster.mustRun(["cluster", "faults"]).out == "nothing is broken on purpose\n")
+        #expect(try cluster.mustRun(["cluster", "faults"]).out == "no injected faults\n")
     }
 }

@@ -14,7 +14,7 @@ extension RealProcesses {
         faults.links = [1, 2].map { NodeFaults.Link(peer: $0, incoming: cut, outgoing: cut) }
         try cluster.setFaults(faults, of: 3)
         try cluster.awaitPeers([], of: 3, revision: 7)
-        #expect(cluster.log(of: 3).contains("to node 1: nothing passes"))
+        #expect(cluster.log(of: 3).contains("to node 1: partitioned"))
 
         try cluster.kill(.node(3))
         let connections = cluster.connections(inLogOf: 3)

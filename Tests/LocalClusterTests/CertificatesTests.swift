@@ -28,7 +28,7 @@ struct CertificatesTests {
     /// What a node thinks of these certificates.
     private func statuses(_ certificates: [UInt8]...) throws -> [StoredCertificate.Status] {
         let trust = try Trust(authorityPEM: certificate("ca"), revokedPEM: certificate("revoked"))
-        return try certificates.map { try trust.look(at: $0).status }
+        return try certificates.map { try trust.inspect($0).status }
     }
 
     @Test func theListShowsWhenACertificateWasIssued() throws {
@@ -40,7 +40,7 @@ struct CertificatesTests {
 
     /// Another number is another participant, and no mistyped one.
     @Test(arguments: [
-        ("regulatr", "Did you mean 'regulator'?"), ("nodes-2", "Did you mean 'node-2'?"),
+        ("regulatr", "did you mean 'regulator'?"), ("nodes-2", "Did you mean 'node-2'?"),
         ("node-22", "'suanpan cluster certificates --dir "), ("3", "'suanpan cluster certificates --dir "),
     ])
     func aNameThatIsNotThere(name: String, advice: String) throws {

@@ -32,7 +32,7 @@ private final class Server: Sendable {
 
     deinit { try? group.syncShutdownGracefully() }
 
-    /// Sends one request, and returns the whole answer.
+    /// Sends one request, and returns the whole response.
     func ask(_ request: String) -> String {
         let caller = Caller(port)
         caller.send(request)

@@ -77,7 +77,7 @@ struct DiskGateTests {
         if isSync { faults.failingSync = 3 } else { faults.failingWrite = 3 }
         gate.set(faults)
         #expect(disk.perform([operation, operation]).allSatisfy { $0.isDone })
-        // The gate does not count the operations of other threads. The same trouble does not start a new count.
+        // The gate does not count the operations of other threads. The same fault does not start a new count.
         #expect(disk.perform(operation, lane: .background).isDone)
         gate.set(faults)
         #expect(disk.perform(operation).error?.code == EIO)

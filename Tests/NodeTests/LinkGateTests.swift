@@ -65,7 +65,7 @@ struct LinkGateTests {
         #expect(gate.nextDue == nil && report(gate) == NodeFaultReport())
     }
 
-    /// A stream arrives byte by byte. The cut begins at each place, and ends at each later one.
+    /// A stream arrives byte by byte. The partition begins at each offset, and ends at each later one.
     @Test func aPartitionHoldsTheStreamAndLosesNothing() {
         let stream = frame(1) + frame(2, bytes: 0)
         for begin in 0...stream.count {

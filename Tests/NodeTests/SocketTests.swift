@@ -167,7 +167,7 @@ struct SocketTests {
                 world.value.accepted[1].close()
             }.wait()
             _ = atClient.wait { $0.filter { $0.hasPrefix("closed") }.count == 2 }
-            // Both said goodbye; neither end was cut.
+            // Both sent `close_notify`; neither stream was truncated.
             #expect(atClient.all.last == "closed closed")
             #expect(atServer.wait { $0.last == "closed closed" }.last == "closed closed")
             #expect(try loop.submit { world.value.connector?.state }.wait() == .idle)
@@ -263,10 +263,10 @@ struct SocketTests {
                 }
                 #expect(try call(1_000, isFromNode: true) == nil)
                 for stranger in 1..<count { #expect(try call(UInt64(stranger)) == nil) }
-                // Each stranger has one place, so the oldest one has to go.
+                // Each stranger has one handshake, so the oldest one has to go.
                 #expect(try call(1_000) == 1)
                 #expect(try call(1_000) == 2)
-                // Now one of them has two places, and the same account as the node.
+                // Now one of them has two handshakes, and the same account as the node.
                 #expect(try call(1_001) == count)
             }.wait()
         }

@@ -18,7 +18,7 @@ private final class NameTable: Sendable {
 
     func forget(_ name: String) { state.withLock { $0.addresses[name] = nil } }
 
-    /// How often somebody has asked for a name.
+    /// How often a name was looked up.
     func count(_ name: String) -> Int { state.withLock { state in state.asked.count { $0 == name } } }
 
     func ask(_ name: String) -> HostNames.Answer {
@@ -48,7 +48,7 @@ struct HostNameTests {
         return try #require(channel.localAddress?.port)
     }
 
-    /// Connects once. Tells the address that was reached, or the error.
+    /// Connects once. Returns the address that was reached, or the error.
     private static func connect(
         to host: String, _ port: Int, from local: String? = nil, _ names: HostNames, on loop: any EventLoop
     ) -> EventLoopFuture<String> {
@@ -148,7 +148,7 @@ struct HostNameTests {
             #expect(try Self.connect(to: "node", port, names, on: loop).wait() == "127.77.3.1")
             for one in hanging { #expect(try one.wait() == "dead:\(port): \(LookupError.noAnswer)") }
             #expect(table.count("dead") == 1, "one thread for a name, whoever asks")
-            // A late answer also serves those who ask a moment after it.
+            // A late answer also serves callers that come a moment after it.
             table.set("dead", "127.77.3.1")
             for _ in 1...3 { #expect(try Self.connect(to: "dead", port, names, on: loop).wait() == "127.77.3.1") }
             #expect(table.count("dead") == 1)

@@ -166,11 +166,11 @@ struct RevocationTests {
             (try credentials(authority, node, validity: future), .early), (try credentials(stranger, node), .refused),
         ]
         for (credentials, status) in cases {
-            let stored = try trust.look(at: credentials.certificatePEM)
+            let stored = try trust.inspect(credentials.certificatePEM)
             #expect(stored.status == status)
             #expect(stored.authority == (status == .refused ? nil : authority.shortName))
         }
-        let stored = try trust.look(at: cases[0].0.certificatePEM)
+        let stored = try trust.inspect(cases[0].0.certificatePEM)
         #expect(stored.uris == [node[0].uri(cluster: cluster)] && stored.end == always.notAfter)
         #expect(try trust.inspectAuthorities().map(\.authority) == [authority.shortName])
     }
@@ -181,7 +181,7 @@ struct RevocationTests {
             name: "short", validity: CertificateValidity(notBefore: always.notBefore, notAfter: end))
         let issued = try authority.issue(node, cluster: cluster, validity: always)
         let trust = try Trust(authorityPEM: authority.certificatePEM, revokedPEM: nil)
-        #expect(try trust.look(at: issued.certificatePEM).end == end && authority.end == end)
+        #expect(try trust.inspect(issued.certificatePEM).end == end && authority.end == end)
     }
 
     /// Signs a list again, as one that should have been replaced in 2020.

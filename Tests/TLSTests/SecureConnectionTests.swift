@@ -5,7 +5,7 @@ import TLS
 import Testing
 import Wire
 
-/// Writes down what a connection tells; answers as told.
+/// Records the events of a connection, and replies as configured.
 private final class Recorder: SecureConnectionDelegate {
     var events: [String] = []
     var received: [UInt8] = []
@@ -142,7 +142,7 @@ struct SecureConnectionTests {
         #expect(server.connection.queuedBytes == 0 && server.connection.isReading)
     }
 
-    @Test("bytes wait until it is their turn, in their order, and the end of the stream waits behind them")
+    @Test("bytes wait until they are scheduled, in their order, and the end of the stream waits behind them")
     func waitsForItsTurn() throws {
         let (client, server) = try joined()
         server.recorder.turns = 0
@@ -181,7 +181,7 @@ struct SecureConnectionTests {
         #expect(server.recorder.received.count == 2_000)
     }
 
-    @Test("every byte is answered, in order, whenever turns come and the peer reads", arguments: UInt64(1)...40)
+    @Test("every byte is answered, in order, whenever it is scheduled and the peer reads", arguments: UInt64(1)...40)
     func nothingIsForgotten(seed: UInt64) throws {
         let (client, server) = try joined()
         var random = SeededRandom(seed: seed)
@@ -208,7 +208,7 @@ struct SecureConnectionTests {
             client.connection.flush()
             try step()
         }
-        // From now on the peer reads, and turns come.
+        // From now on the peer reads, and the connection is scheduled.
         server.recorder.turns = .max
         server.channel.isWritable = true
         server.channel.pipeline.fireChannelWritabilityChanged()

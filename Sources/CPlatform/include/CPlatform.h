@@ -54,7 +54,7 @@ uint64_t suanpan_raise_descriptor_limit(void);
 /// Names the calling thread. Only the first 15 characters are used.
 void suanpan_name_thread(const char *name);
 
-/// The calling thread gets a tenth of the processor time that others get, if they want it too.
+/// The calling thread gets a tenth of the CPU time that others get, if they want it too.
 void suanpan_lower_thread_priority(void);
 
 /// Writes the text of an errno into the caller's buffer.

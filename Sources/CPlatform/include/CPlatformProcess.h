@@ -10,7 +10,7 @@ int suanpan_spawn(const char *path, char *const argv[], int input, const char *l
 /// Tells the kernel to kill this process when the thread that started it ends. Returns 0 if `parent` has already ended.
 int suanpan_die_with_parent(pid_t parent);
 
-/// Tells the kernel to end this process (SIGPROF) after it has used `seconds` more of processor time.
+/// Tells the kernel to end this process (SIGPROF) after it has used `seconds` more of CPU time.
 void suanpan_limit_processor_time(unsigned seconds);
 
 /// Splits this process in two. Everything that the child writes goes to the parent's `output`. Only for a process with

@@ -7,8 +7,8 @@ import Monitoring
 
 struct GeneratePrometheus: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "prometheus", abstract: "Write prometheus.yml: Prometheus collects the metrics of all nodes.",
-        discussion: "docs/operating/runbook.md, \"Alarms\", says how to use it.")
+        commandName: "prometheus", abstract: "Write prometheus.yml, which scrapes all nodes.",
+        discussion: "docs/operating/monitoring.md says how to use it.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -22,8 +22,8 @@ struct GeneratePrometheus: ParsableCommand {
 
 struct GenerateAlerts: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "alerts", abstract: "Write alerts.yml: when Prometheus calls somebody, and what to do then.",
-        discussion: "docs/operating/runbook.md, \"Alarms\", explains each alert.")
+        commandName: "alerts", abstract: "Write alerts.yml, the alerting rules for Prometheus.",
+        discussion: "docs/reference/metrics.md explains each alert.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -40,8 +40,8 @@ struct GenerateAlerts: ParsableCommand {
 
 struct GenerateGrafana: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "grafana", abstract: "Write grafana.json: a dashboard for Grafana's import dialog.",
-        discussion: "docs/operating/runbook.md, \"Alarms\", says how to use it.")
+        commandName: "grafana", abstract: "Write grafana.json, a dashboard for Grafana.",
+        discussion: "docs/operating/monitoring.md says how to use it.")
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
