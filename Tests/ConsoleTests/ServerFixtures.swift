@@ -55,9 +55,9 @@ final class ScriptedCluster: ConsoleSource {
     }
 
     /// Takes long enough for a second call to arrive in the meantime.
-    private func call<SubmitStatus: Sendable>(
-        _ name: String, _ answer: (inout State) throws -> SubmitStatus
-    ) throws -> SubmitStatus {
+    private func call<Value: Sendable>(
+        _ name: String, _ answer: (inout State) throws -> Value
+    ) throws -> Value {
         state.withLock { state in
             state.calls[name, default: 0] += 1
             state.running[name, default: 0] += 1

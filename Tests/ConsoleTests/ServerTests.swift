@@ -23,7 +23,7 @@ struct ServerTests {
         }
     }
 
-    @Test func answersOfTheSource() throws {
+    @Test func responsesOfTheSource() throws {
         let console = try OpenConsole()
         #expect(console.ask(Self.payment).contains("story of 104-7-20261123-42"))
         #expect(console.ask("GET /runs/leader-killed").hasSuffix("report of leader-killed"))
@@ -43,7 +43,7 @@ struct ServerTests {
     }
 
     @Test(arguments: ["GET /", "GET /nothing", payment, "GET /runs/a", "POST /faults/plan", "GET /events"])
-    func everyAnswerProtectsTheUser(line: String) throws {
+    func everyResponseProtectsTheUser(line: String) throws {
         let console = try OpenConsole()
         let caller = Caller(console.port)
         caller.send(console.request(line, body: Self.kill))
@@ -154,7 +154,7 @@ struct ServerTests {
 
     // MARK: - Connections
 
-    @Test func whatIsNoRequestGetsAnAnswer() throws {
+    @Test func whatIsNoRequestGetsAResponse() throws {
         let console = try OpenConsole()
         // The second text has the first bytes of TLS.
         for text in ["garbage\r\n\r\n", "\u{16}\u{3}\u{1}"] {

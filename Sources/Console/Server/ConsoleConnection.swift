@@ -23,7 +23,7 @@ final class ConsoleConnection: ChannelInboundHandler {
     // MARK: What the service calls
 
     /// Sends the answer, and then closes. If events follow, the connection stays open.
-    func send(_ answer: ConsoleAnswer) {
+    func send(_ answer: ConsoleResponse) {
         guard let context else { return }
         context.write(wrapOutboundOut(answer.head), promise: nil)
         guard let body = answer.body else { return context.flush() }
@@ -65,7 +65,7 @@ final class ConsoleConnection: ChannelInboundHandler {
             service.answer(request, port: port, to: self)
         } catch {
             isSilent = false
-            send(ConsoleAnswer(ConsoleRefusal(.badRequest, error.rawValue)))
+            send(ConsoleResponse(ConsoleRefusal(.badRequest, error.rawValue)))
         }
     }
 

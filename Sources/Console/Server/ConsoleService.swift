@@ -79,16 +79,16 @@ final class ConsoleService {
     func answer(_ request: HTTPRequest, port: Int, to connection: ConsoleConnection) {
         do throws(ConsoleRefusal) {
             switch try gate.admit(request, port: port) {
-            case .page: connection.send(ConsoleAnswer("text/html", ConsolePage.html))
-            case .style: connection.send(ConsoleAnswer("text/css", ConsolePage.css))
-            case .script: connection.send(ConsoleAnswer("text/javascript", ConsolePage.script))
+            case .page: connection.send(ConsoleResponse("text/html", ConsolePage.html))
+            case .style: connection.send(ConsoleResponse("text/css", ConsolePage.css))
+            case .script: connection.send(ConsoleResponse("text/javascript", ConsolePage.script))
             case .events: watch.add(connection)
             case .payment(let id):
-                ask(for: connection) { ConsoleAnswer("text/html", try $0.payment(id).markup.html.utf8) }
-            case .report(let run): ask(for: connection) { ConsoleAnswer(report: try $0.report(of: run)) }
+                ask(for: connection) { ConsoleResponse("text/html", try $0.payment(id).markup.html.utf8) }
+            case .report(let run): ask(for: connection) { ConsoleResponse(report: try $0.report(of: run)) }
             case .foresee:
                 let fault = try fault(request.body)
-                ask(for: connection) { ConsoleAnswer(["effects": try $0.foresee(fault)]) }
+                ask(for: connection) { ConsoleResponse(["effects": try $0.foresee(fault)]) }
             case .begin:
                 let fault = try fault(request.body)
                 let before = watch.status
@@ -96,18 +96,18 @@ final class ConsoleService {
                     try $0.begin(fault)
                 } answer: { [watch] begun in
                     watch.began(begun, before: before)
-                    return ConsoleAnswer(["number": begun.number, "text": begun.text])
+                    return ConsoleResponse(["number": begun.number, "text": begun.text])
                 }
             case .heal(let numbers):
                 order(for: connection) {
                     try $0.heal(numbers)
                 } answer: { [watch] ended in
                     watch.ended(ended)
-                    return ConsoleAnswer(["ended": ended.map(\.text)])
+                    return ConsoleResponse(["ended": ended.map(\.text)])
                 }
             }
         } catch {
-            connection.send(ConsoleAnswer(error))
+            connection.send(ConsoleResponse(error))
         }
     }
 
@@ -121,10 +121,10 @@ final class ConsoleService {
     }
 
     private func ask(
-        for connection: ConsoleConnection, _ question: @escaping @Sendable (any ConsoleSource) throws -> ConsoleAnswer
+        for connection: ConsoleConnection, _ question: @escaping @Sendable (any ConsoleSource) throws -> ConsoleResponse
     ) {
         threads.questions.runIfActive(eventLoop: loop) { [source] in try question(source) }
-            .assumeIsolated().whenComplete { connection.send(ConsoleAnswer($0)) }
+            .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0)) }
     }
 
     /// Carries out an order after all earlier ones.
@@ -132,9 +132,9 @@ final class ConsoleService {
     /// - Parameter answer: runs on the event loop if the order has succeeded.
     private func order<Done: Sendable>(
         for connection: ConsoleConnection, _ order: @escaping @Sendable (any ConsoleSource) throws -> Done,
-        answer: @escaping (Done) -> ConsoleAnswer
+        answer: @escaping (Done) -> ConsoleResponse
     ) {
         threads.orders.runIfActive(eventLoop: loop) { [source] in try order(source) }
-            .assumeIsolated().whenComplete { connection.send(ConsoleAnswer($0.map(answer))) }
+            .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0.map(answer))) }
     }
 }

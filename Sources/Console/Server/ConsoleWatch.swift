@@ -113,9 +113,9 @@ final class ConsoleWatch {
         }
     }
 
-    private func ask<SubmitStatus: Sendable>(
-        _ question: @escaping @Sendable (any ConsoleSource) throws -> SubmitStatus,
-        answer: @escaping (Result<SubmitStatus, any Error>) -> Void
+    private func ask<Value: Sendable>(
+        _ question: @escaping @Sendable (any ConsoleSource) throws -> Value,
+        answer: @escaping (Result<Value, any Error>) -> Void
     ) {
         threads.runIfActive(eventLoop: loop) { [source] in try question(source) }
             .assumeIsolated().whenComplete(answer)

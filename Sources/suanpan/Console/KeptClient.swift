@@ -12,7 +12,7 @@ final class KeptClient: Sendable {
 
     deinit { exchange(nil)?.close() }
 
-    func ask<SubmitStatus>(_ question: (SuanpanClient) throws -> SubmitStatus) throws -> SubmitStatus {
+    func ask<Value>(_ question: (SuanpanClient) throws -> Value) throws -> Value {
         let client = try exchange(nil) ?? Access.asRegulator(directory, timeoutSeconds: 3)
         do {
             let answer = try question(client)

@@ -2,8 +2,8 @@ import NIOCore
 import Text
 
 /// An answer of the console, with the headers that protect the user.
-struct ConsoleAnswer: Sendable {
-    static let events = ConsoleAnswer(type: "text/event-stream", body: nil)
+struct ConsoleResponse: Sendable {
+    static let events = ConsoleResponse(type: "text/event-stream", body: nil)
 
     private var status = HTTPStatus.ok
     private let type: String
@@ -34,7 +34,7 @@ struct ConsoleAnswer: Sendable {
     }
 
     /// What the source has answered, or why it could not.
-    init(_ result: Result<ConsoleAnswer, any Error>) {
+    init(_ result: Result<ConsoleResponse, any Error>) {
         switch result {
         case .success(let answer): self = answer
         case .failure(let error): self.init(ConsoleRefusal(.conflict, "\(error)"))
