@@ -31,14 +31,14 @@ struct ClearingTests {
         #expect(bars.map { $0.attributes["width"] } == ["20%", "50%", "50%"])
     }
 
-    @Test func aFailedLookLeavesTheOldWindows() {
+    @Test func aFailedPollLeavesTheOldWindows() {
         var state = ConsoleState()
         var html: String { state.sections(isReadOnly: false).map { $0.markup.html }.joined() }
-        state.see(.success(look))
-        state.see(.failure(LaunchError.failed("no node answers")))
+        state.update(.success(look))
+        state.update(.failure(LaunchError.failed("no node answers")))
         #expect(PageTags(html).problems == [])
         #expect(html.contains("no node answers") && html.contains("14,870"))
-        state.see(.success(look))
+        state.update(.success(look))
         #expect(!html.contains("no node answers"))
     }
 

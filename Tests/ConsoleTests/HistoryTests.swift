@@ -64,7 +64,7 @@ struct HistoryTests {
         #expect(watch.html.contains("accepted: 20,000<"))
     }
 
-    @Test func timesAreThoseSinceTheLookBefore() throws {
+    @Test func latenciesAreThoseSinceTheLastPoll() throws {
         var watch = try Watch()
         watch.look()
         #expect(watch.html.contains("p50 of commits: none<"))

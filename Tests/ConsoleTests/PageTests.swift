@@ -53,7 +53,7 @@ struct PageTests {
 
     private func sections(_ look: ClusterSnapshot, isReadOnly: Bool = false) -> [String: String] {
         var state = ConsoleState()
-        state.see(look)
+        state.update(look)
         return sections(state, isReadOnly: isReadOnly)
     }
 
@@ -102,8 +102,8 @@ struct PageTests {
     @Test func textsFromOutsideStayTexts() throws {
         let name = "<script>'&"
         var state = ConsoleState()
-        state.see(try look(cities: [name, "Beijing"]))
-        state.see([MeasuredRun(name: name, verdict: name, started: 0)])
+        state.update(try look(cities: [name, "Beijing"]))
+        state.update([MeasuredRun(name: name, verdict: name, started: 0)])
         state.note(name)
         var all = sections(state)
         #expect(all["map"]?.contains("data-target='site:&lt;script&gt;&#39;&amp;'") == true)
@@ -169,8 +169,8 @@ struct PageTests {
 
     @Test func paymentsASecond() throws {
         var state = ConsoleState()
-        state.see(try look(accepted: 1_000, second: 1))
-        state.see(try look(accepted: 5_000, second: 3))
+        state.update(try look(accepted: 1_000, second: 1))
+        state.update(try look(accepted: 5_000, second: 3))
         // 6 nodes with 2,000 each.
         #expect(sections(state)["health"]?.contains(">12,000<") == true)
     }
@@ -189,13 +189,13 @@ struct PageTests {
         #expect(sections(look)["health"]?.contains("no node answers") == true)
     }
 
-    @Test func aFailedLookLeavesTheOldPicture() throws {
+    @Test func aFailedPollLeavesTheOldPicture() throws {
         var state = ConsoleState()
-        state.see(try look())
+        state.update(try look())
         state.fail("cluster.json is damaged")
         #expect(sections(state)["health"]?.contains("cluster.json is damaged") == true)
         #expect(sections(state)["map"]?.hasPrefix("<div class='old'>") == true)
-        state.see(try look(second: 2))
+        state.update(try look(second: 2))
         #expect(sections(state)["health"]?.contains("cluster.json") == false)
     }
 

@@ -125,8 +125,8 @@ final class OpenConsole {
 
     init(isReadOnly: Bool = false, _ change: (inout ConsoleLimits) -> Void = { _ in }) throws {
         var limits = ConsoleLimits()
-        limits.betweenLooks = .milliseconds(2)
-        limits.betweenClearings = .milliseconds(2)
+        limits.pollInterval = .milliseconds(2)
+        limits.clearingInterval = .milliseconds(2)
         limits.elections = .milliseconds(20)
         change(&limits)
         cluster = try ScriptedCluster()

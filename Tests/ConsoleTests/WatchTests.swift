@@ -28,7 +28,7 @@ struct WatchTests {
         }
     }
 
-    @Test func theConsoleLooksOnceAtATime() throws {
+    @Test func theConsolePollsOnceAtATime() throws {
         let console = try OpenConsole()
         #expect(console.cluster.wait { $0.calls["look"] ?? 0 > 20 })
         // Nobody reads them yet.

@@ -1,10 +1,10 @@
 import LocalCluster
 import Reports
 
-/// What the console has seen, and the parts of the page that show it. Whatever is new comes in through `see`.
+/// What the console has seen, and the parts of the page that show it. Whatever is new comes in through `update`.
 public struct ConsoleState: Sendable {
     /// A note stays for so many looks: a minute.
-    private static let noteLooks = 120
+    private static let notePolls = 120
     private static let mostNotes = 3
 
     private var look: ClusterSnapshot?
@@ -16,19 +16,19 @@ public struct ConsoleState: Sendable {
     private var clearingError: String?
     private var runs: [MeasuredRun] = []
     /// What happened lately, and how many looks ago.
-    private var notes: [(text: String, looks: Int)] = []
+    private var notes: [(text: String, polls: Int)] = []
 
     public init() {}
 
-    public mutating func see(_ look: ClusterSnapshot) {
+    public mutating func update(_ look: ClusterSnapshot) {
         self.look = look
         error = nil
         history.add(look)
-        notes = notes.map { (text: $0.text, looks: $0.looks + 1) }.filter { $0.looks < Self.noteLooks }
+        notes = notes.map { (text: $0.text, polls: $0.polls + 1) }.filter { $0.polls < Self.notePolls }
     }
 
     /// If the console could not look at the windows, the page says why, and shows in grey what it knew before.
-    public mutating func see(_ clearing: Result<ClearingSnapshot, any Error>) {
+    public mutating func update(_ clearing: Result<ClearingSnapshot, any Error>) {
         switch clearing {
         case .success(let look):
             self.clearing = look
@@ -37,14 +37,14 @@ public struct ConsoleState: Sendable {
         }
     }
 
-    public mutating func see(_ runs: [MeasuredRun]) { self.runs = runs }
+    public mutating func update(_ runs: [MeasuredRun]) { self.runs = runs }
 
     /// The console could not look at the cluster. What it saw before stays on the page, in grey.
     public mutating func fail(_ error: String) { self.error = error }
 
     /// Tells people what happened: for example, that a fault has ended.
     public mutating func note(_ text: String) {
-        notes = Array((notes + [(text: text, looks: 0)]).suffix(Self.mostNotes))
+        notes = Array((notes + [(text: text, polls: 0)]).suffix(Self.mostNotes))
     }
 
     /// The content of each part of the page. The names are the ids of its elements.

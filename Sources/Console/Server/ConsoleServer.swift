@@ -11,8 +11,8 @@ public struct ConsoleLimits: Sendable {
     public var connections = 64
     /// How many bytes of events a browser may leave unread.
     public var unsentBytes = 4 << 20
-    public var betweenLooks = TimeAmount.milliseconds(500)
-    public var betweenClearings = TimeAmount.seconds(2)
+    public var pollInterval = TimeAmount.milliseconds(500)
+    public var clearingInterval = TimeAmount.seconds(2)
     /// After this time, all shards have elected new leaders that can.
     public var elections = TimeAmount.seconds(3)
 

@@ -22,9 +22,9 @@ final class ConsoleWatch {
     private(set) var status: ClusterStatus?
     private var strikes: [FaultInjection] = []
 
-    private var isLooking = false
+    private var isPolling = false
     /// Whether somebody wanted a look while another one was under way.
-    private var isLookDue = false
+    private var isPollDue = false
     private var nextClearing = NIODeadline.now()
 
     init(
@@ -41,8 +41,8 @@ final class ConsoleWatch {
     /// Goes on until the event loop ends.
     func run() {
         look()
-        if !readers.isEmpty, nextClearing <= .now() { lookAtClearing() }
-        loop.assumeIsolated().scheduleTask(in: limits.betweenLooks) { [self] in run() }
+        if !readers.isEmpty, nextClearing <= .now() { pollClearing() }
+        loop.assumeIsolated().scheduleTask(in: limits.pollInterval) { [self] in run() }
     }
 
     // MARK: - Readers
@@ -51,7 +51,7 @@ final class ConsoleWatch {
         ask {
             $0.runs()
         } answer: { [self] runs in
-            if case .success(let runs) = runs { state.see(runs) }
+            if case .success(let runs) = runs { state.update(runs) }
         }
         publish()
         readers.append(reader)
@@ -80,36 +80,36 @@ final class ConsoleWatch {
 
     /// Looks now, or as soon as the present look is over.
     private func look() {
-        isLookDue = isLooking
-        guard !isLooking else { return }
-        isLooking = true
+        isPollDue = isPolling
+        guard !isPolling else { return }
+        isPolling = true
         ask {
             try $0.look()
         } answer: { [self] result in
-            isLooking = false
+            isPolling = false
             switch result {
-            case .success(let look): see(look)
+            case .success(let look): update(look)
             case .failure(let error): state.fail("\(error)")
             }
             if !readers.isEmpty { publish() }
-            if isLookDue { look() }
+            if isPollDue { look() }
         }
     }
 
-    private func see(_ look: ClusterSnapshot) {
+    private func update(_ look: ClusterSnapshot) {
         status = look.status
-        state.see(look)
+        state.update(look)
         for text in strikes.compactMap({ $0.text(at: look) }) { state.note(text) }
         strikes.removeAll { $0.text(at: look) != nil }
     }
 
-    private func lookAtClearing() {
+    private func pollClearing() {
         nextClearing = .distantFuture
         ask {
             try $0.clearing()
         } answer: { [self] clearing in
-            nextClearing = .now() + limits.betweenClearings
-            state.see(clearing)
+            nextClearing = .now() + limits.clearingInterval
+            state.update(clearing)
         }
     }
 
