@@ -21,7 +21,7 @@ public protocol ConsoleSource: Sendable {
     /// - Parameter name: as in `MeasuredRun.name`. It comes from outside.
     func report(of name: String) throws -> String
     /// What a fault would break, for people: `shards 3, 7 and 9 get another leader`. Causes nothing.
-    func foresee(_ fault: Fault) throws -> [String]
+    func preview(_ fault: Fault) throws -> [String]
     /// Causes a fault. It lasts until `heal`.
     func begin(_ fault: Fault) throws -> ActiveFault
     /// Ends the faults with these numbers, or all of them, and returns them.

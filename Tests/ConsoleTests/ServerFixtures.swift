@@ -95,7 +95,7 @@ final class ScriptedCluster: ConsoleSource {
 
     func runs() -> [MeasuredRun] { [] }
     func report(of name: String) throws -> String { try call("report") { _ in "report of \(name)" } }
-    func foresee(_ fault: Fault) throws -> [String] { try call("foresee") { _ in ["\(fault.kind) breaks shard 1"] } }
+    func preview(_ fault: Fault) throws -> [String] { try call("foresee") { _ in ["\(fault.kind) breaks shard 1"] } }
 
     func begin(_ fault: Fault) throws -> ActiveFault {
         try call("order") { state in

@@ -30,7 +30,7 @@ struct ServerTests {
         #expect(console.ask("GET /runs/%C3%BCbung?x=1").hasSuffix("report of übung"))
     }
 
-    @Test func orders() throws {
+    @Test func commands() throws {
         let console = try OpenConsole()
         let plan = console.ask("POST /faults/plan", body: Self.kill)
         #expect(plan.hasSuffix(#"{"effects": ["kill breaks shard 1"]}"#))
@@ -123,7 +123,7 @@ struct ServerTests {
         #expect(console.cluster.wait { $0.calls["report"] == nil })
     }
 
-    @Test func wrongOrders() throws {
+    @Test func invalidCommands() throws {
         let console = try OpenConsole()
         let form = ["Content-Type": "application/x-www-form-urlencoded"]
         #expect(console.ask("POST /faults", form, body: Self.kill).hasPrefix("HTTP/1.1 415"))

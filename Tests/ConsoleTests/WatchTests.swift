@@ -66,7 +66,7 @@ struct WatchTests {
         #expect(reader.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 
-    @Test func ordersWaitForEachOther() throws {
+    @Test func commandsWaitForEachOther() throws {
         let console = try OpenConsole()
         let callers = (0..<8).map { _ in Caller(console.port) }
         for caller in callers { caller.send(console.request("POST /faults", body: Self.kill)) }

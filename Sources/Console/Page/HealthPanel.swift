@@ -42,7 +42,7 @@ struct HealthPanel {
 
     /// The status shows only a few signs. The audit alone knows.
     private var money: Gauge {
-        let question = "Has anybody lost money?"
+        let query = "Has anybody lost money?"
         let audit = "to check every payment: suanpan audit"
         var signs: [String] = []
         if status.stoppedCredits != nil {
@@ -50,9 +50,9 @@ struct HealthPanel {
         }
         let wrong = status.nodes.filter { node in node.notVoting.contains { $0.reason.why == NodeStatus.NotVoting.contradiction } }
         if !wrong.isEmpty { signs.append("other books than the majority: \(wrong.map { NodeID($0.id) }.named)") }
-        if !signs.isEmpty { return gauge(question, "perhaps", .bad, signs + [audit]) }
+        if !signs.isEmpty { return gauge(query, "perhaps", .bad, signs + [audit]) }
         if status.nodes.allSatisfy({ $0.accepted == nil }) {
-            return gauge(question, "not known", .doubt, ["no node answers", audit])
+            return gauge(query, "not known", .doubt, ["no node answers", audit])
         }
         let fallen = status.nodes.filter { node in
             node.state == .stopped && !look.faults.contains { $0.nodes.contains(node.id) }
@@ -60,10 +60,10 @@ struct HealthPanel {
         guard fallen.isEmpty else {
             let doubt = "a node stops if its books differ from the others. Why \(fallen.named) stopped: "
             return gauge(
-                question, "no sign of it", nil, [doubt + "suanpan cluster logs \(fallen.target)", audit])
+                query, "no sign of it", nil, [doubt + "suanpan cluster logs \(fallen.target)", audit])
         }
         let facts = "no credits have stopped, and no running replica contradicts the others"
-        return gauge(question, "no sign of it", .good, [facts, audit])
+        return gauge(query, "no sign of it", .good, [facts, audit])
     }
 
     private func gauge(_ name: String, _ value: String, _ mark: Mark?, _ facts: [String]) -> Gauge {

@@ -22,20 +22,20 @@ struct ConsoleGate {
         guard request.values(of: "Origin").allSatisfy({ origins.contains($0) }) else {
             throw ConsoleRefusal(.forbidden, "another web page has sent this request, and the console does not take it")
         }
-        let wish = try ConsoleRequest(request.method, request.target)
-        switch wish {
-        case .page, .style, .script: return wish
-        case .events, .payment, .report, .foresee, .begin, .heal: break
+        let route = try ConsoleRequest(request.method, request.target)
+        switch route {
+        case .page, .style, .script: return route
+        case .events, .payment, .report, .preview, .begin, .heal: break
         }
         guard isToken(request.values(of: "X-Suanpan-Token").first ?? "") else {
             throw ConsoleRefusal(
                 .forbidden, "the token is missing or wrong: open the whole address that 'suanpan console' has printed")
         }
-        if request.method != "GET" { try checkOrder(request) }
-        return wish
+        if request.method != "GET" { try checkCommand(request) }
+        return route
     }
 
-    private func checkOrder(_ request: HTTPRequest) throws(ConsoleRefusal) {
+    private func checkCommand(_ request: HTTPRequest) throws(ConsoleRefusal) {
         guard !isReadOnly else {
             throw ConsoleRefusal(
                 .forbidden, "this console only shows the cluster: start it without --read-only to break something")

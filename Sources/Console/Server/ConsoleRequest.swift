@@ -32,7 +32,7 @@ enum ConsoleRequest {
     case events
     case payment(TransactionID)
     case report(run: String)
-    case foresee
+    case preview
     case begin
     /// An empty list means all faults.
     case heal([Int])
@@ -59,7 +59,7 @@ enum ConsoleRequest {
             // The name may belong to a file. It must not lead to another folder.
             guard !name.isEmpty, !name.hasPrefix("."), !name.contains("/") else { throw unknown }
             self = .report(run: name)
-        case ("POST", "/faults/", "plan"): self = .foresee
+        case ("POST", "/faults/", "plan"): self = .preview
         case ("POST", "/", "faults"): self = .begin
         case ("DELETE", "/", "faults"): self = .heal([])
         case ("DELETE", "/faults/", _):

@@ -9,19 +9,19 @@ import Text
 /// The threads on which calls of the source may wait.
 struct ConsoleThreads: Sendable {
     /// The watch needs two of them at most.
-    let questions = NIOThreadPool(numberOfThreads: 4)
+    let queries = NIOThreadPool(numberOfThreads: 4)
     /// One thread, so that orders run one after the other.
-    let orders = NIOThreadPool(numberOfThreads: 1)
+    let commands = NIOThreadPool(numberOfThreads: 1)
 
     func start() {
-        questions.start()
-        orders.start()
+        queries.start()
+        commands.start()
     }
 
     /// Waits for calls that are under way.
     func stop() {
-        try? questions.syncShutdownGracefully()
-        try? orders.syncShutdownGracefully()
+        try? queries.syncShutdownGracefully()
+        try? commands.syncShutdownGracefully()
     }
 }
 
@@ -46,7 +46,7 @@ final class ConsoleService {
         self.loop = loop
         self.threads = threads
         watch = ConsoleWatch(
-            source, isReadOnly: gate.isReadOnly, limits: limits, loop: loop, threads: threads.questions)
+            source, isReadOnly: gate.isReadOnly, limits: limits, loop: loop, threads: threads.queries)
         watch.run()
     }
 
@@ -86,20 +86,20 @@ final class ConsoleService {
             case .payment(let id):
                 ask(for: connection) { ConsoleResponse("text/html", try $0.payment(id).markup.html.utf8) }
             case .report(let run): ask(for: connection) { ConsoleResponse(report: try $0.report(of: run)) }
-            case .foresee:
+            case .preview:
                 let fault = try fault(request.body)
-                ask(for: connection) { ConsoleResponse(["effects": try $0.foresee(fault)]) }
+                ask(for: connection) { ConsoleResponse(["effects": try $0.preview(fault)]) }
             case .begin:
                 let fault = try fault(request.body)
                 let before = watch.status
-                order(for: connection) {
+                command(for: connection) {
                     try $0.begin(fault)
                 } answer: { [watch] begun in
                     watch.began(begun, before: before)
                     return ConsoleResponse(["number": begun.number, "text": begun.text])
                 }
             case .heal(let numbers):
-                order(for: connection) {
+                command(for: connection) {
                     try $0.heal(numbers)
                 } answer: { [watch] ended in
                     watch.ended(ended)
@@ -121,20 +121,20 @@ final class ConsoleService {
     }
 
     private func ask(
-        for connection: ConsoleConnection, _ question: @escaping @Sendable (any ConsoleSource) throws -> ConsoleResponse
+        for connection: ConsoleConnection, _ query: @escaping @Sendable (any ConsoleSource) throws -> ConsoleResponse
     ) {
-        threads.questions.runIfActive(eventLoop: loop) { [source] in try question(source) }
+        threads.queries.runIfActive(eventLoop: loop) { [source] in try query(source) }
             .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0)) }
     }
 
     /// Carries out an order after all earlier ones.
     ///
     /// - Parameter answer: runs on the event loop if the order has succeeded.
-    private func order<Done: Sendable>(
-        for connection: ConsoleConnection, _ order: @escaping @Sendable (any ConsoleSource) throws -> Done,
+    private func command<Done: Sendable>(
+        for connection: ConsoleConnection, _ command: @escaping @Sendable (any ConsoleSource) throws -> Done,
         answer: @escaping (Done) -> ConsoleResponse
     ) {
-        threads.orders.runIfActive(eventLoop: loop) { [source] in try order(source) }
+        threads.commands.runIfActive(eventLoop: loop) { [source] in try command(source) }
             .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0.map(answer))) }
     }
 }

@@ -114,10 +114,10 @@ final class ConsoleWatch {
     }
 
     private func ask<Value: Sendable>(
-        _ question: @escaping @Sendable (any ConsoleSource) throws -> Value,
+        _ query: @escaping @Sendable (any ConsoleSource) throws -> Value,
         answer: @escaping (Result<Value, any Error>) -> Void
     ) {
-        threads.runIfActive(eventLoop: loop) { [source] in try question(source) }
+        threads.runIfActive(eventLoop: loop) { [source] in try query(source) }
             .assumeIsolated().whenComplete(answer)
     }
 

@@ -47,7 +47,7 @@ final class ClusterSource: ConsoleSource {
 
     // MARK: - Faults
 
-    func foresee(_ fault: Fault) throws -> [String] {
+    func preview(_ fault: Fault) throws -> [String] {
         let topology = try topology()
         let planned = try ActiveFault(fault, state: directory.state(), topology: topology)
         let status = try directory.status(topology)

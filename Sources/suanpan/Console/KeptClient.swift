@@ -12,10 +12,10 @@ final class KeptClient: Sendable {
 
     deinit { exchange(nil)?.close() }
 
-    func ask<Value>(_ question: (SuanpanClient) throws -> Value) throws -> Value {
+    func ask<Value>(_ query: (SuanpanClient) throws -> Value) throws -> Value {
         let client = try exchange(nil) ?? Access.asRegulator(directory, timeoutSeconds: 3)
         do {
-            let answer = try question(client)
+            let answer = try query(client)
             // Two questions at the same time have two clients. One of them is enough later.
             exchange(client)?.close()
             return answer
