@@ -75,7 +75,7 @@ struct HistoryTests {
         }
     }
 
-    @Test func theLongestPauseOfASecondIsVisible() throws {
+    @Test func theLongestFailoverOfASecondIsVisible() throws {
         var watch = try Watch()
         // Nobody knows when this was.
         watch.status.shards[0].failoverMs = 300

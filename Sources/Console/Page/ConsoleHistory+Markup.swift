@@ -14,8 +14,8 @@ extension ConsoleHistory {
             <div class='plot'>
             \(axis.names)
             \(paymentChart(now, axis).markup)
-            \(timeChart(now, axis).markup)
-            \(pauseChart(now, axis).markup)
+            \(latencyChart(now, axis).markup)
+            \(failoverChart(now, axis).markup)
             \(queueChart(now, axis).markup)
             \(axis.times)
             </div>
@@ -39,7 +39,7 @@ extension ConsoleHistory {
         return TimeChart("Payments a second", [line], on: axis, scale: .steady(to: line.highest), text: Readable.whole)
     }
 
-    private func timeChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
+    private func latencyChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
         let lines = [
             series("p50 of commits", .blue, now, Readable.milliseconds) { $0.commits.quantile(0.5) },
             series("p99 of commits", .orange, now, Readable.milliseconds) { $0.commits.quantile(0.99) },
@@ -50,9 +50,9 @@ extension ConsoleHistory {
             scale: .logarithmic(for: [1, 10] + lines.map(\.highest)), text: Readable.milliseconds)
     }
 
-    private func pauseChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
-        let points = pauses.map { TimeChart.Point($0.time - now, $0.milliseconds) }
-        let longest = pauses.map(\.milliseconds).max()
+    private func failoverChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
+        let points = failovers.map { TimeChart.Point($0.time - now, $0.milliseconds) }
+        let longest = failovers.map(\.milliseconds).max()
         let name = "longest: \(longest.map(Readable.milliseconds) ?? "none")"
         return TimeChart(
             "Pauses of a shard until it had another leader", [.init(name, .spikes, points)], on: axis,

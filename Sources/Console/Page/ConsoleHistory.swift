@@ -15,8 +15,8 @@ public struct ConsoleHistory: Sendable {
         fileprivate(set) var time = 0.0
         fileprivate var seconds = 0.0
         fileprivate var accepted: UInt64 = 0
-        fileprivate(set) var commits = StepTimes()
-        fileprivate(set) var syncs = StepTimes()
+        fileprivate(set) var commits = LatencyHistogram()
+        fileprivate(set) var syncs = LatencyHistogram()
         /// The most payments that waited for their decision.
         fileprivate(set) var queued = 0
 
@@ -24,7 +24,7 @@ public struct ConsoleHistory: Sendable {
     }
 
     /// A shard stood still until it got another leader.
-    struct Pause: Sendable {
+    struct Failover: Sendable {
         let time: Double
         fileprivate(set) var milliseconds: Double
     }
@@ -43,12 +43,12 @@ public struct ConsoleHistory: Sendable {
 
     private(set) var slots: [Slot] = []
     /// The longest pause of each second. An average would hide a pause of 40 ms.
-    private(set) var pauses: [Pause] = []
+    private(set) var failovers: [Failover] = []
     private(set) var faults: [PastFault] = []
     /// The last answer of each node.
     private var answers: [UInt32: ClusterStatus.Node] = [:]
     /// For each shard, the term whose pause is known.
-    private var pausedIn: [UInt16: UInt64] = [:]
+    private var failoverTerms: [UInt16: UInt64] = [:]
 
     public init() {}
 
@@ -70,7 +70,7 @@ public struct ConsoleHistory: Sendable {
         for node in look.status.nodes { count(node, in: &slot) }
         slots.append(slot)
         // Nobody knows when a pause was that had ended before the first look.
-        notePauses(look.status, at: now, isFirst: last == nil)
+        noteFailovers(look.status, at: now, isFirst: last == nil)
         noteFaults(look.faults, at: now)
         forget(before: now - Self.length)
     }
@@ -88,15 +88,15 @@ public struct ConsoleHistory: Sendable {
         answers[node.id] = node
     }
 
-    private mutating func notePauses(_ status: ClusterStatus, at now: Double, isFirst: Bool) {
+    private mutating func noteFailovers(_ status: ClusterStatus, at now: Double, isFirst: Bool) {
         for group in status.groups {
-            guard let milliseconds = group.failoverMs, pausedIn[group.id] != group.term else { continue }
-            pausedIn[group.id] = group.term
+            guard let milliseconds = group.failoverMs, failoverTerms[group.id] != group.term else { continue }
+            failoverTerms[group.id] = group.term
             if isFirst { continue }
-            if let latest = pauses.last, Int(latest.time) == Int(now) {
-                pauses[pauses.count - 1].milliseconds = max(latest.milliseconds, milliseconds)
+            if let latest = failovers.last, Int(latest.time) == Int(now) {
+                failovers[failovers.count - 1].milliseconds = max(latest.milliseconds, milliseconds)
             } else {
-                pauses.append(Pause(time: now, milliseconds: milliseconds))
+                failovers.append(Failover(time: now, milliseconds: milliseconds))
             }
         }
     }
@@ -115,7 +115,7 @@ public struct ConsoleHistory: Sendable {
 
     private mutating func forget(before time: Double) {
         slots.removeAll { $0.time < time }
-        pauses.removeAll { $0.time < time }
+        failovers.removeAll { $0.time < time }
         faults.removeAll { fault in fault.end.map { $0 < time } ?? false }
     }
 }

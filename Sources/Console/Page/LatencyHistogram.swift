@@ -1,7 +1,7 @@
 import Wire
 
 /// How long many steps took, such as syncs: how many of them are in each class.
-struct StepTimes: Sendable {
+struct LatencyHistogram: Sendable {
     /// Upper limits of the classes, in milliseconds. One more class follows, without a limit.
     private var limits: [Double] = []
     private var counts: [UInt64] = []
