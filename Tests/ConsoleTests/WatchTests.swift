@@ -74,7 +74,7 @@ struct WatchTests {
         #expect(console.cluster.wait { $0.begun.count == 8 && $0.atOnce["order"] == 1 })
     }
 
-    @Test func thePageSaysWhetherAFaultStruck() throws {
+    @Test func thePageSaysWhatAFaultAffected() throws {
         let console = try OpenConsole()
         #expect(console.cluster.wait { $0.calls["look"] ?? 0 > 2 })
         let browser = console.watch()
@@ -89,8 +89,8 @@ struct WatchTests {
             }
         }
         _ = console.ask("POST /faults", body: Self.kill)
-        let struck = "kill of node 1: shard 1 got another leader after 42 ms at most, shard 2 lost its majority"
-        #expect(browser.receive(until: struck).contains(struck))
+        let affected = "kill of node 1: shard 1 got another leader after 42 ms at most, shard 2 lost its majority"
+        #expect(browser.receive(until: affected).contains(affected))
         _ = console.ask("DELETE /faults/2")
         #expect(browser.receive(until: "ended: kill of node 1").contains("ended: kill of node 1"))
     }

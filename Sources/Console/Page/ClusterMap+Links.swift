@@ -3,19 +3,19 @@ import Reports
 import Wire
 
 /// The links that are cut on purpose.
-struct CutLinks {
+struct PartitionedLinks {
     private let cut: Set<[UInt32]>
     /// The nodes that reach no other node.
-    private(set) var cutOff: Set<UInt32> = []
+    private(set) var isolated: Set<UInt32> = []
 
     init(_ faults: [ActiveFault], between nodes: [UInt32]) {
         cut = faults.cutLinks
         guard !cut.isEmpty else { return }
-        let lost = nodes.filter { node in nodes.allSatisfy { $0 == node || isCut(node, $0) } }
-        cutOff = Set(lost)
+        let lost = nodes.filter { node in nodes.allSatisfy { $0 == node || isPartitioned(node, $0) } }
+        isolated = Set(lost)
     }
 
-    func isCut(_ one: UInt32, _ other: UInt32) -> Bool { cut.contains([one, other]) }
+    func isPartitioned(_ one: UInt32, _ other: UInt32) -> Bool { cut.contains([one, other]) }
 }
 
 extension ClusterMap {
@@ -47,7 +47,7 @@ extension ClusterMap {
     }
 
     private func state(_ one: MapLayout.City, _ other: MapLayout.City) -> (look: String, text: String) {
-        let cut = one.nodes.reduce(0) { sum, node in sum + other.nodes.count { links.isCut(node, $0) } }
+        let cut = one.nodes.reduce(0) { sum, node in sum + other.nodes.count { links.isPartitioned(node, $0) } }
         let all = one.nodes.count * other.nodes.count
         if cut == all { return (look: "link cut", text: "cut") }
         if cut > 0 { return (look: "link cut", text: "\(cut) of \(all) cut") }
@@ -65,14 +65,14 @@ extension ClusterMap {
 
     /// The cut links inside a city, as lines above the nodes. A node that reaches no other node has no lines, but the
     /// text "cut off" (`trouble`).
-    func cuts(in city: MapLayout.City) -> [Markup] {
-        let nodes = city.nodes.filter { !links.cutOff.contains($0) }
+    func partitions(in city: MapLayout.City) -> [Markup] {
+        let nodes = city.nodes.filter { !links.isolated.contains($0) }
         let places = nodes.compactMap { node -> (node: UInt32, place: MapLayout.Point)? in
             layout.places[node].map { (node: node, place: $0) }
         }
         return places.indices.flatMap { second -> [Markup] in
             let end = places[second]
-            return places[..<second].filter { links.isCut($0.node, end.node) }.map { begin -> Markup in
+            return places[..<second].filter { links.isPartitioned($0.node, end.node) }.map { begin -> Markup in
                 let top = min(begin.place.y, end.place.y) - MapLayout.radius - 5
                 return """
                     <path class='bridge' d='M\(begin.place.x) \(begin.place.y)V\(top)H\(end.place.x)V\(end.place.y)'/>

@@ -14,7 +14,7 @@ struct ClusterMap {
 
     let look: ClusterSnapshot
     let isReadOnly: Bool
-    let links: CutLinks
+    let links: PartitionedLinks
     let layout: MapLayout
     /// By leader; 0 = no leader.
     private let groups: [UInt32: [ClusterStatus.Group]]
@@ -23,7 +23,7 @@ struct ClusterMap {
     init(_ look: ClusterSnapshot, isReadOnly: Bool) {
         self.look = look
         self.isReadOnly = isReadOnly
-        links = CutLinks(look.faults, between: look.status.nodes.map(\.id))
+        links = PartitionedLinks(look.faults, between: look.status.nodes.map(\.id))
         groups = Dictionary(grouping: look.status.groups) { $0.leader ?? 0 }
         hasSquares = look.status.shards.count <= Self.mostSquares
         // One node may lead all shards.
@@ -59,7 +59,7 @@ struct ClusterMap {
             <rect x='\(city.left)' y='\(city.top)' width='\(city.width)' height='\(city.height)' rx='14'/>\
             <text x='\(city.middle.x)' y='\(city.top + 23)'>\(Readable.short(city.name, columns: Int(city.width / 8)))\
             </text></g>
-            \(labels)\(cuts(in: city))\(nodes.map(circle))
+            \(labels)\(partitions(in: city))\(nodes.map(circle))
             """
     }
 
@@ -134,7 +134,7 @@ struct ClusterMap {
     /// What is wrong with a node, in a few words; `nil` = nothing.
     private func trouble(of node: ClusterStatus.Node) -> String? {
         guard node.state == .running else { return node.state.rawValue }
-        if links.cutOff.contains(node.id) { return "cut off" }
+        if links.isolated.contains(node.id) { return "cut off" }
         let faults = look.faults.faults(of: node.id)
         if faults.disk.stalls { return "stalled disk" }
         if !faults.disk.isClear { return "bad disk" }

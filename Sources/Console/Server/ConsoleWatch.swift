@@ -20,7 +20,7 @@ final class ConsoleWatch {
     private var shown: [(name: String, markup: Markup)] = []
     /// From the last look. `nil` = there was none yet.
     private(set) var status: ClusterStatus?
-    private var strikes: [FaultInjection] = []
+    private var injections: [FaultInjection] = []
 
     private var isPolling = false
     /// Whether somebody wanted a look while another one was under way.
@@ -99,8 +99,8 @@ final class ConsoleWatch {
     private func update(_ look: ClusterSnapshot) {
         status = look.status
         state.update(look)
-        for text in strikes.compactMap({ $0.text(at: look) }) { state.note(text) }
-        strikes.removeAll { $0.text(at: look) != nil }
+        for text in injections.compactMap({ $0.text(at: look) }) { state.note(text) }
+        injections.removeAll { $0.text(at: look) != nil }
     }
 
     private func pollClearing() {
@@ -128,14 +128,14 @@ final class ConsoleWatch {
     /// - Parameter before: the last look before the fault.
     func began(_ fault: ActiveFault, before: ClusterStatus?) {
         let end = Deadline.now() + UInt64(limits.elections.nanoseconds)
-        if let before { strikes.append(FaultInjection(of: fault, before: before, end: end)) }
+        if let before { injections.append(FaultInjection(of: fault, before: before, end: end)) }
         look()
     }
 
     func ended(_ faults: [ActiveFault]) {
         for fault in faults { state.note("ended: \(fault.text)") }
         // The nodes come back, and the shards may change their leaders once more.
-        strikes.removeAll { strike in faults.contains { $0.number == strike.fault.number } }
+        injections.removeAll { strike in faults.contains { $0.number == strike.fault.number } }
         look()
     }
 }

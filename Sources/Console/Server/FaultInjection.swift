@@ -22,9 +22,9 @@ struct FaultInjection {
     /// For people. `nil` = it is too early to tell.
     func text(at look: ClusterSnapshot) -> String? {
         guard look.time >= end else { return nil }
-        let struck = look.status.groups.filter { leaders[$0.id] != nil && leaders[$0.id] != $0.leader }
-        let moved = struck.filter { $0.leader != nil }
-        let halted = struck.filter { $0.leader == nil }
+        let affected = look.status.groups.filter { leaders[$0.id] != nil && leaders[$0.id] != $0.leader }
+        let moved = affected.filter { $0.leader != nil }
+        let halted = affected.filter { $0.leader == nil }
         var effects: [String] = []
         if !moved.isEmpty {
             let pause = moved.compactMap(\.failoverMs).max().map { " after \(Readable.milliseconds($0)) at most" }
