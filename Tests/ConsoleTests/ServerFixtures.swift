@@ -16,7 +16,7 @@ final class ScriptedCluster: ConsoleSource {
         /// What happens to the cluster when a fault begins.
         var strike: @Sendable (inout ClusterStatus) -> Void = { _ in }
         /// If set, all calls fail with it.
-        var trouble: String?
+        var problem: String?
         /// Whether each look shows something new.
         var isRestless = false
         var begun: [Fault] = []
@@ -26,7 +26,7 @@ final class ScriptedCluster: ConsoleSource {
         var atOnce: [String: Int] = [:]
     }
 
-    struct Trouble: Error, CustomStringConvertible { let description: String }
+    struct Problem: Error, CustomStringConvertible { let description: String }
 
     private let state: Mutex<State>
 
@@ -66,7 +66,7 @@ final class ScriptedCluster: ConsoleSource {
         Deadline.pause(milliseconds: 2)
         defer { state.withLock { $0.running[name, default: 0] -= 1 } }
         return try state.withLock { state in
-            if let trouble = state.trouble { throw Trouble(description: trouble) }
+            if let problem = state.problem { throw Problem(description: problem) }
             return try answer(&state)
         }
     }

@@ -63,7 +63,7 @@ struct ServerTests {
 
     @Test func errorsOfTheSourceReachTheUser() throws {
         let console = try OpenConsole()
-        console.cluster.change { $0.trouble = "no \"node\" runs" }
+        console.cluster.change { $0.problem = "no \"node\" runs" }
         for answer in [
             console.ask(Self.payment), console.ask("GET /runs/a"), console.ask("POST /faults", body: Self.kill),
             console.ask("DELETE /faults"),

@@ -40,12 +40,12 @@ struct WatchTests {
         #expect(!browser.receive(until: "data:").isEmpty)
     }
 
-    @Test func troubleIsShownUntilItIsOver() throws {
+    @Test func anErrorIsShownUntilItIsOver() throws {
         let console = try OpenConsole()
         let browser = console.watch()
-        console.cluster.change { $0.trouble = "node 2 answers garbage" }
+        console.cluster.change { $0.problem = "node 2 answers garbage" }
         #expect(browser.receive(until: "node 2 answers garbage").contains("node 2 answers garbage"))
-        console.cluster.change { $0.trouble = nil }
+        console.cluster.change { $0.problem = nil }
         _ = console.ask("POST /faults", body: Self.kill)
         #expect(browser.receive(until: "kill of node 1").contains("kill of node 1"))
     }

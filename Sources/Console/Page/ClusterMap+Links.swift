@@ -64,7 +64,7 @@ extension ClusterMap {
     }
 
     /// The cut links inside a city, as lines above the nodes. A node that reaches no other node has no lines, but the
-    /// text "cut off" (`trouble`).
+    /// text "cut off" (`problem`).
     func partitions(in city: MapLayout.City) -> [Markup] {
         let nodes = city.nodes.filter { !links.isolated.contains($0) }
         let places = nodes.compactMap { node -> (node: UInt32, place: MapLayout.Point)? in

@@ -83,12 +83,12 @@ struct ClusterMap {
 
     private func circle(of node: ClusterStatus.Node) -> Markup {
         let place = layout.places[node.id] ?? MapLayout.Point()
-        let trouble = trouble(of: node)
+        let problem = problem(of: node)
         let led = groups[node.id] ?? []
         let shards = led.map { ShardID($0.id) }
         let task = shards.isEmpty ? "leads no shard" : "leads \(shards.named)"
         let name = "node \(node.id)"
-        let look = node.state == .running && trouble != nil ? "running troubled" : node.state.rawValue
+        let look = node.state == .running && problem != nil ? "running troubled" : node.state.rawValue
         // The shape tells the state too, for people who do not see the colour.
         let corner = node.state == .paused ? 5.0 : MapLayout.radius
         let button = button("data-target", "\(node.id)", name: name)
@@ -96,10 +96,10 @@ struct ClusterMap {
         return """
             <g class='node \(look)' data-key='\(name)'\(button) \
             transform='translate(\(place.x) \(place.y))'>\
-            <title>\(name) in \(node.dataCentre): \(trouble ?? "running"), \(task)</title>\
+            <title>\(name) in \(node.dataCentre): \(problem ?? "running"), \(task)</title>\
             <rect class='disc' x='-17' y='-17' width='34' height='34' rx='\(corner)'/>\(strike)\
             <text class='digits' y='5'>\(Int(node.id))</text>\
-            \(hasSquares ? squares(led) : number(led))\(caption(trouble, below: led))</g>
+            \(hasSquares ? squares(led) : number(led))\(caption(problem, below: led))</g>
 
             """
     }
@@ -124,15 +124,15 @@ struct ClusterMap {
         return count == 0 ? "" : "<text y='34'>\(count) \(unit)</text>"
     }
 
-    private func caption(_ trouble: String?, below led: [ClusterStatus.Group]) -> Markup {
-        guard let trouble else { return "" }
+    private func caption(_ problem: String?, below led: [ClusterStatus.Group]) -> Markup {
+        guard let problem else { return "" }
         let rows = Double((led.count + Self.columns - 1) / Self.columns)
         let room = hasSquares ? rows * Self.pitch : min(rows, 1) * 13
-        return "<text class='trouble' y='\(MapLayout.radius + 17 + room)'>\(trouble)</text>"
+        return "<text class='trouble' y='\(MapLayout.radius + 17 + room)'>\(problem)</text>"
     }
 
     /// What is wrong with a node, in a few words; `nil` = nothing.
-    private func trouble(of node: ClusterStatus.Node) -> String? {
+    private func problem(of node: ClusterStatus.Node) -> String? {
         guard node.state == .running else { return node.state.rawValue }
         if links.isolated.contains(node.id) { return "cut off" }
         let faults = look.faults.faults(of: node.id)

@@ -45,12 +45,12 @@ struct ShardTable {
     }
 
     var markup: Markup {
-        let troubled = rows.filter { !$0.isFine }
+        let degraded = rows.filter { !$0.isFine }
         let isFolded = rows.count > Self.mostShards + 1
         // Shards without a leader come first.
-        let worst = troubled.filter { $0.group.leader == nil } + troubled.filter { $0.group.leader != nil }
+        let worst = degraded.filter { $0.group.leader == nil } + degraded.filter { $0.group.leader != nil }
         let shown = isFolded ? Array(worst.prefix(Self.mostRows)) : rows
-        let hidden = troubled.count - shown.count
+        let hidden = degraded.count - shown.count
         let more: Markup = isFolded && hidden > 0 ? "<p class='soft'>\(hidden) more shards have a problem.</p>\n" : ""
         return "<p>\(summary)</p>\n\(shown.isEmpty ? "" : table(shown))\(more)"
     }
