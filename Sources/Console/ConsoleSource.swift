@@ -13,7 +13,7 @@ public protocol ConsoleSource: Sendable {
     /// The settlement windows. Called every two seconds while somebody watches.
     func clearing() throws -> ClearingSnapshot
     /// What became of a payment. An id that does not exist is a story too, and no error.
-    func payment(_ id: TransactionID) throws -> PaymentStory
+    func payment(_ id: TransactionID) throws -> PaymentTrace
     /// Earlier measurements, the newest first.
     func runs() -> [MeasuredRun]
     /// The report of a run: a whole page of HTML.
@@ -103,7 +103,7 @@ public struct ClearingSnapshot: Sendable, Equatable {
 }
 
 /// What became of a payment.
-public struct PaymentStory: Sendable, Equatable {
+public struct PaymentTrace: Sendable, Equatable {
     public struct Fact: Sendable, Equatable {
         public var name: String
         public var text: String

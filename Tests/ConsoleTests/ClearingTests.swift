@@ -47,12 +47,12 @@ struct ClearingTests {
     }
 }
 
-struct StoryTests {
-    @Test func aStorySaysWhatToDo() {
-        let story = PaymentStory(
+struct TraceTests {
+    @Test func aTraceSaysWhatToDo() {
+        let trace = PaymentTrace(
             headline: "insufficientFunds (AM04)", mark: .bad, advice: "Pay less, or later.",
             facts: [.init("debtor", "<17>")])
-        let html = story.markup.html
+        let html = trace.markup.html
         #expect(PageTags(html).problems == [])
         #expect(html.contains("<span class='bad'>✕ insufficientFunds (AM04)</span>"))
         #expect(html.contains("Pay less, or later.") && html.contains("&lt;17&gt;"))

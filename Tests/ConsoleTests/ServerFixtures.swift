@@ -89,8 +89,8 @@ final class ScriptedCluster: ConsoleSource {
 
     func clearing() throws -> ClearingSnapshot { try call("clearing") { _ in ClearingSnapshot() } }
 
-    func payment(_ id: TransactionID) throws -> PaymentStory {
-        try call("payment") { _ in PaymentStory(headline: "story of \(id)", mark: .good, advice: nil, facts: []) }
+    func payment(_ id: TransactionID) throws -> PaymentTrace {
+        try call("payment") { _ in PaymentTrace(headline: "story of \(id)", mark: .good, advice: nil, facts: []) }
     }
 
     func runs() -> [MeasuredRun] { [] }

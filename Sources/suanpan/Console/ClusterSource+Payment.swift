@@ -11,46 +11,46 @@ import Wire
 
 /// The story of one payment: what 'suanpan payment' says, and what the nodes and their logs know besides.
 extension ClusterSource {
-    func payment(_ id: TransactionID) throws -> PaymentStory {
+    func payment(_ id: TransactionID) throws -> PaymentTrace {
         let result = try regulator.ask { try $0.result(of: id) }
         let advice = PaymentText.advice(id, result, isRepeated: true, in: directory).joined(separator: " ")
-        var story = PaymentStory(
+        var trace = PaymentTrace(
             headline: PaymentText.describe(id, result, isRepeated: true, in: directory), mark: .doubt,
             advice: advice.isEmpty ? nil : advice, facts: [])
-        guard case .decided(let decision) = result, decision.status != .notFound else { return story }
+        guard case .decided(let decision) = result, decision.status != .notFound else { return trace }
         let reason = decision.outcome?.isoReason.map { " (\($0))" } ?? ""
-        story.headline = PaymentText.name(decision) + reason
+        trace.headline = PaymentText.name(decision) + reason
         switch PaymentText.exitStatus(result, isRepeated: true) {
-        case ExitStatus.ok: story.mark = .good
-        case ExitStatus.failed: story.mark = .bad
+        case ExitStatus.ok: trace.mark = .good
+        case ExitStatus.failed: trace.mark = .bad
         default: break
         }
-        story.facts = facts(of: id, decision)
-        return story
+        trace.facts = facts(of: id, decision)
+        return trace
     }
 
-    private func facts(of id: TransactionID, _ decision: Decision) -> [PaymentStory.Fact] {
+    private func facts(of id: TransactionID, _ decision: Decision) -> [PaymentTrace.Fact] {
         var facts = [
-            PaymentStory.Fact(
+            PaymentTrace.Fact(
                 "decided by", "shard \(decision.shard), index \(decision.index), slot \(decision.slot)"),
-            PaymentStory.Fact("ledger time", Self.text(decision.ledgerTime)),
+            PaymentTrace.Fact("ledger time", Self.text(decision.ledgerTime)),
         ]
         let isAccepted = decision.outcome?.isAccepted == true
-        if isAccepted { facts.append(PaymentStory.Fact("window", "\(decision.window)")) }
+        if isAccepted { facts.append(PaymentTrace.Fact("window", "\(decision.window)")) }
         // The outcome is known. So no error may hide it from here on.
         guard let topology = try? topology(), let state = try? directory.state() else { return facts }
         let status = ClusterStatus.take(state: state, topology: topology)
         let leader = status.leader(of: decision.shard).flatMap { state.node($0) }
         let shard = leader.flatMap { NodeStatus.ask($0) }?.shards.first { $0.id == decision.shard.rawValue }
         let copies = (shard?.replicas ?? []).filter { $0.match >= decision.index }.map { NodeID($0.node) }
-        if !copies.isEmpty { facts.append(PaymentStory.Fact("on the disks of", copies.sorted().named)) }
+        if !copies.isEmpty { facts.append(PaymentTrace.Fact("on the disks of", copies.sorted().named)) }
         return isAccepted ? facts + credit(of: id, decision, status, topology) : facts
     }
 
     /// Who got the money, and when. The logs of the leaders tell it, if the payment is not too old.
     private func credit(
         of id: TransactionID, _ decision: Decision, _ status: ClusterStatus, _ topology: ClusterTopology
-    ) -> [PaymentStory.Fact] {
+    ) -> [PaymentTrace.Fact] {
         let deadline = Deadline(seconds: 1)
         func log(of shard: ShardID) -> RecentLog? {
             guard let leader = status.leader(of: shard) else { return nil }
@@ -61,7 +61,7 @@ extension ClusterSource {
         let unknown = "not known: the newest part of the log does not tell it"
         let payment = log(of: decision.shard)?
             .payment(id, of: decision.shard, at: LogIndex(decision.index), slot: Int(decision.slot))
-        guard let payment else { return [PaymentStory.Fact("credited", unknown)] }
+        guard let payment else { return [PaymentTrace.Fact("credited", unknown)] }
         let home = topology.slots.home(of: payment.creditor)
         var time = unknown
         if home == decision.shard {
@@ -70,8 +70,8 @@ extension ClusterSource {
             time = "\(Self.text(credit.ledgerTime)), with batch \(credit.batch) of shard \(decision.shard)"
         }
         return [
-            PaymentStory.Fact("creditor", "participant \(payment.creditor) in shard \(home)"),
-            PaymentStory.Fact("credited", time),
+            PaymentTrace.Fact("creditor", "participant \(payment.creditor) in shard \(home)"),
+            PaymentTrace.Fact("credited", time),
         ]
     }
 

@@ -13,7 +13,7 @@ import Synchronization
 /// ```
 final class ClusterSource: ConsoleSource {
     let directory: Workspace
-    let regulator: KeptClient
+    let regulator: CachedClient
     private let windows = WindowFigures()
     private let measured = MeasuredRuns()
     /// The last topology, and the text of its file.
@@ -21,7 +21,7 @@ final class ClusterSource: ConsoleSource {
 
     init(_ directory: Workspace) {
         self.directory = directory
-        regulator = KeptClient(directory)
+        regulator = CachedClient(directory)
     }
 
     /// Reads the topology again only if its file has changed.

@@ -3,7 +3,7 @@ import LocalCluster
 import Synchronization
 
 /// A regulator's client that stays connected between questions. After an error, the next question gets a new one.
-final class KeptClient: Sendable {
+final class CachedClient: Sendable {
     private let directory: Workspace
     /// `nil` while somebody uses it.
     private let kept = Mutex<SuanpanClient?>(nil)

@@ -1,6 +1,6 @@
 import Reports
 
-extension PaymentStory {
+extension PaymentTrace {
     public var markup: Markup {
         let next: Markup = advice.map { "<p>\($0)</p>\n" } ?? ""
         let rows: [Markup] = facts.map { "<tr><td class='soft'>\($0.name)</td><td>\($0.text)</td></tr>\n" }
