@@ -9,11 +9,11 @@ final class ConsoleConnection: ChannelInboundHandler {
     private let timeout: TimeAmount
     private var context: ChannelHandlerContext?
     /// Closes the connection if the browser takes too long.
-    private var alarm: Scheduled<Void>?
+    private var timer: Scheduled<Void>?
     /// An order that is too long is refused only when all of it has arrived: then the browser listens.
     private var reader = HTTPReader(maximumBodyBytes: ConsoleGate.maximumBodyBytes)
     /// Whether no whole request has arrived yet.
-    private(set) var isSilent = true
+    private(set) var isIdle = true
 
     init(_ service: ConsoleService, timeout: TimeAmount) {
         self.service = service
@@ -27,7 +27,7 @@ final class ConsoleConnection: ChannelInboundHandler {
         guard let context else { return }
         context.write(wrapOutboundOut(answer.head), promise: nil)
         guard let body = answer.body else { return context.flush() }
-        setAlarm()
+        startTimer()
         let sent = context.eventLoop.makePromise(of: Void.self)
         sent.futureResult.assumeIsolated().whenComplete { [self] _ in close() }
         context.writeAndFlush(wrapOutboundOut(body), promise: sent)
@@ -45,34 +45,34 @@ final class ConsoleConnection: ChannelInboundHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         self.context = context
-        setAlarm()
+        startTimer()
         service.opened(self)
     }
 
     func channelInactive(context: ChannelHandlerContext) {
         self.context = nil
-        alarm?.cancel()
+        timer?.cancel()
         service.closed(self)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard isSilent else { return }
+        guard isIdle else { return }
         do throws(HTTPError) {
             guard let request = try reader.read(unwrapInboundIn(data)) else { return }
             guard let port = context.localAddress?.port else { return close() }
-            isSilent = false
-            alarm?.cancel()
+            isIdle = false
+            timer?.cancel()
             service.answer(request, port: port, to: self)
         } catch {
-            isSilent = false
+            isIdle = false
             send(ConsoleResponse(ConsoleRefusal(.badRequest, error.rawValue)))
         }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { close() }
 
-    private func setAlarm() {
-        alarm?.cancel()
-        alarm = context?.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in close() }
+    private func startTimer() {
+        timer?.cancel()
+        timer = context?.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in close() }
     }
 }
