@@ -20,7 +20,7 @@ struct BlockerTests {
     }
 
     @Test("credits and a window that wait, because two leaders do not reach each other")
-    func cutBetweenShards() throws {
+    func partitionBetweenShards() throws {
         let scenario = try Scenario(nodes: 9, shards: 2)
         let cluster = scenario.cluster
         let (source, destination, creditor) = try scenario.crossing()

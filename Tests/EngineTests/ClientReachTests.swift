@@ -46,7 +46,7 @@ struct ClientReachTests {
     }
 
     @Test("hands over to a node that they reach, and leads again only when they are back")
-    func handsOver() {
+    func transfersLeadership() {
         let stuck = clients(1, 2, 3, at: follower)
         // One that gets through cannot keep the others out.
         let all = stuck + clients(4, at: leader)

@@ -123,7 +123,7 @@ struct ClockTests {
     }
 
     @Test("an order for a replica that is not there, or for no shard at all, changes nothing and says why")
-    func ordersThatCannotBe() throws {
+    func impossibleCommands() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         let shard = ShardID(1)

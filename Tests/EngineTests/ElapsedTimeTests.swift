@@ -43,7 +43,7 @@ struct ElapsedTimeTests {
     }
 
     @Test("a late yes is not accepted")
-    func lateYes() throws {
+    func lateApproval() throws {
         try jumpAndReturn()
         let question = reserve(1, seconds: 1)
         cluster.run(milliseconds: 1_030)

@@ -6,7 +6,7 @@ import Wire
 @Suite("Merchants")
 struct MerchantTests {
     @Test("and profiles are shown to every participant, and the rest of the directory is not")
-    func everybodyMayAsk() throws {
+    func everybodyMayList() throws {
         let scenario = try Scenario()
         let cluster = scenario.cluster
         let profile = ParticipantProfile(participant: ParticipantID(1), name: "Lotus Pay");

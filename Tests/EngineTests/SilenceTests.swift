@@ -32,7 +32,7 @@ struct SilenceTests {
             return suspectedAfter
         }
 
-        func isHeldUp(milliseconds: UInt64) { now = now + .milliseconds(milliseconds) }
+        func isStalled(milliseconds: UInt64) { now = now + .milliseconds(milliseconds) }
     }
 
     @Test("is suspected soon, and only once")
@@ -58,7 +58,7 @@ struct SilenceTests {
         #expect(!watcher.hears(every: 50, seconds: 5))
         for _ in 0..<3 {
             #expect(watcher.hearsNothing(for: 20) == nil)
-            watcher.isHeldUp(milliseconds: 10_000)
+            watcher.isStalled(milliseconds: 10_000)
         }
         #expect(watcher.hearsNothing(for: 20) == nil)
     }

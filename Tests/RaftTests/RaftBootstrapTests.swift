@@ -60,7 +60,7 @@ struct RaftBootstrapTests {
 
     /// Issue of the field: `--format` gave two empty disks the names of lost ones, and they outvoted the third.
     @Test("two of three disks are replaced by empty ones under their old names: nobody leads, and nothing is lost")
-    func majorityLost() {
+    func quorumLost() {
         let cluster = RaftMembershipTests.busy()
         let last = cluster[1].lastIndex
         var noticed: Set<ReplicaID> = []

@@ -94,13 +94,13 @@ struct RaftMembershipTests {
         let old = cluster.disk(3)
         for round in 0..<5 { cluster.propose(1, "later \(round)") }
         cluster.settle()
-        var alarms: [ReplicaID] = []
-        cluster.watch = { if case .quarantined(let id) = $1 { alarms.append(id) } }
+        var alerts: [ReplicaID] = []
+        cluster.watch = { if case .quarantined(let id) = $1 { alerts.append(id) } }
         cluster.crash(replica(3))
         cluster.replaceDisk(replica(3), with: old)
         cluster.restart(replica(3))
         cluster.run(.milliseconds(300))
-        #expect(alarms == [replica(3)])
+        #expect(alerts == [replica(3)])
         #expect(cluster[1].followerStatus.first { $0.replica == replica(3) }?.state == .quarantined)
         #expect(cluster[3].fence.contains(.quarantined))
         cluster.propose(1, "x")

@@ -53,7 +53,7 @@ struct RaftOperationTests {
     }
 
     @Test("a leader that all had given up before it was heard again leads on, and commits in its term")
-    func heldUpLeader() {
+    func stalledLeader() {
         let cluster = Self.busy()
         let term = cluster[1].term
         cluster.loseConnections(to: 1)

@@ -92,7 +92,7 @@ struct RaftPaperTests {
     }
 
     @Test("§5.2: a candidate raises its term, votes for itself and asks all voters")
-    func candidateAsksAll() {
+    func candidateRequestsAllVotes() {
         let cluster = ReplicaGroup(5)
         cluster.timeOut(1)
         cluster.deliverAll { if case .preVote = $0.body { true } else { false } }
@@ -118,7 +118,7 @@ struct RaftPaperTests {
     @Test(
         "§5.2: votes of a majority of the full membership elect",
         arguments: [(3, 1, true), (5, 1, false), (5, 2, true)])
-    func majorityElects(voters: UInt32, granted: Int, elected: Bool) {
+    func quorumElects(voters: UInt32, granted: Int, elected: Bool) {
         let cluster = ReplicaGroup(voters)
         cluster.timeOut(1)
         for _ in 0..<4 where cluster[1].role == .preCandidate { cluster.deliverAll() }
@@ -186,7 +186,7 @@ struct RaftPaperTests {
     // MARK: - §5.3 Replication
 
     @Test("§5.3: an entry is committed when a majority has it durably; the leader does not wait for its own disk")
-    func commitByMajority() {
+    func commitByQuorum() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
         let before = cluster[1].commit

@@ -192,15 +192,15 @@ struct RaftRecoveringTests {
         cluster.crash(replica(1))
         cluster.replaceDisk(replica(1), with: before)
         var committed: [Term?] = []
-        var alarms = 0
+        var alerts = 0
         cluster.watch = { [unowned cluster] id, effect in
-            if case .quarantined = effect { alarms += 1 }
+            if case .quarantined = effect { alerts += 1 }
             guard id == replica(1), case .committed(let index) = effect, index >= LogIndex(7) else { return }
             committed.append(cluster[1].term(at: LogIndex(7)))
         }
         cluster.restart(replica(1), fence: .noVote)
         cluster.run(.seconds(4))
-        #expect(committed.first == Term(2) && alarms == 0)
+        #expect(committed.first == Term(2) && alerts == 0)
         for node in 1...3 as ClosedRange<UInt32> { #expect(cluster[node].lastIndex == cluster[1].lastIndex) }
         #expect(cluster[1].fence.isEmpty && cluster[1].commit == cluster[1].lastIndex)
     }
@@ -212,13 +212,13 @@ struct RaftRecoveringTests {
         cluster.propose(1, "lost")
         cluster.settle()
         cluster.run(.milliseconds(100))
-        var alarms = 0
-        cluster.watch = { if case .quarantined = $1 { alarms += 1 } }
+        var alerts = 0
+        cluster.watch = { if case .quarantined = $1 { alerts += 1 } }
         cluster.crash(replica(3))
         cluster.replaceDisk(replica(3), with: before)
         cluster.restart(replica(3), fence: .noVote)
         cluster.run(.seconds(4))
-        #expect(alarms == 0 && cluster[3].fence.isEmpty)
+        #expect(alerts == 0 && cluster[3].fence.isEmpty)
         #expect(cluster[3].commit == cluster[1].lastIndex && cluster[3].lastIndex == cluster[1].lastIndex)
     }
 }

@@ -53,7 +53,7 @@ struct ReplicaDisk {
         case .hardState(let state): hardState = state
         case .truncate(let index):
             entries.removeAll { $0.index >= index }
-            cutHole()
+            truncateHole()
         case .entries(let new):
             for entry in new where entry.index > snapshotIndex {
                 precondition(entry.index == lastIndex.next, "a gap in the log, or an overwrite without truncation")
@@ -74,7 +74,7 @@ struct ReplicaDisk {
         guard index > snapshotIndex, let term = term(at: index) else { return }
         entries.removeAll { $0.index <= index }
         (snapshotIndex, snapshotTerm, self.membership) = (index, term, membership)
-        cutHole()
+        truncateHole()
     }
 
     /// A leader's snapshot arrived and is durable; what the log holds above it stays if it goes on from there.
@@ -83,7 +83,7 @@ struct ReplicaDisk {
         let continues = self.term(at: index) == term
         entries.removeAll { !continues || $0.index <= index }
         (snapshotIndex, snapshotTerm, self.membership) = (index, term, membership)
-        cutHole()
+        truncateHole()
     }
 
     // MARK: - Damage
@@ -91,7 +91,7 @@ struct ReplicaDisk {
     mutating func damage(_ range: ClosedRange<LogIndex>) { hole = range }
 
     /// Of the hole is left what the log still has.
-    private mutating func cutHole() {
+    private mutating func truncateHole() {
         guard let range = hole else { return }
         let (from, through) = (max(range.lowerBound, snapshotIndex.next), min(range.upperBound, lastIndex))
         hole = from <= through ? from...through : nil

@@ -147,13 +147,13 @@ public final class LogHarness {
     }
 
     public func record(_ shard: ShardID, _ ordinal: UInt64, verify: Bool = false) -> StoredRecord? {
-        let token = askRecords(shard, [ordinal], verify: verify)
+        let token = requestRecords(shard, [ordinal], verify: verify)
         settle()
         return takeEvents().records(token).first
     }
 
     /// Asks for payments and gives the token of the answer. Nothing is read yet.
-    public func askRecords(_ shard: ShardID, _ ordinals: [UInt64], verify: Bool = false) -> UInt64 {
+    public func requestRecords(_ shard: ShardID, _ ordinals: [UInt64], verify: Bool = false) -> UInt64 {
         let token = token()
         log.readRecords(
             shard: shard, ordinals: ordinals.map { Ordinal($0) }[...], verify: verify, token: token, ops: &ops,

@@ -152,7 +152,7 @@ struct AuthorisationTests {
     }
 
     @Test("end by themselves when nobody answers, and the money is free again")
-    func nobodyAnswers() throws {
+    func nobodyResponds() throws {
         let listeners = listenAll()
         let question = debit(1, amount: 1_000_000, timeout: 1)
         #expect(scenario.decide(question)?.outcome == .reserved)

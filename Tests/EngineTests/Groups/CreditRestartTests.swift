@@ -39,7 +39,7 @@ struct CreditRestartTests {
     }
 
     @Test("are refused between shards that do not pay each other")
-    func impossibleOrders() throws {
+    func impossibleCommands() throws {
         let scenario = try Scenario()
         for (source, destination) in [(1, 1), (1, 0), (0, 1), (1, 77)] as [(UInt16, UInt16)] {
             let reply = try order(from: ShardID(source), to: ShardID(destination), scenario)

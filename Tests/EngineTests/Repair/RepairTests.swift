@@ -138,7 +138,7 @@ struct RepairTests {
 
     /// A replica has led alone: its last entries were never committed, and it gets a snapshot that covers their places.
     @Test("a peer is not given what a snapshot came in place of, while it is read or after", arguments: [true, false])
-    func voidEntries(isAskedBefore: Bool) throws {
+    func obsoleteEntries(isRequestedBefore: Bool) throws {
         let shard = ShardID(1)
         let scenario = try Scenario(shards: 1, configure: SnapshotTests.small)
         let cluster = scenario.cluster
@@ -160,7 +160,7 @@ struct RepairTests {
 
         let asker = try #require(others.first { $0 != cluster.leader(of: shard) })
         let peer = TestPeer(cluster.machine(asker).replica, of: machine, cluster).client
-        func writeQuestion(of shard: ShardID, from index: LogIndex, to writer: inout WireWriter) {
+        func writeRequest(of shard: ShardID, from index: LogIndex, to writer: inout WireWriter) {
             writer.frame(.repairRequest, request: 0) {
                 $0.id(shard)
                 $0.id(index)
@@ -171,12 +171,12 @@ struct RepairTests {
         /// have.
         func staySpeaking() {
             var writer = WireWriter()
-            writeQuestion(of: ShardID(999), from: own, to: &writer)
+            writeRequest(of: ShardID(999), from: own, to: &writer)
             cluster.send(writer.bytes, from: peer)
         }
         func ask(from index: LogIndex) {
             var writer = WireWriter()
-            writeQuestion(of: shard, from: index, to: &writer)
+            writeRequest(of: shard, from: index, to: &writer)
             for ordinal in UInt64(0)..<20 {
                 writer.frame(.recordRequest, request: 0) {
                     $0.id(shard)
@@ -187,7 +187,7 @@ struct RepairTests {
             cluster.send(writer.bytes, from: peer)
         }
         machine.holdsDisk = true
-        if isAskedBefore { ask(from: own) }
+        if isRequestedBefore { ask(from: own) }
         cluster.cut = [[asker, node].sorted()]
         var reads: [DiskOperation] = []
         for _ in 0..<4_000 where applied() == own {
@@ -199,7 +199,7 @@ struct RepairTests {
         }
         try #require(applied() > own + 2, "no snapshot came")
         // In this very turn the log's new start is not written yet.
-        if !isAskedBefore { ask(from: own.next) }
+        if !isRequestedBefore { ask(from: own.next) }
         machine.heldOperations += reads
         machine.holdsDisk = false
         cluster.releaseDisk(machine)
@@ -207,7 +207,7 @@ struct RepairTests {
         // How many entries a repair reply has, and in which one a record stands.
         let repair = try #require(peer.frames.first { $0.0.type == .repairReply }?.1)
         let count = repair.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 26, as: UInt32.self) }
-        #expect(count == (isAskedBefore ? 1 : 0), "only what was applied from this log")
+        #expect(count == (isRequestedBefore ? 1 : 0), "only what was applied from this log")
         let records = peer.frames.filter { $0.0.type == .recordReply }.map(\.1)
         let places = records.filter { $0.count > 8 }.map { record in
             record.withUnsafeBytes { LogIndex($0.loadUnaligned(fromByteOffset: 8, as: UInt64.self)) }
@@ -225,7 +225,7 @@ struct RepairTests {
     }
 
     @Test("behind an entry that was never committed no committed one is put: it would make that count as the right one")
-    func voidInFront() throws {
+    func obsoleteInFront() throws {
         let damaged = try DamagedEnd()
         let (hole, front) = (damaged.hole, damaged.front)
         #expect(damaged.repairs(behind: nil) == 0)

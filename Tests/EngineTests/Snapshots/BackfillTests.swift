@@ -38,12 +38,12 @@ struct BackfillTests {
         func isComplete() -> Bool { machine.has(.backfillEnds) && missing == 0 }
 
         /// Makes the node lead and asks it for everything: the same answers, without a question to a peer.
-        func answersAlone() throws {
-            try answersRightly()
+        func repliesFromOwnLog() throws {
+            try repliesRightly()
             #expect(metrics?.recordsFetched == 0)
         }
 
-        func answersRightly() throws {
+        func repliesRightly() throws {
             cluster.run(milliseconds: 500)
             scenario.operate(.transferLeadership(shard: ShardID(1), to: node), shard: ShardID(1))
             try cluster.require(cluster.leader(of: ShardID(1)) == node)
@@ -69,13 +69,13 @@ struct BackfillTests {
         // Raft saw nothing of it.
         #expect(commits() == committed)
         #expect(cluster.hashesAgree)
-        try lagging.answersAlone()
+        try lagging.repliesFromOwnLog()
         cluster.kill(lagging.node, power: true)
         cluster.start(lagging.node)
         cluster.expect(cluster.isLevel, within: 20_000)
         cluster.run(milliseconds: 3_000)
         #expect(lagging.missing == 0 && lagging.metrics?.backfilledEntries == 0)
-        try lagging.answersAlone()
+        try lagging.repliesFromOwnLog()
     }
 
     @Test("go on being fetched where a power cut stopped it", arguments: UInt64(1)...4)
@@ -93,7 +93,7 @@ struct BackfillTests {
         let after = try #require(lagging.metrics).backfilledEntries
         #expect(before > 0 && after > 0 && Int(after) < all, "\(before) + \(after) of \(all)")
         #expect(!lagging.machine.has(.snapshotApplied))
-        try lagging.answersAlone()
+        try lagging.repliesFromOwnLog()
     }
 
     @Test("are fetched from another peer when the one that gave them dies")
@@ -106,7 +106,7 @@ struct BackfillTests {
         cluster.kill(giver)
         #expect(!lagging.isComplete())
         cluster.expect(lagging.isComplete(), within: 30_000)
-        try lagging.answersAlone()
+        try lagging.repliesFromOwnLog()
     }
 
     @Test("wait while no peer is connected, and come when one is")
@@ -123,7 +123,7 @@ struct BackfillTests {
         #expect(lagging.metrics?.backfilledEntries == stopped && !lagging.isComplete())
         cluster.cut = []
         cluster.expect(lagging.missing == 0, within: 60_000)
-        try lagging.answersAlone()
+        try lagging.repliesFromOwnLog()
     }
 
     /// Only the leader, which is given, has the bodies of old entries: two others came back from snapshots and have no
@@ -193,7 +193,7 @@ struct BackfillTests {
         cluster.start(lagging.node)
         cluster.expect(cluster.isLevel, within: 20_000)
         // A sealed segment's payloads are not read at the start: the first comparison finds it.
-        try lagging.answersRightly()
+        try lagging.repliesRightly()
         cluster.expect(lagging.missing == 0 && (lagging.metrics?.backfilledEntries ?? 0) > 0, within: 60_000)
         #expect(lagging.metrics?.backfilledEntries == 1)
     }

@@ -50,7 +50,7 @@ import Wire
         #expect(loaded.info.membership == LogHarness.membership)
     }
 
-    @Test func aCheckpointThatStandsAloneEndsTheChainBelow() throws {
+    @Test func aFullCheckpointEndsTheChainBelow() throws {
         let harness = try withEntries(50)
         for index in [10, 20] as [UInt64] { write(index, harness) }
         write(30, harness, alone: true)
@@ -247,7 +247,7 @@ import Wire
         #expect(harness.readAll(one, from: LogIndex(5), through: LogIndex(6)) == nil)
     }
 
-    @Test func whatASnapshotAheadOfTheLogVoidedStaysVoid() throws {
+    @Test func whatASnapshotAheadOfTheLogDiscardedStaysDiscarded() throws {
         let harness = try uncommittedTail(damaged: [], checkpoint: 30, term: 5)
         for _ in 0..<3 {
             let recovered = try harness.recovered(one)

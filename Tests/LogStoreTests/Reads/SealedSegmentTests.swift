@@ -113,7 +113,7 @@ import Wire
     }
 
     @Test(arguments: [0, 1, 2])
-    func aDamagedTableIsRebuiltFromTheGroups(place: Int) throws {
+    func aDamagedTableIsRebuiltFromTheBatches(place: Int) throws {
         let harness = try manySegments()
         let size = 64 << 10
         // The table's last record, the footer, or both.
@@ -217,7 +217,7 @@ import Wire
         expectAll(harness)
     }
 
-    @Test func aCutSurvivorInASealedSegmentStaysOutWithoutItsTable() throws {
+    @Test func aTruncatedSurvivorInASealedSegmentStaysOutWithoutItsTable() throws {
         let harness = LogHarness.fresh(segmentBytes: 64 << 10)
         for i in 1...10 {
             harness.write { $0.append([sample(UInt64(i), 1)], shard: one) }
@@ -252,7 +252,7 @@ import Wire
         #expect(harness.disk.names.contains(.spareSegment))
     }
 
-    @Test func zerosForTheNextSegmentNeverMeetItsGroups() throws {
+    @Test func zerosForTheNextSegmentNeverMeetItsBatches() throws {
         let harness = LogHarness.fresh(segmentBytes: 64 << 10)
         let isFill = { (kind: DiskOperation.Kind) in if case .fill = kind { true } else { false } }
         var next: UInt64 = 1
@@ -343,10 +343,10 @@ import Wire
     @Test func aRecordIsReadBeforeItsEntryIsWritten() throws {
         let harness = LogHarness.fresh()
         harness.log.append([ledgerEntry(1, 1, records: 5, ordinal: 0)], shard: one)
-        let staged = harness.askRecords(one, [3])
+        let staged = harness.requestRecords(one, [3])
         harness.log.flush(&harness.ops)
         // In flight: the read waits behind the write.
-        let written = harness.askRecords(one, [4])
+        let written = harness.requestRecords(one, [4])
         while harness.step() {}
         #expect(harness.events.records(staged).map(\.instruction) == [instruction(3)])
         #expect(harness.events.records(written).map(\.instruction) == [instruction(4)])
@@ -361,7 +361,7 @@ import Wire
             return nil
         }
         func read(_ requests: [[UInt64]]) -> [[UInt64]] {
-            let tokens = requests.map { harness.askRecords(one, $0, verify: true) }
+            let tokens = requests.map { harness.requestRecords(one, $0, verify: true) }
             harness.settle()
             let events = harness.takeEvents()
             return tokens.map { events.records($0).map(\.instruction.id.sequence) }

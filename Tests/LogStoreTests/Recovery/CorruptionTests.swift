@@ -45,7 +45,7 @@ import Wire
 
     /// Clients choose many bytes of their payments. If they look like the header of a later batch, recovery must not
     /// believe them.
-    @Test func aPayloadThatLooksLikeAGroupIsNone() throws {
+    @Test func aPayloadThatLooksLikeABatchIsNone() throws {
         /// A log whose second entry has these bytes, and the place of the first byte in the segment.
         func log(_ payload: [UInt8]) throws -> (LogHarness, start: Int) {
             let harness = LogHarness.fresh()
@@ -127,7 +127,7 @@ import Wire
         #expect(harness.log.known(of: one).configurationEntries.isEmpty)
     }
 
-    @Test func whatAStagedTruncationMakesVoidIsNotRepaired() throws {
+    @Test func whatAStagedTruncationRemovesIsNotRepaired() throws {
         let harness = try tenBatches()
         for index in [4, 8] {
             let record = try #require(harness.disk.anatomy().entry(one, UInt64(index)))
@@ -193,7 +193,7 @@ import Wire
         #expect(try shard(ShardID(0), recovered).raft.fence.isEmpty)
     }
 
-    @Test func aFlippedGroupHeaderHidesNothing() throws {
+    @Test func aFlippedBatchHeaderHidesNothing() throws {
         let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
         let batch = anatomy.batch(of: try #require(anatomy.entry(one, 4)))
@@ -217,7 +217,7 @@ import Wire
         }
     }
 
-    @Test func theLastGroupIsTornUnlessAMarkSaysThatItWasDurable() throws {
+    @Test func theLastBatchIsTornUnlessAMarkSaysThatItWasDurable() throws {
         for closing in [false, true] {
             let harness = try tenBatches(closing: closing)
             let record = try #require(harness.disk.anatomy().entry(one, 10))
@@ -235,7 +235,7 @@ import Wire
         }
     }
 
-    @Test func aLostTailEntryLeavesTheVoteInDoubt() throws {
+    @Test func aLostTailEntryForbidsVotes() throws {
         let harness = try tenBatches()
         let record = try #require(harness.disk.anatomy().entry(one, 10))
         harness.disk.flip(.segment(1), at: record.offset + 33)
@@ -246,7 +246,7 @@ import Wire
         #expect(try shard(ShardID(0), recovered).raft.fence.isEmpty, "the batch's shard set does not name it")
     }
 
-    @Test func aLostHardStateForbidsVotesUntilToldOtherwise() throws {
+    @Test func aLostHardStateForbidsVotesUntilTheFenceIsLifted() throws {
         let harness = try tenBatches(closing: false)
         harness.log.appendHardState(HardState(term: Term(5), vote: LogHarness.me, commit: LogIndex(3)), shard: one)
         harness.settle()
@@ -345,7 +345,7 @@ import Wire
         #expect(again.holes == [IndexRange(from: LogIndex(4), through: LogIndex(12))])
     }
 
-    @Test func aGroupWrittenToAnotherPlaceIsDamageThere() throws {
+    @Test func aBatchWrittenToAnotherAddressIsDamageThere() throws {
         let harness = try tenBatches()
         let anatomy = harness.disk.anatomy()
         let from = anatomy.batch(of: try #require(anatomy.entry(one, 3)))
@@ -451,7 +451,7 @@ import Wire
 
     /// One bit, anywhere: what is not fenced is right, and what is read is what was written.
     @Test(arguments: 1...200)
-    func oneFlippedBitNeverGivesAWrongAnswer(seed: Int) throws {
+    func oneFlippedBitNeverGivesAWrongResult(seed: Int) throws {
         let harness = LogHarness.fresh(seed: UInt64(seed), segmentBytes: 64 << 10)
         var random = SeededRandom(seed: UInt64(seed) &* 31)
         var expected: [ShardID: [RaftEntry]] = [:]

@@ -38,7 +38,7 @@ import Wire
     /// An old leader's entries 5 to 11 are replaced, the batch that says so begins with 11, and a hint that speaks of
     /// the new ones ends it.
     @Test(arguments: [false, true])
-    func aCommitHintBehindALostTruncationInItsGroupSaysNothingOfWhatStandsBefore(isFollowed: Bool) throws {
+    func aCommitHintBehindALostTruncationInItsBatchSaysNothingOfWhatStandsBefore(isFollowed: Bool) throws {
         let harness = LogHarness.fresh()
         harness.log.append((1...4).map { sample($0, 1) }, shard: one)
         harness.log.append((5...10).map { sample($0, 3) }, shard: one)
@@ -64,7 +64,7 @@ import Wire
     }
 
     /// The batch lost a bit of its header, and the sector behind its 61st record, where a vote stood.
-    @Test func aSectorOfHeadersThatReadsAsZerosBehindALostGroupHeaderMayHaveHeldAVote() throws {
+    @Test func aSectorOfHeadersThatReadsAsZerosBehindALostBatchHeaderMayHaveHeldAVote() throws {
         let harness = LogHarness.fresh()
         harness.write { $0.appendHardState(HardState(term: Term(5), vote: nil, commit: .zero), shard: one) }
         harness.log.append((1...61).map { sample($0, 5, bytes: 20) }, shard: one)

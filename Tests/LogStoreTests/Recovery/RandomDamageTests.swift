@@ -108,7 +108,7 @@ import Testing
     }
 
     @Test(arguments: 1...300)
-    func oneHarmNeverGivesAWrongAnswer(seed: Int) throws {
+    func oneDamageNeverGivesAWrongResult(seed: Int) throws {
         var world = try world(seed)
         let what = harm(&world)
         let result = world.harness.recover()
