@@ -16,9 +16,9 @@ struct ElapsedTimeTests {
 
     /// Reserves a payment that gives its debtor's bank so many seconds.
     private func reserve(_ number: UInt64, seconds: UInt16) -> Instruction {
-        let question = scenario.payment(number, from: 0, to: 1).withAuthorisation(timeout: seconds * 10)
-        #expect(scenario.decide(question)?.outcome == .reserved)
-        return question
+        let request = scenario.payment(number, from: 0, to: 1).withAuthorisation(timeout: seconds * 10)
+        #expect(scenario.decide(request)?.outcome == .reserved)
+        return request
     }
 
     private func outcome(_ payment: Instruction) -> Outcome? { scenario.query(payment.id)?.outcome }
@@ -45,9 +45,9 @@ struct ElapsedTimeTests {
     @Test("a late yes is not accepted")
     func lateApproval() throws {
         try jumpAndReturn()
-        let question = reserve(1, seconds: 1)
+        let request = reserve(1, seconds: 1)
         cluster.run(milliseconds: 1_030)
-        #expect(scenario.decide(question.accepting)?.outcome == .debtorTimeout)
+        #expect(scenario.decide(request.accepting)?.outcome == .debtorTimeout)
     }
 
     @Test("a payment keeps its time when the clocks jump forward and back", arguments: [300, -300] as [Int64])
@@ -64,12 +64,12 @@ struct ElapsedTimeTests {
 
     @Test("acceptBy stays a time of day when the clocks jump past it")
     func acceptBy() throws {
-        var question = scenario.payment(1, from: 0, to: 1).withAuthorisation(timeout: 600)
+        var request = scenario.payment(1, from: 0, to: 1).withAuthorisation(timeout: 600)
         let midnight = cluster.topology.calendar.start(of: scenario.day)
-        question.acceptBy = UInt32(cluster.wall.milliseconds - midnight.milliseconds) + 30_000
-        #expect(scenario.decide(question)?.outcome == .reserved)
+        request.acceptBy = UInt32(cluster.wall.milliseconds - midnight.milliseconds) + 30_000
+        #expect(scenario.decide(request)?.outcome == .reserved)
         cluster.secondsAhead = 60
-        #expect(scenario.decide(question.accepting)?.outcome == .debtorTimeout)
+        #expect(scenario.decide(request.accepting)?.outcome == .debtorTimeout)
     }
 
     @Test("a bank that was silent is asked again after a second")
@@ -77,9 +77,9 @@ struct ElapsedTimeTests {
         // The ordinal 0 stands for "no answer yet", so the question needs another one.
         _ = try scenario.pay(900...900)
         cluster.run(milliseconds: 1_000)
-        let question = reserve(1, seconds: 1)
+        let request = reserve(1, seconds: 1)
         cluster.secondsAhead = 300
-        try cluster.require(outcome(question) == .debtorTimeout, within: 1_500)
+        try cluster.require(outcome(request) == .debtorTimeout, within: 1_500)
         cluster.secondsAhead = 0
         #expect(scenario.decide(scenario.payment(2, from: 0, to: 1).withAuthorisation())?.outcome == .debtorOffline)
         cluster.run(milliseconds: 1_100)
@@ -89,15 +89,15 @@ struct ElapsedTimeTests {
     @Test("the time goes on with the next leader, and after a restart of all nodes", arguments: [false, true])
     func failover(isRestart: Bool) throws {
         try jumpAndReturn()
-        let question = reserve(1, seconds: 8)
+        let request = reserve(1, seconds: 8)
         cluster.run(milliseconds: 4_000)
         let nodes = isRestart ? cluster.machines.map(\.node) : [try #require(cluster.leader(of: shard))]
         for node in nodes { cluster.kill(node) }
         for node in nodes { cluster.start(node) }
         cluster.run(milliseconds: 3_800)
-        #expect(outcome(question) == .reserved)
+        #expect(outcome(request) == .reserved)
         cluster.run(milliseconds: 1_500)
-        #expect(outcome(question) == .debtorTimeout)
+        #expect(outcome(request) == .debtorTimeout)
     }
 
     @Test("cut-offs by schedule go on")

@@ -54,24 +54,24 @@ struct AuthorisationTests {
     // MARK: - Answers
 
     @Test("reach the bank, its yes reaches the leader, and everybody hears of the payment")
-    func yes() throws {
+    func approval() throws {
         let listeners = listenAll()
-        let question = debit(1)
-        let reserved = try #require(scenario.decide(question))
+        let request = debit(1)
+        let reserved = try #require(scenario.decide(request))
         #expect(reserved.outcome == .reserved && reserved.status == .decided)
-        let again = try #require(scenario.decide(question))
+        let again = try #require(scenario.decide(request))
         #expect(again.outcome == .reserved && again.status == .duplicate && again.index == reserved.index)
         cluster.run(milliseconds: 20)
-        let asked = FeedLine(reserved, question)
-        #expect(listeners.map(\.lines) == [[asked], [], []])
+        let notified = FeedLine(reserved, request)
+        #expect(listeners.map(\.lines) == [[notified], [], []])
 
-        let accepted = try #require(try send(question.accepting, as: payer).decision)
+        let accepted = try #require(try send(request.accepting, as: payer).decision)
         #expect(accepted.outcome == .accepted && accepted.status == .decided)
-        let paid = FeedLine(accepted, question.accepting)
-        #expect(listeners.map(\.lines) == [[asked, paid], [paid], [paid]])
+        let paid = FeedLine(accepted, request.accepting)
+        #expect(listeners.map(\.lines) == [[notified, paid], [paid], [paid]])
         #expect(scenario.postedCredits(of: payee) == 100)
 
-        for record in [question, question.accepting, question.rejecting(.debitDeclined)] {
+        for record in [request, request.accepting, request.rejecting(.debitDeclined)] {
             let late = try #require(scenario.decide(record))
             #expect(late.outcome == .accepted && late.status == .duplicate && late.index == accepted.index)
         }
@@ -84,48 +84,48 @@ struct AuthorisationTests {
     @Test("end with the bank's no, of which the payee hears nothing")
     func no() throws {
         let listeners = listenAll()
-        let question = debit(1)
-        let asked = FeedLine(try #require(scenario.decide(question)), question)
-        let answer = question.rejecting(.accountInsufficientFunds)
+        let request = debit(1)
+        let notified = FeedLine(try #require(scenario.decide(request)), request)
+        let answer = request.rejecting(.accountInsufficientFunds)
         let rejected = FeedLine(try #require(try send(answer, as: payer).decision), answer)
         #expect(rejected.decision.outcome == .accountInsufficientFunds)
-        #expect(listeners.map(\.lines) == [[asked, rejected], [], [rejected]])
+        #expect(listeners.map(\.lines) == [[notified, rejected], [], [rejected]])
     }
 
     @Test("are answered only by those who are asked")
     func strangers() throws {
         let toPayer = debit(1)
         let toPayee = scenario.payment(2, from: 0, to: 1).withAuthorisation(Instruction.creditorAuthorises, timeout: 100)
-        for (question, asked) in [(toPayer, payer), (toPayee, payee)] {
-            #expect(scenario.decide(question)?.outcome == .reserved)
-            for other in [payer, payee, institution] where other != asked {
-                for answer in [question.accepting, question.rejecting(.debitDeclined)] {
+        for (request, notified) in [(toPayer, payer), (toPayee, payee)] {
+            #expect(scenario.decide(request)?.outcome == .reserved)
+            for other in [payer, payee, institution] where other != notified {
+                for answer in [request.accepting, request.rejecting(.debitDeclined)] {
                     let reply = try send(answer, as: other)
                     #expect(reply.refusal == .unauthorised && reply.decision == nil)
                 }
             }
-            #expect(scenario.query(question.id)?.outcome == .reserved)
-            #expect(try send(question.accepting, as: asked).decision?.outcome == .accepted)
+            #expect(scenario.query(request.id)?.outcome == .reserved)
+            #expect(try send(request.accepting, as: notified).decision?.outcome == .accepted)
         }
     }
 
     @Test("are never ended by a client in the shard's name")
     func forgedTimeout() {
-        let question = debit(1)
-        #expect(scenario.decide(question)?.outcome == .reserved)
-        #expect(scenario.refusal(question.expiring) == .notSupported)
-        #expect(scenario.query(question.id)?.outcome == .reserved)
+        let request = debit(1)
+        #expect(scenario.decide(request)?.outcome == .reserved)
+        #expect(scenario.refusal(request.expiring) == .notSupported)
+        #expect(scenario.query(request.id)?.outcome == .reserved)
     }
 
     @Test("still wait after an answer that differs from the payment")
     func altered() throws {
-        let question = debit(1)
-        #expect(scenario.decide(question)?.outcome == .reserved)
-        var answer = question.accepting
+        let request = debit(1)
+        #expect(scenario.decide(request)?.outcome == .reserved)
+        var answer = request.accepting
         answer.amount += 1
         let decision = try #require(try send(answer, as: payer).decision)
         #expect(decision.outcome == .reserved && decision.status == .idConflict)
-        #expect(try send(question.accepting, as: payer).decision?.outcome == .accepted)
+        #expect(try send(request.accepting, as: payer).decision?.outcome == .accepted)
     }
 
     // MARK: - Faults
@@ -136,35 +136,35 @@ struct AuthorisationTests {
         let banks = cluster.machines.map(\.node).filter { $0 != leader }.map { node in
             Listener(scenario, [.participant(payer)], filter: .authorisations, from: Subscribe.now, at: node)
         }
-        let question = debit(1)
-        #expect(scenario.decide(question)?.outcome == .reserved)
+        let request = debit(1)
+        #expect(scenario.decide(request)?.outcome == .reserved)
         cluster.kill(leader)
         try cluster.require(cluster.leader(of: shard) != nil)
         cluster.run(milliseconds: 100)
         let next = try #require(cluster.leader(of: shard))
         let bank = try #require(banks.first { $0.node == next })
-        #expect(bank.lines.map(\.payment) == [question])
+        #expect(bank.lines.map(\.payment) == [request])
         // A bank that was away hears it too.
         let late = Listener(scenario, [.participant(payer)], filter: .authorisations, from: .zero, at: next)
         cluster.run(milliseconds: 50)
         #expect(late.lines == bank.lines)
-        #expect(try send(question.accepting, as: payer).decision?.outcome == .accepted)
+        #expect(try send(request.accepting, as: payer).decision?.outcome == .accepted)
     }
 
     @Test("end by themselves when nobody answers, and the money is free again")
     func nobodyResponds() throws {
         let listeners = listenAll()
-        let question = debit(1, amount: 1_000_000, timeout: 1)
-        #expect(scenario.decide(question)?.outcome == .reserved)
+        let request = debit(1, amount: 1_000_000, timeout: 1)
+        #expect(scenario.decide(request)?.outcome == .reserved)
         #expect(scenario.decide(scenario.payment(2, from: 0, to: 1))?.outcome == .insufficientFunds)
         // The bank's own answer time is a second.
         cluster.run(milliseconds: 800)
-        #expect(scenario.query(question.id)?.outcome == .reserved)
+        #expect(scenario.query(request.id)?.outcome == .reserved)
         cluster.run(milliseconds: 700)
-        #expect(scenario.query(question.id)?.outcome == .debtorTimeout)
-        let heard = listeners.map { $0.lines.map(\.payment).filter { $0.id == question.id } }
-        #expect(heard == [[question, question.expiring], [], [question.expiring]])
-        #expect(try send(question.accepting, as: payer).decision?.outcome == .debtorTimeout)
+        #expect(scenario.query(request.id)?.outcome == .debtorTimeout)
+        let heard = listeners.map { $0.lines.map(\.payment).filter { $0.id == request.id } }
+        #expect(heard == [[request, request.expiring], [], [request.expiring]])
+        #expect(try send(request.accepting, as: payer).decision?.outcome == .debtorTimeout)
         #expect(scenario.decide(scenario.payment(3, from: 0, to: 1, amount: 1_000_000))?.outcome == .accepted)
     }
 
@@ -174,17 +174,17 @@ struct AuthorisationTests {
         let scenario = try Scenario(shards: 1, calendar: ClearingCalendar(zoneOffsetMinutes: -121))
         let cluster = scenario.cluster
         let (yesterday, today) = (scenario.day.before(1), scenario.day)
-        let question = { (number: UInt64) in
+        let request = { (number: UInt64) in
             payment(1, 2, 100, sequence: number, day: yesterday).withAuthorisation(timeout: 1_200)
         }
         #expect(cluster.daysAre { $0 == yesterday...today })
-        #expect(scenario.decide(question(1))?.outcome == .reserved)
+        #expect(scenario.decide(request(1))?.outcome == .reserved)
         cluster.run(milliseconds: 62_000)
         #expect(cluster.daysAre { $0 == yesterday...today })
-        #expect(scenario.decide(question(2))?.outcome == .acceptByPassed)
-        #expect(scenario.decide(question(1).accepting)?.outcome == .accepted)
+        #expect(scenario.decide(request(2))?.outcome == .acceptByPassed)
+        #expect(scenario.decide(request(1).accepting)?.outcome == .accepted)
         cluster.expect(cluster.daysAre { $0 == today...today })
-        let again = scenario.decide(question(1))
+        let again = scenario.decide(request(1))
         #expect(again?.outcome == .accepted && again?.status == .duplicate)
     }
 }
