@@ -53,13 +53,13 @@ public final class MemoryDisk {
             [UInt8](repeating: 0, count: count).withUnsafeBytes { file.write($0, at: Int(offset)) }
         case .write(let name, let offset, let slabs):
             guard let file = files[name] else { return Self.missing(name) }
-            var place = Int(offset)
+            var position = Int(offset)
             for slab in slabs {
-                file.write(slab.bytes, at: place)
+                file.write(slab.bytes, at: position)
                 withExtendedLifetime(slab) {}
-                place += slab.count
+                position += slab.count
             }
-            written += place - Int(offset)
+            written += position - Int(offset)
         case .sync(let name):
             guard let file = files[name] else { return Self.missing(name) }
             for range in file.unsynced { file.keep(range) }
@@ -154,29 +154,29 @@ public final class MemoryDisk {
     }
 
     /// Flips one bit; a negative place counts from the file's end.
-    public func flip(_ name: FileName, at place: Int, bit: Int = 3) {
-        edit(name) { $0[place < 0 ? $0.count + place : place] ^= 1 << UInt8(bit) }
+    public func flip(_ name: FileName, at position: Int, bit: Int = 3) {
+        edit(name) { $0[position < 0 ? $0.count + position : position] ^= 1 << UInt8(bit) }
     }
 
     /// Flips one bit of a payment's record where it first stands in a segment; false if it stands in none.
     public func flip(_ id: TransactionID) -> Bool {
-        guard let found = place(of: id) else { return false }
+        guard let found = position(of: id) else { return false }
         flip(found.segment, at: found.offset + 40)
         return true
     }
 
     /// Whether a segment has a payment's record.
-    public func holds(_ id: TransactionID) -> Bool { place(of: id) != nil }
+    public func holds(_ id: TransactionID) -> Bool { position(of: id) != nil }
 
     /// Where a payment's record first stands in a segment.
-    private func place(of id: TransactionID) -> (segment: FileName, offset: Int)? {
+    private func position(of id: TransactionID) -> (segment: FileName, offset: Int)? {
         let wanted = withUnsafeBytes(of: id) { Array($0) }
         for number in segmentNumbers {
             let bytes = bytes(.segment(number))
-            let place = bytes.indices.dropLast(Instruction.size - 1).first { place in
-                bytes[place] == wanted[0] && bytes[place..<place + wanted.count].elementsEqual(wanted)
+            let position = bytes.indices.dropLast(Instruction.size - 1).first { position in
+                bytes[position] == wanted[0] && bytes[position..<position + wanted.count].elementsEqual(wanted)
             }
-            if let place { return (.segment(number), place) }
+            if let position { return (.segment(number), position) }
         }
         return nil
     }

@@ -113,12 +113,12 @@ import Wire
     }
 
     @Test(arguments: [0, 1, 2])
-    func aDamagedTableIsRebuiltFromTheBatches(place: Int) throws {
+    func aDamagedTableIsRebuiltFromTheBatches(position: Int) throws {
         let harness = try manySegments()
         let size = 64 << 10
         // The table's last record, the footer, or both.
-        if place != 1 { harness.disk.flip(.segment(2), at: size - 64 - 30) }
-        if place != 0 { harness.disk.flip(.segment(2), at: size - 20) }
+        if position != 1 { harness.disk.flip(.segment(2), at: size - 64 - 30) }
+        if position != 0 { harness.disk.flip(.segment(2), at: size - 20) }
         let recovered = harness.recover()
         for id in [one, two] { #expect(try shard(id, recovered).raft.fence.isEmpty) }
         expectAll(harness)

@@ -57,7 +57,7 @@ import Wire
         var payload = [UInt8](repeating: 0, count: 12_000)
         let (honest, start) = try log(payload)
         let model = try #require(honest.disk.anatomy().batches.last)
-        let place = (start + 4_095) / 4_096 * 4_096
+        let position = (start + 4_095) / 4_096 * 4_096
         var forged = WireWriter()
         let header = honest.disk.bytes(.segment(1))[model.offset..<model.offset + 188]
         header.withUnsafeBytes { forged.raw($0) }
@@ -67,14 +67,14 @@ import Wire
             for i in 0..<count { bytes[offset + i] = UInt8(truncatingIfNeeded: value >> UInt64(8 * i)) }
         }
         let own = (0..<8).reduce(UInt64(0)) { $0 | UInt64(bytes[32 + $1]) << UInt64(8 * $1) }
-        put(own + UInt64(place - model.offset), at: 32)
+        put(own + UInt64(position - model.offset), at: 32)
         put(1_000 << 40 | 1, at: 40)
         put(4_096, at: 64, 4)
         put(0, at: 68, 4)
         forged = WireWriter()
         bytes.withUnsafeBytes { forged.raw($0) }
         forged.u32(forged.checksum(from: 0))
-        payload.replaceSubrange(place - start..<place - start + 192, with: forged.bytes)
+        payload.replaceSubrange(position - start..<position - start + 192, with: forged.bytes)
 
         for isTorn in [false, true] {
             let (harness, _) = try log(payload)
@@ -367,11 +367,11 @@ import Wire
         let harness = try tenBatches(closing: false)
         let before = harness.disk.bytes(.segment(1))
         let end = try #require(harness.disk.anatomy().batches.last)
-        let place = end.offset + end.length
+        let position = end.offset + end.length
         for index in 11...13 {
             harness.write { $0.append([sample(UInt64(index), 1)], shard: one) }
         }
-        harness.disk.overwrite(.segment(1), at: place, with: before[place..<place + 4_096])
+        harness.disk.overwrite(.segment(1), at: position, with: before[position..<position + 4_096])
         let recovered = try shard(one, harness.recover())
         #expect(recovered.raft.lastIndex == LogIndex(13))
         #expect(recovered.holes == [IndexRange(from: LogIndex(11), through: LogIndex(11))])
