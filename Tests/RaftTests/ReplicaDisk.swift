@@ -35,7 +35,7 @@ struct ReplicaDisk {
     /// Durable, or covered by the durable snapshot.
     func holds(_ index: LogIndex, _ term: Term) -> Bool { index < snapshotIndex || self.term(at: index) == term }
 
-    mutating func ask(_ write: Write, _ sequence: PersistSequence) {
+    mutating func request(_ write: Write, _ sequence: PersistSequence) {
         precondition(pending.last.map { $0.sequence < sequence } ?? true, "writes out of order")
         pending.append((sequence, write))
     }

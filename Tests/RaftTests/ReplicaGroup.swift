@@ -107,9 +107,9 @@ final class ReplicaGroup {
     private func perform(_ effect: RaftEffect, _ position: Int) {
         watch?(nodes[position].id, effect)
         switch effect {
-        case .persistEntries(let entries, let sequence): nodes[position].disk.ask(.entries(entries), sequence)
-        case .persistTruncate(let index, _, let sequence): nodes[position].disk.ask(.truncate(from: index), sequence)
-        case .persistHardState(let state, let sequence): nodes[position].disk.ask(.hardState(state), sequence)
+        case .persistEntries(let entries, let sequence): nodes[position].disk.request(.entries(entries), sequence)
+        case .persistTruncate(let index, _, let sequence): nodes[position].disk.request(.truncate(from: index), sequence)
+        case .persistHardState(let state, let sequence): nodes[position].disk.request(.hardState(state), sequence)
         case .send(let message): network.append(message)
         case .committed(let index):
             nodes[position].applied = index
