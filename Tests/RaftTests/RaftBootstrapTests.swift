@@ -124,7 +124,7 @@ struct RaftBootstrapTests {
         let others = [Self.one, Self.two, Self.three].filter { $0 != leader }
         cluster.crash(others[0])
         cluster.startOnNewDisk(others[0])
-        cluster.run(.seconds(5), cut: [leader])
+        cluster.run(.seconds(5), partitioned: [leader])
         #expect(cluster[others[0]].fence == .noVote && cluster[others[0]].term == .zero)
         #expect(cluster[others[1]].role != .leader)
         cluster.run(.seconds(5))
@@ -168,17 +168,17 @@ struct RaftBootstrapTests {
     func otherStart() {
         let cluster = ReplicaGroup(3)
         onNewDisks([Self.one, Self.two, Self.three], of: cluster)
-        var told: [RaftMessage] = []
-        for _ in 0..<20 where told.isEmpty {
+        var sent: [RaftMessage] = []
+        for _ in 0..<20 where sent.isEmpty {
             cluster.tickAll(after: .milliseconds(50))
             cluster.deliverAll()
-            told = cluster.network.filter { if case .allDisksNew = $0.body { $0.to == Self.two } else { false } }
+            sent = cluster.network.filter { if case .allDisksNew = $0.body { $0.to == Self.two } else { false } }
         }
-        #expect(!told.isEmpty)
+        #expect(!sent.isEmpty)
         cluster.network.removeAll()
         cluster.crash(Self.two)
         cluster.startOnNewDisk(Self.two)
-        for message in told { cluster.deliver(message) }
+        for message in sent { cluster.deliver(message) }
         #expect(cluster[2].fence == .noVote)
     }
 

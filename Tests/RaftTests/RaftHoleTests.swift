@@ -35,7 +35,7 @@ struct RaftHoleTests {
             now: MonotonicTime(2), wall: .zero, &effects)
     }
 
-    private var cuts: [LogIndex] {
+    private var truncations: [LogIndex] {
         effects.compactMap { if case .persistTruncate(let from, _, _) = $0 { from } else { nil } }
     }
 
@@ -49,19 +49,19 @@ struct RaftHoleTests {
     @Test("a leader's entries are no contradiction of guesses, however they come")
     mutating func passedOver() {
         append(after: 2, 1, [2, 2, 3])
-        #expect(cuts.isEmpty && raft.lastIndex == LogIndex(10) && hint == nil)
+        #expect(truncations.isEmpty && raft.lastIndex == LogIndex(10) && hint == nil)
         append(after: 5, 3, [4, 4, 5, 5, 5, 6])
-        #expect(cuts.isEmpty && raft.lastIndex == LogIndex(11) && raft.fence == .noCampaign)
+        #expect(truncations.isEmpty && raft.lastIndex == LogIndex(11) && raft.fence == .noCampaign)
         #expect(raft.term(at: LogIndex(8)) == Term(5) && raft.term(at: LogIndex(11)) == Term(6))
     }
 
     @Test("an append that goes on from within the hole is asked for from its beginning")
     mutating func fromWithin() {
         append(after: 5, 3, [4])
-        #expect(cuts.isEmpty && hint == LogIndex(2))
+        #expect(truncations.isEmpty && hint == LogIndex(2))
         // Also one from behind it, whose term leads into it.
         append(after: 9, 1, [6])
-        #expect(cuts.isEmpty && hint == LogIndex(2))
+        #expect(truncations.isEmpty && hint == LogIndex(2))
     }
 
     @Test(
@@ -69,7 +69,7 @@ struct RaftHoleTests {
         arguments: [true, false])
     mutating func givenUp(isBehind: Bool) {
         if isBehind { append(after: 2, 1, [2, 2, 3, 4, 4, 6]) } else { append(after: 2, 1, [2, 6]) }
-        #expect(cuts == [LogIndex(3)] && raft.lastIndex == LogIndex(2))
+        #expect(truncations == [LogIndex(3)] && raft.lastIndex == LogIndex(2))
         #expect(raft.fence.contains(.noVote), "what it may have acknowledged there is gone")
         append(after: 2, 1, [2, 6])
         #expect(raft.lastIndex == LogIndex(4) && raft.term(at: LogIndex(3)) == Term(2))
@@ -85,24 +85,24 @@ struct RaftHoleTests {
         #expect(raft.commit == index && raft.lastIndex == LogIndex(10))
         // Entry 8 is another one in the leader's log.
         if place < 7 { append(after: 5, 1, [4, 4, 6]) } else { append(after: 7, 4, [6]) }
-        #expect(cuts == [place < 7 ? LogIndex(6) : LogIndex(8)])
+        #expect(truncations == [place < 7 ? LogIndex(6) : LogIndex(8)])
     }
 
     @Test("what comes in the place of a hole that was given up is exact, also where part of that is committed")
     mutating func givenUpBehindCommit() {
         self = Self(commit: 5, holeIndex: 6)
         append(after: 5, 1, [4, 4, 6])
-        #expect(cuts == [LogIndex(6)] && raft.commit == LogIndex(5))
+        #expect(truncations == [LogIndex(6)] && raft.commit == LogIndex(5))
         append(after: 5, 1, [6])
         #expect(raft.lastIndex == LogIndex(6))
         append(after: 5, 1, [7], by: 3, in: 7)
-        #expect(cuts == [LogIndex(6)] && raft.term(at: LogIndex(6)) == Term(7))
+        #expect(truncations == [LogIndex(6)] && raft.term(at: LogIndex(6)) == Term(7))
     }
 
     @Test("another entry further behind leaves the hole alone")
     mutating func conflictBehind() {
         append(after: 2, 1, [2, 2, 3, 4, 4, 5, 6])
-        #expect(cuts == [LogIndex(9)] && raft.lastIndex == LogIndex(9) && raft.fence == .noCampaign)
+        #expect(truncations == [LogIndex(9)] && raft.lastIndex == LogIndex(9) && raft.fence == .noCampaign)
     }
 
     @Test("a repair by another entry replaces the one in memory too", arguments: UInt64(11)...13)

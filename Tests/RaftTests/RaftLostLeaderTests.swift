@@ -19,7 +19,7 @@ struct RaftLostLeaderTests {
     }
 
     /// Those whose pre-votes are on their way.
-    private func asking(in cluster: ReplicaGroup) -> Set<UInt32> {
+    private func preCandidates(in cluster: ReplicaGroup) -> Set<UInt32> {
         let senders = cluster.network.compactMap { message in
             if case .preVote = message.body { message.from.node.rawValue } else { nil }
         }
@@ -33,12 +33,12 @@ struct RaftLostLeaderTests {
             let next = leader % voters + 1
             let others = (1...voters).filter { $0 != leader && $0 != next }
             cluster.loseConnections(to: leader)
-            #expect(asking(in: cluster) == [next])
+            #expect(preCandidates(in: cluster) == [next])
             cluster.network.removeAll()
             for other in others { cluster.tick(replica(other), after: .milliseconds(14)) }
             #expect(cluster.network.isEmpty)
             for other in others { cluster.tick(replica(other), after: .milliseconds(16)) }
-            #expect(asking(in: cluster) == Set(others))
+            #expect(preCandidates(in: cluster) == Set(others))
         }
     }
 
@@ -87,7 +87,7 @@ struct RaftLostLeaderTests {
         cluster.deliverAll()
         cluster.network.removeAll()
         cluster.tick(replica(3), after: .milliseconds(15))
-        #expect(asking(in: cluster) == [3])
+        #expect(preCandidates(in: cluster) == [3])
     }
 
     /// The others follow the leader again, so the candidate cannot win. But its higher term ends the leadership.

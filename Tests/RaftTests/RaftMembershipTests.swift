@@ -54,7 +54,7 @@ struct RaftMembershipTests {
         )
         cluster.deliver(message)
         cluster.propose(1, "x")
-        cluster.settle(cut: [replica(2)])
+        cluster.settle(partitioned: [replica(2)])
         #expect(cluster[1].commit < cluster[1].lastIndex, "the acknowledgement of 3.1 was counted")
         cluster.settle()
         #expect(cluster.change(1, .remove(replica(3))) != .refused(.notMember))
@@ -104,11 +104,11 @@ struct RaftMembershipTests {
         #expect(cluster[1].followerStatus.first { $0.replica == replica(3) }?.state == .quarantined)
         #expect(cluster[3].fence.contains(.quarantined))
         cluster.propose(1, "x")
-        cluster.settle(cut: [replica(2)])
+        cluster.settle(partitioned: [replica(2)])
         #expect(cluster[1].commit < cluster[1].lastIndex, "a quarantined replica was counted")
         // It does not vote either: with replica 2 away nobody is elected.
         cluster.crash(replica(1))
-        cluster.run(.seconds(3), cut: [replica(2)])
+        cluster.run(.seconds(3), partitioned: [replica(2)])
         #expect(cluster.leader == nil)
     }
 
@@ -122,11 +122,11 @@ struct RaftMembershipTests {
         let match = { cluster[1].followerStatus.first { $0.replica == replica(3) }!.match }
         // What it acknowledged before stays acknowledged; what comes now is not.
         cluster.propose(1, "x")
-        cluster.settle(cut: [replica(2)])
+        cluster.settle(partitioned: [replica(2)])
         #expect(cluster[1].commit < cluster[1].lastIndex && cluster[3].commit <= LogIndex(3))
         let known = cluster.nodes[cluster.position(replica(3))].disk.known
         cluster.act(replica(3)) { $0.holeRepaired(known, &$2) }
-        cluster.settle(cut: [replica(2)])
+        cluster.settle(partitioned: [replica(2)])
         #expect(match() == cluster[1].lastIndex && cluster[1].commit == cluster[1].lastIndex)
     }
 
@@ -212,7 +212,7 @@ struct RaftMembershipTests {
         cluster.run(.milliseconds(100))
         cluster.deliver(RaftPaperTests.message(3, 2, term: 9, RaftPaperTests.append(after: 1, 1, [9])))
         #expect(reason == .committedConflict(LogIndex(2)) && cluster[2].halted == reason)
-        cluster.run(.seconds(1), cut: [replica(3)])
+        cluster.run(.seconds(1), partitioned: [replica(3)])
         #expect(cluster[2].role == .follower)
     }
 }

@@ -120,11 +120,11 @@ struct RaftOperationTests {
         cluster.run(.milliseconds(100))
         #expect(cluster[1].role == .follower && cluster.leader != nil)
 
-        let cut = Self.busy()
-        cut.act(replica(1)) { $0.logSyncAge(.seconds(1), now: $1, &$2) }
-        #expect(cut[1].role == .follower)
-        cut.run(.seconds(3), cut: [replica(2), replica(3)])
-        #expect(cut[1].role == .follower, "a replica with a stalled disk campaigned")
+        let partitioned = Self.busy()
+        partitioned.act(replica(1)) { $0.logSyncAge(.seconds(1), now: $1, &$2) }
+        #expect(partitioned[1].role == .follower)
+        partitioned.run(.seconds(3), partitioned: [replica(2), replica(3)])
+        #expect(partitioned[1].role == .follower, "a replica with a stalled disk campaigned")
     }
 
     @Test("heartbeats and their answers wait for no disk")
@@ -158,7 +158,7 @@ struct RaftOperationTests {
         #expect(cluster[1].cachedBytes == 0)
         for round in 0..<20 {
             cluster.propose(1, "\(round)")
-            cluster.settle(cut: [replica(3)])
+            cluster.settle(partitioned: [replica(3)])
         }
         #expect(cluster[1].cachedBytes > 0 && cluster[1].entry(at: LogIndex(7)) != nil)
         cluster.run(.milliseconds(200))
@@ -299,7 +299,7 @@ struct RaftOperationTests {
         #expect(cluster[1].wantsPreferredTransfer == nil)
         cluster.run(.seconds(2))
         #expect(cluster[1].wantsPreferredTransfer == replica(2))
-        cluster.run(.milliseconds(400), cut: [replica(2)])
+        cluster.run(.milliseconds(400), partitioned: [replica(2)])
         #expect(cluster[1].wantsPreferredTransfer == nil)
         cluster.run(.seconds(9))
         #expect(cluster[1].wantsPreferredTransfer == nil)
@@ -344,10 +344,10 @@ struct RaftOperationTests {
         cluster.settle()
         cluster.compact(replica(2))
         cluster.restart(replica(3))
-        var asked = 0
-        cluster.watch = { if case .needsSnapshot(replica(3)) = $1 { asked += 1 } }
+        var requested = 0
+        cluster.watch = { if case .needsSnapshot(replica(3)) = $1 { requested += 1 } }
         cluster.run(.seconds(5))
-        #expect((4...6).contains(asked), "\(asked)")
+        #expect((4...6).contains(requested), "\(requested)")
     }
 
     @Test("a snapshot over a log of another history voids what it contradicts")

@@ -100,10 +100,10 @@ struct RaftPaperTests {
         #expect(cluster[1].role == .candidate && cluster[1].term == Term(1))
         cluster.sync(replica(1))
         #expect(cluster.disk(1).hardState == HardState(term: Term(1), vote: replica(1), commit: .zero))
-        let asked = cluster.network.compactMap { message in
+        let requested = cluster.network.compactMap { message in
             if case .vote = message.body { message.to.node.rawValue } else { nil }
         }
-        #expect(asked == [2, 3, 4, 5])
+        #expect(requested == [2, 3, 4, 5])
     }
 
     @Test("§5.2: a candidate's own vote counts, and others are asked, only when it is durable")
@@ -264,7 +264,7 @@ struct RaftPaperTests {
                 Self.message(
                     2, 1, term: 7, .heartbeat(.init(sequence: 1, commit: .zero, match: .zero, quarantined: false))))
             cluster.network.removeAll()
-            cluster.run(.milliseconds(700), cut: [replica(2)])
+            cluster.run(.milliseconds(700), partitioned: [replica(2)])
             cluster.run(.milliseconds(300))
             #expect(cluster[1].role == .leader)
             for node in [2, 3] as [UInt32] { #expect(Self.terms(cluster[node]) == Self.terms(cluster[1]), "\(log)") }
@@ -353,7 +353,7 @@ struct RaftPaperTests {
     func noopFirst() {
         let cluster = Self.clusterWithLog([1, 1])
         cluster.act(replica(2)) { $0.peerLost(NodeID(1), now: $1, &$2) }
-        cluster.run(.milliseconds(300), cut: [replica(1)])
+        cluster.run(.milliseconds(300), partitioned: [replica(1)])
         #expect(cluster[2].role == .leader)
         #expect(cluster[2].entry(at: LogIndex(3))?.kind == .noop && cluster[2].term(at: LogIndex(3)) == cluster[2].term)
     }

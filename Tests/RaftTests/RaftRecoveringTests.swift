@@ -17,9 +17,9 @@ struct RaftRecoveringTests {
         cluster.crash(replica(3))
         cluster.restart(replica(3), fence: .noVote)
         cluster.propose(1, "x")
-        cluster.settle(cut: [replica(2)])
+        cluster.settle(partitioned: [replica(2)])
         #expect(cluster[1].commit < cluster[1].lastIndex, "it acknowledged")
-        cluster.run(.milliseconds(500), cut: [replica(2)])
+        cluster.run(.milliseconds(500), partitioned: [replica(2)])
         #expect(cluster[3].fence == .noVote, "with it alone a leader commits nothing, and so settles nothing")
         cluster.act(replica(3)) { $0.peerLost(NodeID(1), now: $1, &$2) }
         cluster.network.removeAll()
@@ -91,15 +91,15 @@ struct RaftRecoveringTests {
             acknowledged[index] = cluster[id].term(at: index)
         }
         cluster.tick(one, after: .milliseconds(50))
-        cluster.settle(cut: [three])
-        cluster.run(.milliseconds(100), cut: [three])
+        cluster.settle(partitioned: [three])
+        cluster.run(.milliseconds(100), partitioned: [three])
         cluster.propose(1, "lost")
         cluster.read(1, token: 7)
-        cluster.run(.milliseconds(300), cut: [three])
+        cluster.run(.milliseconds(300), partitioned: [three])
         #expect(cluster[2].term == Term(3) && cluster[2].commit == committed, "it follows, and has what is committed")
         #expect(cluster[2].fence == .noVote && cluster[1].commit == committed)
         #expect(cluster.reads(1).isEmpty, "a read was confirmed by a replica that elected a later leader")
-        cluster.run(.seconds(1), cut: [three])
+        cluster.run(.seconds(1), partitioned: [three])
         #expect(cluster[1].role != .leader, "a leader stays that can commit nothing")
         cluster.run(.seconds(4))
         let leader = cluster.leader
@@ -176,14 +176,14 @@ struct RaftRecoveringTests {
         let cluster = Self.busy()
         // Entries 7 to 9 of term 1 reach nobody but their leader.
         for round in 0..<3 { cluster.propose(1, "void \(round)") }
-        cluster.settle(cut: [replica(2), replica(3)])
-        cluster.run(.milliseconds(100), cut: [replica(2), replica(3)])
+        cluster.settle(partitioned: [replica(2), replica(3)])
+        cluster.run(.milliseconds(100), partitioned: [replica(2), replica(3)])
         let before = cluster.disk(1)
         #expect(before.lastIndex == LogIndex(9) && before.term(at: LogIndex(7)) == Term(1))
         cluster.network.removeAll()
         cluster.loseConnections(to: 1)
         for _ in 0..<100 where cluster.leader == nil || cluster.leader == replica(1) {
-            cluster.run(.milliseconds(10), cut: [replica(1)])
+            cluster.run(.milliseconds(10), partitioned: [replica(1)])
         }
         cluster.run(.milliseconds(500))
         let leader = cluster.leader

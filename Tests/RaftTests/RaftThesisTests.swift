@@ -21,7 +21,7 @@ struct RaftThesisTests {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
         cluster.transfer(1, to: 3)
-        cluster.run(.milliseconds(350), cut: [replica(3)])
+        cluster.run(.milliseconds(350), partitioned: [replica(3)])
         #expect(cluster[1].role == .leader)
         if case .accepted = cluster.propose(1, "a") {} else { Issue.record("still refuses proposals") }
     }
@@ -55,11 +55,11 @@ struct RaftThesisTests {
             cluster.settle()
         }
         cluster.change(1, .addLearner(replica(4)))
-        cluster.settle(cut: [replica(4)])
+        cluster.settle(partitioned: [replica(4)])
         #expect(cluster.change(1, .promote(replica(4))) == .refused(.behind(32)))
         // Three voters: two of them decide, with or without the learner.
         cluster.propose(1, "x")
-        cluster.settle(cut: [replica(2), replica(3)])
+        cluster.settle(partitioned: [replica(2), replica(3)])
         #expect(cluster[1].commit < cluster[1].lastIndex)
         cluster.run(.milliseconds(200))
         #expect(cluster[4].lastIndex == cluster[1].lastIndex && cluster[4].commit == cluster[1].commit)
@@ -87,7 +87,7 @@ struct RaftThesisTests {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
         cluster.change(1, .remove(replica(3)))
-        cluster.run(.seconds(12), cut: [replica(3)])
+        cluster.run(.seconds(12), partitioned: [replica(3)])
         let term = cluster[1].term
         #expect(cluster[3].membership.contains(replica(3)))
         cluster.run(.seconds(2))
@@ -113,9 +113,9 @@ struct RaftThesisTests {
     func checkQuorum() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
-        cluster.run(.milliseconds(500), cut: [replica(1)])
+        cluster.run(.milliseconds(500), partitioned: [replica(1)])
         #expect(cluster[1].role == .leader)
-        cluster.run(.milliseconds(200), cut: [replica(1)])
+        cluster.run(.milliseconds(200), partitioned: [replica(1)])
         #expect(cluster[1].role != .leader && cluster[1].leader == nil)
     }
 
@@ -153,7 +153,7 @@ struct RaftThesisTests {
         for _ in 0..<100 {
             cluster.tick(replica(2), after: .milliseconds(10))
             cluster.tick(replica(3), after: .milliseconds(10))
-            cluster.settle(cut: [replica(1)])
+            cluster.settle(partitioned: [replica(1)])
         }
         #expect(cluster.leader != replica(1))
         cluster.read(1, token: 1)
@@ -191,7 +191,7 @@ struct RaftThesisTests {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
         let term = cluster[1].term
-        cluster.run(.seconds(5), cut: [replica(3)])
+        cluster.run(.seconds(5), partitioned: [replica(3)])
         #expect(cluster[3].term == term)
         cluster.run(.seconds(1))
         #expect(cluster[1].role == .leader && cluster[1].term == term && cluster[3].leader == replica(1))

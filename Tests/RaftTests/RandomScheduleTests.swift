@@ -23,7 +23,7 @@ final class RandomSchedule {
     private(set) var readsServed = 0
     private var nextToken: UInt64 = 1
     private var proposals = 0
-    private var cut: Set<[ReplicaID]> = []
+    private var partitioned: Set<[ReplicaID]> = []
     private let replicas: [ReplicaID]
     /// Faults in a hundred steps, and the longest time that passes in one.
     private let hostility: UInt64
@@ -169,7 +169,7 @@ final class RandomSchedule {
     private func fault() {
         switch random.below(100) {
         case 0..<20: crashOrRestart(pick(replicas + (victim.map { [$0, $0] } ?? [])))
-        case 20..<40: cut = chance(50) ? [] : cut.union([[pick(replicas), pick(replicas)]])
+        case 20..<40: partitioned = chance(50) ? [] : partitioned.union([[pick(replicas), pick(replicas)]])
         case 40..<52:
             let (id, other) = (pick(replicas), pick(replicas))
             cluster.act(id) { $0.peerLost(other.node, now: $1, &$2) }
@@ -186,7 +186,7 @@ final class RandomSchedule {
     }
 
     private func isolate(_ id: ReplicaID) {
-        for other in replicas { cut.formUnion([[id, other], [other, id]]) }
+        for other in replicas { partitioned.formUnion([[id, other], [other, id]]) }
     }
 
     private func deliverOne() {
@@ -195,7 +195,7 @@ final class RandomSchedule {
         let position = chance(85) ? 0 : Int(random.below(UInt64(cluster.network.count)))
         let message = cluster.network[position]
         if !chance(4) { cluster.network.remove(at: position) }
-        if chance(3) || cut.contains([message.from, message.to]) { return }
+        if chance(3) || partitioned.contains([message.from, message.to]) { return }
         cluster.deliver(message)
         if cluster.network.count > 400 { cluster.network.removeFirst(200) }
     }
@@ -264,7 +264,7 @@ final class RandomSchedule {
 
     /// All faults end: there must be a leader, and new work must be committed.
     func heal() {
-        cut = []
+        partitioned = []
         for id in replicas { cluster.act(id) { $0.logSyncAge(.milliseconds(0), now: $1, &$2) } }
         for id in replicas where !cluster.isUp(id) { restart(id) }
         for _ in 0..<40 {

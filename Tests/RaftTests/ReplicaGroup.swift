@@ -237,20 +237,20 @@ final class ReplicaGroup {
     func syncAll() { for node in nodes where node.raft != nil { sync(node.id) } }
 
     /// Delivers and syncs until nothing moves. Time stands still.
-    func settle(cut: Set<ReplicaID> = []) {
+    func settle(partitioned: Set<ReplicaID> = []) {
         for _ in 0..<10_000 {
-            network.removeAll { cut.contains($0.from) || cut.contains($0.to) }
+            network.removeAll { partitioned.contains($0.from) || partitioned.contains($0.to) }
             syncAll()
             if deliverAll() == 0, nodes.allSatisfy({ $0.raft == nil || $0.disk.pending.isEmpty }) { return }
         }
         preconditionFailure("the cluster does not come to rest")
     }
 
-    /// Time passes in steps of 10 ms, with everything delivered and synced except around `cut`.
-    func run(_ span: MonotonicTime.Span, cut: Set<ReplicaID> = []) {
+    /// Time passes in steps of 10 ms, with everything delivered and synced except around `partitioned`.
+    func run(_ span: MonotonicTime.Span, partitioned: Set<ReplicaID> = []) {
         for _ in 0..<(span.nanoseconds / 10_000_000) {
             tickAll()
-            settle(cut: cut)
+            settle(partitioned: partitioned)
         }
     }
 

@@ -64,7 +64,7 @@ final class ScriptRunner {
         case "stranger": live.addStranger(replica(node))
         case "timeout": live.timeOut(node)
         case "pass": pass(milliseconds: node, numbers.dropFirst().map { replica($0) })
-        case "run": live.run(.milliseconds(UInt64(node)), cut: Set(list(arguments, "without=").map { replica($0) }))
+        case "run": live.run(.milliseconds(UInt64(node)), partitioned: Set(list(arguments, "without=").map { replica($0) }))
         case "deliver":
             let passes = filter(arguments.first)
             live.deliverAll(where: passes)
@@ -73,7 +73,7 @@ final class ScriptRunner {
             for message in live.network where passes(message) { show("lost \(message.from.node)->\(message.to.node)") }
             live.network.removeAll(where: passes)
         case "sync": for id in numbers.isEmpty ? up : numbers.map({ replica($0) }) { live.sync(id) }
-        case "settle": live.settle(cut: Set(list(arguments, "without=").map { replica($0) }))
+        case "settle": live.settle(partitioned: Set(list(arguments, "without=").map { replica($0) }))
         case "propose": show("\(node) answers \(live.propose(node, arguments.dropFirst().joined(separator: " ")))")
         case "read": live.read(node, token: UInt64(numbers[1]))
         case "transfer":
