@@ -4,7 +4,7 @@ import Testing
 @Suite("A fair line")
 struct FairQueueTests {
     @Test("gives each account its turn, and forgets what nobody needs any more")
-    func turns() {
+    func roundRobin() {
         var line = FairQueue<String, Int>()
         for item in 1...5 { line.join(item, of: "many") }
         line.join(9, of: "one")

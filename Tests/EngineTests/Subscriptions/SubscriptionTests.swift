@@ -150,7 +150,7 @@ struct SubscriptionTests {
     }
 
     @Test("gets its turn while another one begins again and again")
-    func turns() throws {
+    func roundRobin() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         try payThousands(scenario, to: 1)
