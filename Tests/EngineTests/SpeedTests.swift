@@ -31,21 +31,21 @@ struct SpeedTests {
     }
 
     @Test("a new leader knows how long its shard stood still")
-    func pause() throws {
+    func failoverTime() throws {
         let shard = ShardID(1)
         let cluster = try Scenario(shards: 1).cluster
         let old = try #require(cluster.leader(of: shard))
-        func told() -> MonotonicTime.Span? { cluster.machines.compactMap { $0.engine?.failoverTime(of: shard) }.first }
-        #expect(told() == nil, "there was no leader before")
+        func reported() -> MonotonicTime.Span? { cluster.machines.compactMap { $0.engine?.failoverTime(of: shard) }.first }
+        #expect(reported() == nil, "there was no leader before")
         let silentSince = cluster.now
         for other in cluster.machines where other.node != old { cluster.silent.insert([old, other.node].sorted()) }
-        try cluster.require(told() != nil)
+        try cluster.require(reported() != nil)
         let silence = cluster.now - silentSince
         // The last heartbeat came a little earlier.
-        let pause = try #require(told())
-        #expect(pause >= silence && pause <= silence + Limits.heartbeatInterval)
-        let pauses = cluster.machines.flatMap { $0.engine?.takeFailoverTimes() ?? [] }
-        #expect(pauses.contains(pause))
+        let failoverTime = try #require(reported())
+        #expect(failoverTime >= silence && failoverTime <= silence + Limits.heartbeatInterval)
+        let failoverTimes = cluster.machines.flatMap { $0.engine?.takeFailoverTimes() ?? [] }
+        #expect(failoverTimes.contains(failoverTime))
         #expect(cluster.machines.allSatisfy { $0.engine?.takeFailoverTimes().isEmpty ?? true })
     }
 }
