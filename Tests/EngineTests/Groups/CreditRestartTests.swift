@@ -208,8 +208,8 @@ struct CreditRestartTests {
         // The next batch shows the loss: either the source cannot have closed it, or the destination lacks others.
         #expect(scenario.decide(scenario.payment(11, from: 0, to: creditor))?.outcome == .accepted)
         cluster.expect(!stopped(victim, in: cluster).isEmpty, within: 10_000)
-        let told = try #require(stopped(victim, in: cluster).first)
-        #expect(told.source == source.rawValue && told.destination == destination.rawValue, "\(told)")
+        let reported = try #require(stopped(victim, in: cluster).first)
+        #expect(reported.source == source.rawValue && reported.destination == destination.rawValue, "\(reported)")
         cluster.expect(cluster.machines.contains { $0.has(.creditsHalted) }, within: 3_000)
 
         #expect(try order(from: source, to: destination, scenario).result == .started)
