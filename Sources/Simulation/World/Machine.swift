@@ -28,7 +28,7 @@ final class Machine {
     var leap: Int64 = 0
     /// Whether the present process may have started with a clock that is days ahead of its log. It then takes any jump
     /// back for the repair.
-    var mayDoubtClock = false
+    var mayDistrustClock = false
 
     /// Until this time the process is stopped (SIGSTOP).
     var pausedUntil: UInt64 = 0

@@ -32,7 +32,7 @@ extension World {
         case .kill, .powerOff, .slowNode, .clock, .clockDrift, .slowDisk, .garbage: machine.isUp
         case .pause: machine.isUp && now + fault.lasts > machine.pausedUntil
         case .killAll, .powerOffAll, .restart, .clocksBack: machines.contains(where: \.isUp)
-        case .clocksLeap: machines.contains { $0.isUp && !$0.mayDoubtClock }
+        case .clocksLeap: machines.contains { $0.isUp && !$0.mayDistrustClock }
         case .burst, .days: true
         default: false
         }
@@ -80,7 +80,7 @@ extension World {
         case .clocksLeap:
             // A time server sets all running clocks wrong. A machine that starts meanwhile has the right time.
             let hours = random.pick([-30, 1, 25, 1_000])
-            for one in machines where one.isUp && !one.mayDoubtClock { one.leap = Int64(hours) * 3_600_000_000 }
+            for one in machines where one.isUp && !one.mayDistrustClock { one.leap = Int64(hours) * 3_600_000_000 }
             heal(fault) { for one in self.machines { one.leap = 0 } }
         case .clocksBack:
             // All clocks go back, now or when the fault ends. The nodes follow, because the step is small enough.

@@ -10,7 +10,7 @@ extension World {
         precondition(machine.engine == nil, "one process a node")
         machine.life += 1
         machine.leap = 0
-        machine.mayDoubtClock = sleptAt != nil || startError != 0
+        machine.mayDistrustClock = sleptAt != nil || startError != 0
         machine.drain = nil
         machine.isIterationScheduled = false
         machine.lanes = [DiskLane(), DiskLane(), DiskLane()]
