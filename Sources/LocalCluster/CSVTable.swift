@@ -1,10 +1,10 @@
 import Foundation
 
-/// A table of comma-separated text (RFC 4180: quotes, duplicated quotes, CRLF). Also reads what Excel saves: a byte order
+/// A table of comma-separated text (RFC 4180: quotes, doubled quotes, CRLF). Also reads what Excel saves: a byte order
 /// mark, and semicolons instead of commas. Every field knows its line and column, for error messages.
 public struct CSVTable: Sendable {
     public struct FieldError: Error, Hashable, Sendable, CustomStringConvertible {
-        /// Line and column start at 1. The column counts the characters of the line.
+        /// Line and column start at 1. The column counts the Unicode scalars of the line.
         public var line: Int
         public var column: Int
         /// The name in the header of the field's column, if there is one.
@@ -21,7 +21,7 @@ public struct CSVTable: Sendable {
         public var line: Int
         public var column: Int
 
-        func report(_ reason: String, name: String? = nil) -> FieldError {
+        func error(_ reason: String, name: String? = nil) -> FieldError {
             FieldError(line: line, column: column, field: name, reason: reason)
         }
     }
@@ -29,7 +29,7 @@ public struct CSVTable: Sendable {
     public var header: [Field]
     /// Every row has as many fields as the header.
     public var rows: [[Field]]
-    private var separator: Character = ","
+    private var separator: Unicode.Scalar = ","
 
     /// Splits a text into rows and fields. Skips lines that are empty, have only empty fields, or start with `#`. Adds
     /// every line that has an error, for example too few fields, to `errors`.
@@ -47,14 +47,14 @@ public struct CSVTable: Sendable {
         guard !line.hasPrefix("#") else { return }
         // No column's name contains a separator.
         if header.isEmpty { separator = line.contains(";") && !line.contains(",") ? ";" : "," }
-        guard !line.allSatisfy({ $0 == separator }) else { return }
+        guard !line.unicodeScalars.allSatisfy({ $0 == separator }) else { return }
         do throws(FieldError) {
             let fields = try split(line, number: number)
             if header.isEmpty {
                 header = fields
             } else if fields.count != header.count {
                 throw fields[min(fields.count, header.count) - 1]
-                    .report("\(fields.count) fields where the header has \(header.count)")
+                    .error("\(fields.count) fields where the header has \(header.count)")
             } else {
                 rows.append(fields)
             }
@@ -65,7 +65,8 @@ public struct CSVTable: Sendable {
 
     private func split(_ line: String, number: Int) throws(FieldError) -> [Field] {
         var fields: [Field] = []
-        let characters = Array(line)
+        // Not Characters: a quote and a combining mark after it would be one.
+        let characters = Array(line.unicodeScalars)
         var position = 0
         while true {
             let start = position
@@ -80,17 +81,18 @@ public struct CSVTable: Sendable {
                         guard position + 1 < characters.count, characters[position + 1] == "\"" else { break }
                         position += 1
                     }
-                    text.append(characters[position])
+                    text.unicodeScalars.append(characters[position])
                     position += 1
                 }
                 position += 1
                 guard position == characters.count || characters[position] == separator else {
                     throw FieldError(
-                        line: number, column: position + 1, reason: "'\(separator)' is missing behind the quote")
+                        line: number, column: position + 1, reason: "'\(separator)' is missing after the quote")
                 }
             } else {
                 position = characters[start...].firstIndex(of: separator) ?? characters.count
-                text = String(characters[start..<position]).trimmingCharacters(in: CharacterSet(charactersIn: " \t"))
+                text.unicodeScalars.append(contentsOf: characters[start..<position])
+                text = text.trimmingCharacters(in: CharacterSet(charactersIn: " \t"))
             }
             fields.append(Field(text: text, line: number, column: start + 1))
             guard position < characters.count else { return fields }

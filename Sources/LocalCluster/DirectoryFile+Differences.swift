@@ -6,10 +6,11 @@ import Wire
 extension DirectoryFile {
     /// More new rows than this are only counted. Every changed row is shown.
     private static let shownAdditions = 10
+    private static let noValue = "(none)"
 
-    /// Gives rows without a status or a cap the one that their record has now. Otherwise a file that only changes
-    /// limits would end every suspension, and lift every cap.
-    public mutating func keepRestrictions(of present: [DirectoryChange]) {
+    /// Gives rows without a status, a cap or a field of the profile the value that their record has now. Otherwise a
+    /// file that only changes net debit caps would end every suspension, lift every other cap, and remove every BIC.
+    public mutating func keepUnnamedValues(of present: [DirectoryChange]) {
         let known = Self.byKey(present)
         for (position, named) in named.enumerated() {
             switch (changes[position], known[Self.key(changes[position])]) {
@@ -24,6 +25,13 @@ extension DirectoryFile {
             case (.merchant(var new), .merchant(let old)?):
                 if !named.contains("status") { new.status = old.status }
                 changes[position] = .merchant(new)
+            case (.profile(var new), .profile(let old)?):
+                if !named.contains("name") { new.name = old.name }
+                if !named.contains("bic") { new.bic = old.bic }
+                if !named.contains("memberId") {
+                    (new.clearingSystem, new.memberID) = (old.clearingSystem, old.memberID)
+                }
+                changes[position] = .profile(new)
             default: break
             }
         }
@@ -32,39 +40,61 @@ extension DirectoryFile {
     /// Lines for people: what each row changes, who stays in default, and last the numbers of rows.
     public func differences(from present: [DirectoryChange]) -> [String] {
         let known = Self.byKey(present)
-        var (lines, added, changed) = ([String](), 0, 0)
-        for change in changes {
+        var (text, added, changed, rows) = ([String](), 0, 0, 0)
+        for (position, change) in changes.enumerated() {
+            // A profile is a part of its participant's row.
+            if case .profile = change { continue }
+            rows += 1
             let key = Self.key(change)
+            let next = position + 1
+            let profile = next < changes.count && lines[next] == lines[position] ? changes[next] : nil
             guard let old = known[key] else {
                 added += 1
-                if added <= Self.shownAdditions { lines.append("\(key): new") }
+                let values = (profile.map(Self.fields) ?? []).filter { $0.text != Self.noValue }
+                let details = values.map { ", \($0.column) \($0.text)" }.joined()
+                if added <= Self.shownAdditions { text.append("\(key): new\(details)") }
                 continue
             }
-            let fields = old == change ? [] : zip(Self.fields(old), Self.fields(change)).filter { $0 != $1 }
-            lines += fields.map { "\(key): \($0.column) \($0.text) → \($1.text)" }
+            var pairs = old == change ? [] : Array(zip(Self.fields(old), Self.fields(change)))
+            if let profile {
+                let before = known[Self.key(profile)].map(Self.fields) ?? Self.profileColumns.map { ($0, Self.noValue) }
+                pairs += zip(before, Self.fields(profile))
+            }
+            let fields = pairs.filter { $0 != $1 }
+            text += fields.map { "\(key): \($0.column) \($0.text) → \($1.text)" }
             if !fields.isEmpty { changed += 1 }
-            if case .participant(let one) = old, one.isInDefault { lines.append("\(key): stays in default") }
+            if case .participant(let one) = old, one.isInDefault { text.append("\(key): stays in default") }
         }
-        let counts =
-            "\(added.grouped) new, \(changed.grouped) changed, \((changes.count - added - changed).grouped) unchanged"
-        return lines + ["\(changes.count.counted("row")): \(counts)"]
+        let counts = "\(added.grouped) new, \(changed.grouped) changed, \((rows - added - changed).grouped) unchanged"
+        return text + ["\(rows.counted("row")): \(counts)"]
     }
 
     private static func byKey(_ records: [DirectoryChange]) -> [String: DirectoryChange] {
         Dictionary(records.map { (key($0), $0) }) { $1 }
     }
 
-    /// A record as a file has it.
+    /// The fields of a record, for people. A permission has no currency, so its columns name their unit.
     private static func fields(_ record: DirectoryChange) -> [(column: String, text: String)] {
-        let text =
-            switch record {
-            case .participant(let one): csv([one])
-            case .permission(let one): csv([one])
-            case .merchant(let one): csv([one])
-            case .calendar, .defaulted: ""
+        switch record {
+        case .participant(let one):
+            [
+                ("kind", "\(one.kind)"), ("status", "\(one.status)"),
+                ("netDebitCap", "\(Money(one.netDebitCap, currency: one.currency))"),
+                ("responseTimeoutMs", "\(Int(one.responseTimeout) * 100)"),
+            ]
+        case .profile(let one):
+            zip(profileColumns, [one.name, one.bic, one.clearingSystem, one.memberID]).map {
+                ($0, $1.isEmpty ? noValue : $1)
             }
+        case .permission(let one): fields(csv: csv([one]))
+        case .merchant(let one): fields(csv: csv([one]))
+        case .calendar, .defaulted: []
+        }
+    }
+
+    private static func fields(csv: String) -> [(column: String, text: String)] {
         var errors: [CSVTable.FieldError] = []
-        let table = CSVTable(text, errors: &errors)
+        let table = CSVTable(csv, errors: &errors)
         return zip(table.header, table.rows.joined()).map { ($0.text, $1.text) }
     }
 }

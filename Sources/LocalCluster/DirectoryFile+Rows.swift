@@ -1,4 +1,5 @@
 import ClearingModel
+import Text
 import Wire
 
 /// Turns one row of a CSV file into a participant, a permission or a merchant. Checks every field, so that the user
@@ -7,10 +8,12 @@ struct RowReader {
     let names: [String]
     let fields: [CSVTable.Field]
     private(set) var errors: [CSVTable.FieldError] = []
-    /// The columns in which the row has a value.
-    var named: Set<String> { Set(names.filter { field($0) != nil }) }
+    /// The columns in which the row has a value, without their units.
+    var named: Set<String> { Set(names.filter { field($0) != nil }.map(DirectoryFile.withoutUnit)) }
     /// Names the participant, permission or merchant of the row, also if other fields are wrong.
     private(set) var key: String?
+    /// The currency that the row names.
+    private(set) var currency: CurrencyCode?
 
     init(names: [String], fields: [CSVTable.Field]) {
         self.names = names
@@ -22,7 +25,7 @@ struct RowReader {
     }
 
     private mutating func report(_ name: String, _ reason: String) {
-        errors.append(fields[names.firstIndex(of: name) ?? 0].report(reason, name: name))
+        errors.append(fields[names.firstIndex(of: name) ?? 0].error(reason, name: name))
     }
 
     private mutating func required(_ name: String) -> String? {
@@ -36,7 +39,7 @@ struct RowReader {
     private mutating func number(_ name: String, atLeast: UInt64, atMost: UInt64) -> UInt64? {
         guard let text = required(name) else { return nil }
         guard let value = UInt64(text) else {
-            report(name, "'\(text)' is no whole number" + (text.contains(".") ? "; money is in minor units" : ""))
+            report(name, "'\(text)' is not a whole number")
             return nil
         }
         guard (atLeast...atMost).contains(value) else {
@@ -46,8 +49,34 @@ struct RowReader {
         return value
     }
 
-    private mutating func optional(_ name: String, atMost: UInt64) -> UInt64? {
-        field(name) == nil ? 0 : number(name, atLeast: 0, atMost: atMost)
+    /// An amount in minor units, from whichever of its two columns the file has. `nil` if it is empty or wrong.
+    private mutating func amount(
+        _ name: String, in currency: CurrencyCode?, range: ClosedRange<UInt64>, isRequired: Bool = false
+    ) -> UInt64? {
+        let (minorUnits, decimal) = DirectoryFile.columns(ofAmount: name)
+        let column = names.contains(decimal) ? decimal : minorUnits
+        guard let text = isRequired ? required(column) : field(column)?.text else { return nil }
+        if column == minorUnits {
+            guard text.contains(".") else { return number(column, atLeast: range.lowerBound, atMost: range.upperBound) }
+            report(column, "'\(text)' is not a whole number: give minor units, or name the column \(decimal)")
+            return nil
+        }
+        // The currency's own field has an error then.
+        guard let currency else { return nil }
+        do {
+            return try Money.minorUnits(text, in: currency, range: range)
+        } catch {
+            report(column, "'\(text)': \(error)")
+            return nil
+        }
+    }
+
+    private mutating func readCurrency() {
+        guard let text = required("currency") else { return }
+        currency = CurrencyCode(letters: text)
+        guard currency == nil else { return }
+        let meant = UInt16(text).flatMap { CurrencyCode(number: $0) }?.letters
+        report("currency", "'\(text)' is not a currency: write its ISO 4217 letters, as in \(meant ?? "CNY")")
     }
 
     private mutating func participantID(_ name: String) -> ParticipantID? {
@@ -58,7 +87,7 @@ struct RowReader {
         guard let text = required(column) else { return nil }
         if let value = E.allCases.first(where: { "\($0)" == text }) { return value }
         let known = E.allCases.map { "\($0)" }.joined(separator: ", ")
-        report(column, "'\(text)' is none of \(known)")
+        report(column, "'\(text)' is not one of \(known)")
         return nil
     }
 
@@ -68,26 +97,43 @@ struct RowReader {
         key = id.map { "participant \($0)" }
         let kind: ParticipantKind? = name("kind")
         let status: ParticipantStatus? = field("status") == nil ? .active : name("status")
-        let currency = number("currency", atLeast: 1, atMost: 999)
-        if let currency, CurrencyCode(number: UInt16(currency)) == nil {
-            report("currency", DirectoryError.invalidCurrency.message)
-        }
-        let limit = number("limit", atLeast: 0, atMost: Limits.maximumNetDebitCap)
+        readCurrency()
+        let cap = amount("netDebitCap", in: currency, range: 0...Limits.maximumNetDebitCap, isRequired: true)
         let responseTimeout = responseTimeout()
         if let id, let kind, (id.sponsor != nil) != (kind == .indirect) {
             report("id", DirectoryError.invalidID.message)
         }
-        guard errors.isEmpty, let id, let kind, let status, let currency, let limit else { return nil }
+        guard errors.isEmpty, let id, let kind, let status, let currency, let cap else { return nil }
         return Participant(
-            id: id, kind: kind, status: status, currency: UInt16(currency), netDebitCap: limit, responseTimeout: responseTimeout)
+            id: id, kind: kind, status: status, currency: currency.number, netDebitCap: cap,
+            responseTimeout: responseTimeout)
+    }
+
+    /// The profile fields of a participant's row; `nil` if all are empty.
+    mutating func profile(of participant: ParticipantID) -> ParticipantProfile? {
+        let texts = DirectoryFile.profileColumns.map { field($0)?.text ?? "" }
+        guard texts.contains(where: { !$0.isEmpty }) else { return nil }
+        let whole = ParticipantProfile(
+            participant: participant, name: texts[0], bic: texts[1], clearingSystem: texts[2], memberID: texts[3])
+        // Each part is checked alone, so that an error names its column. A row without a name keeps the present one.
+        let valid = ParticipantProfile(participant: participant, name: "-")
+        var (name, bic, member) = (valid, valid, valid)
+        if !whole.name.isEmpty { name.name = whole.name }
+        bic.bic = whole.bic
+        (member.clearingSystem, member.memberID) = (whole.clearingSystem, whole.memberID)
+        let memberColumn = member.error == .clearingSystem ? "clearingSystem" : "memberId"
+        for (column, part) in [("name", name), ("bic", bic), (memberColumn, member)] {
+            if let reason = part.inputError { report(column, reason) }
+        }
+        return whole
     }
 
     /// In units of 100 ms.
     private mutating func responseTimeout() -> UInt16 {
-        guard field("answerMs") != nil,
-            let milliseconds = number("answerMs", atLeast: 0, atMost: UInt64(Limits.longestTimeout) * 100)
+        guard field("responseTimeoutMs") != nil,
+            let milliseconds = number("responseTimeoutMs", atLeast: 0, atMost: UInt64(Limits.longestTimeout) * 100)
         else { return Participant.defaultResponseTimeout }
-        if milliseconds % 100 != 0 { report("answerMs", "\(milliseconds) is no multiple of 100") }
+        if milliseconds % 100 != 0 { report("responseTimeoutMs", "\(milliseconds) is not a multiple of 100") }
         return UInt16(milliseconds / 100)
     }
 
@@ -97,15 +143,13 @@ struct RowReader {
         let debtors = debtors()
         if let instructing, let debtors { key = Self.key(instructing, debtors) }
         let kinds = kinds()
-        let maximumAmount = number("maximumAmount", atLeast: 1, atMost: Limits.maximumAmount)
-        let floorLimit = optional("floorLimit", atMost: Limits.maximumAmount)
-        let dailyCap = optional("dailyCap", atMost: Limits.maximumNetDebitCap)
-        let reservedCap =
-            field("reservedCap") == nil
-            ? nil : number("reservedCap", atLeast: 0, atMost: Limits.maximumNetDebitCap)
+        if names.contains(where: { $0.hasSuffix("Decimal") }) || field("currency") != nil { readCurrency() }
+        let maximumAmount = amount("maximumAmount", in: currency, range: 1...Limits.maximumAmount, isRequired: true)
+        let floorLimit = amount("floorLimit", in: currency, range: 0...Limits.maximumAmount) ?? 0
+        let dailyCap = amount("dailyCap", in: currency, range: 0...Limits.maximumNetDebitCap) ?? 0
+        let reservedCap = amount("reservedCap", in: currency, range: 0...Limits.maximumNetDebitCap)
         let status: PermissionStatus? = field("status") == nil ? .active : name("status")
-        guard errors.isEmpty, let instructing, let debtors, let maximumAmount, let floorLimit, let dailyCap, let status
-        else { return nil }
+        guard errors.isEmpty, let instructing, let debtors, let maximumAmount, let status else { return nil }
         return Permission(
             instructing: instructing, debtors: debtors, kinds: kinds, maximumAmount: maximumAmount,
             floorLimit: floorLimit, dailyCap: dailyCap, reservedCap: reservedCap, status: status)
@@ -135,7 +179,7 @@ struct RowReader {
                 kinds.insert(InstructionKinds(kind))
             } else {
                 let known = Self.permittedKinds.map { "\($0)" }.joined(separator: ", ")
-                report("kinds", "'\(word)' is none of payments, \(known)")
+                report("kinds", "'\(word)' is not one of payments, \(known)")
             }
         }
         return kinds
@@ -168,44 +212,62 @@ struct RowReader {
     }
 
     static func key(_ instructing: ParticipantID, _ debtors: Permission.Debtors) -> String {
-        "permission of \(instructing) over \(text(debtors))"
+        "permission of \(instructing) over \(debtors.text)"
     }
+}
 
-    static func text(_ debtors: Permission.Debtors) -> String {
-        switch debtors {
+extension Permission.Debtors {
+    /// As in a file: `17`, or `every bank`.
+    public var text: String {
+        switch self {
         case .one(let id): id.description
         case .every(let kind): "every \(kind)"
+        }
+    }
+
+    /// The currencies of those participants that are among these debtors.
+    public func currencies(among participants: [ParticipantID: Participant]) -> Set<UInt16> {
+        switch self {
+        case .one(let id): participants[id].map { [$0.currency] } ?? []
+        case .every(let kind): Set(participants.values.lazy.filter { $0.kind == kind }.map(\.currency))
         }
     }
 }
 
 extension DirectoryFile {
     /// Writes participants as CSV, which can be imported again.
-    public static func csv(_ participants: [Participant]) -> String {
-        participants.reduce(into: participantColumns.joined(separator: ",") + "\n") { text, one in
-            text += "\(one.id),\(one.kind),\(one.status),\(one.currency),\(one.netDebitCap)"
-            text += ",\(Int(one.responseTimeout) * 100)\n"
+    public static func csv(_ participants: [Participant], profiles: [ParticipantProfile] = []) -> String {
+        let profiles = ParticipantNames(profiles)
+        return participants.reduce(into: header(participantColumns)) { text, one in
+            text += "\(one.id),\(one.kind),\(one.status),\(Money.letters(one.currency)),\(one.netDebitCap)"
+            text += ",\(Int(one.responseTimeout) * 100),"
+            let fields = profiles[one.id].map { [quoted($0.name), $0.bic, $0.clearingSystem, $0.memberID] }
+            text += (fields ?? ["", "", "", ""]).joined(separator: ",") + "\n"
         }
     }
 
     public static func csv(_ permissions: [Permission]) -> String {
-        permissions.reduce(into: permissionColumns.joined(separator: ",") + "\n") { text, one in
+        permissions.reduce(into: header(permissionColumns)) { text, one in
             let names = InstructionKind.allCases.filter { one.kinds.contains(InstructionKinds($0)) }.map { "\($0)" }
             let kinds = one.kinds == .payments ? "payments" : names.joined(separator: "+")
-            text += "\(one.instructing),\(RowReader.text(one.debtors)),\(kinds),\(one.maximumAmount)"
+            text += "\(one.instructing),\(one.debtors.text),\(kinds),\(one.maximumAmount)"
             text += ",\(one.floorLimit),\(one.dailyCap),\(one.reservedCap),\(one.status)\n"
         }
     }
 
     public static func csv(_ merchants: [Merchant]) -> String {
-        merchants.reduce(into: merchantColumns.joined(separator: ",") + "\n") { text, one in
+        merchants.reduce(into: header(merchantColumns)) { text, one in
             text += "\(one.id),\(one.acquirer),\(one.account),\(one.category)"
             text += ",\(quoted(one.name)),\(quoted(one.city)),\(one.status)\n"
         }
     }
 
+    private static func header(_ columns: [String]) -> String {
+        columns.map { amounts.contains($0) ? Self.columns(ofAmount: $0).minorUnits : $0 }.joined(separator: ",") + "\n"
+    }
+
     private static func quoted(_ text: String) -> String {
-        let duplicated = text.split(separator: "\"", omittingEmptySubsequences: false).joined(separator: "\"\"")
-        return "\"\(duplicated)\""
+        let escaped = text.unicodeScalars.map { $0 == "\"" ? "\"\"" : String($0) }.joined()
+        return "\"\(escaped)\""
     }
 }

@@ -1,4 +1,5 @@
 import ClearingModel
+import Text
 import Wire
 
 /// Participants, permissions or merchants as CSV. `participants import` reads this form, and `participants list --csv`
@@ -7,27 +8,41 @@ import Wire
 /// The first line names the columns, in any order. A file contains only one of the three:
 ///
 /// ```
-/// id,kind,status,currency,limit,answerMs
-/// instructing,debtors,kinds,maximumAmount,floorLimit,dailyCap,reservedCap,status
+/// id,kind,status,currency,netDebitCap…,responseTimeoutMs,name,bic,clearingSystem,memberId
+/// instructing,debtors,kinds,maximumAmount…,floorLimit…,dailyCap…,reservedCap…,status
 /// merchant,acquirer,account,category,name,city,status
 /// ```
-/// Money is in minor units. The columns `status`, `answerMs`, `floorLimit` and both caps are optional. `debtors` is a
-/// participant, or `every` and a kind, such as `every bank`. `kinds` is `payments`, or names joined by `+`. Without
-/// `floorLimit`, every payment must ask the debtor's bank.
+/// The name of an amount's column ends with its unit: `MinorUnits` or `Decimal`. Permissions with decimal amounts need
+/// a column `currency`. `debtors` is a participant, or `every` and a kind, such as `every bank`. `kinds` is `payments`,
+/// or names joined by `+`. Without a floor limit, every payment needs the authorisation of the debtor's bank.
 public struct DirectoryFile: Sendable {
+    /// A participant's profile follows it, if its row has one.
     public var changes: [DirectoryChange]
     /// For each change, its line in the file.
     public var lines: [Int]
-    /// For each change, the columns in which its row has a value.
+    /// For each change, the columns in which its row has a value, without their units.
     var named: [Set<String>] = []
+    /// For each change, the currency that its row names.
+    private var currencies: [CurrencyCode?] = []
 
-    static let participantColumns = ["id", "kind", "status", "currency", "limit", "answerMs"]
+    static let amounts: Set = ["netDebitCap", "maximumAmount", "floorLimit", "dailyCap", "reservedCap"]
+    static let profileColumns = ["name", "bic", "clearingSystem", "memberId"]
+    static let participantColumns =
+        ["id", "kind", "status", "currency", "netDebitCap", "responseTimeoutMs"] + profileColumns
     static let permissionColumns = [
         "instructing", "debtors", "kinds", "maximumAmount", "floorLimit", "dailyCap", "reservedCap", "status",
     ]
     static let merchantColumns = ["merchant", "acquirer", "account", "category", "name", "city", "status"]
 
-    /// What a file contains. The names of its columns say it.
+    static func columns(ofAmount name: String) -> (minorUnits: String, decimal: String) {
+        (name + "MinorUnits", name + "Decimal")
+    }
+
+    static func withoutUnit(_ column: String) -> String {
+        amounts.first { [columns(ofAmount: $0).minorUnits, columns(ofAmount: $0).decimal].contains(column) } ?? column
+    }
+
+    /// What a file contains, according to the names of its columns.
     private enum Content {
         case participants, permissions, merchants
 
@@ -41,19 +56,22 @@ public struct DirectoryFile: Sendable {
 
         var columns: (known: [String], required: [String]) {
             switch self {
-            case .participants: (DirectoryFile.participantColumns, ["id", "kind", "currency", "limit"])
+            case .participants: (DirectoryFile.participantColumns, ["id", "kind", "currency", "netDebitCap"])
             case .permissions:
-                (DirectoryFile.permissionColumns, ["instructing", "debtors", "kinds", "maximumAmount"])
+                (DirectoryFile.permissionColumns + ["currency"], ["instructing", "debtors", "kinds", "maximumAmount"])
             case .merchants:
                 (DirectoryFile.merchantColumns, ["merchant", "acquirer", "account", "category", "name", "city"])
             }
         }
 
-        func change(_ reader: inout RowReader) -> DirectoryChange? {
+        func changes(_ reader: inout RowReader) -> [DirectoryChange] {
             switch self {
-            case .participants: reader.participant().map { .participant($0) }
-            case .permissions: reader.permission().map { .permission($0) }
-            case .merchants: reader.merchant().map { .merchant($0) }
+            case .participants:
+                let participant = reader.participant()
+                let profile = reader.profile(of: participant?.id ?? ParticipantID(1))
+                return participant.map { [.participant($0)] + (profile.map { [.profile($0)] } ?? []) } ?? []
+            case .permissions: return reader.permission().map { [.permission($0)] } ?? []
+            case .merchants: return reader.merchant().map { [.merchant($0)] } ?? []
             }
         }
     }
@@ -71,7 +89,7 @@ public struct DirectoryFile: Sendable {
         public var description: String {
             let shown = errors.prefix(20).map { "\(file): \($0)" }
             let rest = errors.count > shown.count ? ["… and \(errors.count - shown.count) more"] : []
-            return (shown + rest + ["nothing was imported: mend these lines and import the file again"])
+            return (shown + rest + ["nothing was imported: correct these lines and import the file again"])
                 .joined(separator: "\n")
         }
     }
@@ -96,57 +114,74 @@ public struct DirectoryFile: Sendable {
         var seen: [String: Int] = [:]
         for row in table.rows {
             var reader = RowReader(names: names, fields: row)
-            let change = content.change(&reader)
+            let read = content.changes(&reader)
             errors += reader.errors
             if let key = reader.key {
                 if let earlier = seen[key] {
-                    errors.append(row[0].report("\(key) stands in line \(earlier) already", name: names[0]))
+                    errors.append(row[0].error("\(key) is already in line \(earlier)", name: names[0]))
                 } else {
                     seen[key] = row[0].line
                 }
             }
-            if let change {
+            for change in read {
                 named.append(reader.named)
+                currencies.append(reader.currency)
                 changes.append(change)
                 lines.append(row[0].line)
             }
         }
         if table.rows.isEmpty && errors.isEmpty {
-            errors.append(CSVTable.FieldError(line: table.header[0].line, column: 1, reason: "no line follows the header"))
+            errors.append(
+                CSVTable.FieldError(line: table.header[0].line, column: 1, reason: "no line follows the header"))
         }
         guard errors.isEmpty else {
             throw ImportError(file: file, errors: errors.sorted { ($0.line, $0.column) < ($1.line, $1.column) })
         }
     }
 
-    /// Checks the names of the columns. Returns whether every column is there that a file must have.
+    /// Checks the names of the columns. Returns whether the rows can be read with them.
     private static func hasEveryColumn(
         _ header: [CSVTable.Field], _ content: Content, _ errors: inout [CSVTable.FieldError]
     ) -> Bool {
         let (known, required) = content.columns
-        for (index, field) in header.enumerated() {
-            if !known.contains(field.text) {
-                let columns = known.joined(separator: ",")
-                errors.append(field.report("unknown column '\(field.text)'; columns are \(columns)"))
-            } else if header[..<index].contains(where: { $0.text == field.text }) {
-                errors.append(field.report("column '\(field.text)' appears twice"))
+        func choices(_ name: String) -> String {
+            guard amounts.contains(name) else { return name }
+            return "\(columns(ofAmount: name).minorUnits) or \(columns(ofAmount: name).decimal)"
+        }
+        let names = header.map { withoutUnit($0.text) }
+        var hasUnits = true
+        for (index, (field, name)) in zip(header, names).enumerated() {
+            if !known.contains(name) {
+                let columns = known.map(choices).joined(separator: ", ")
+                errors.append(field.error("unknown column '\(field.text)': the columns are \(columns)"))
+            } else if amounts.contains(field.text) {
+                let (minorUnits, decimal) = columns(ofAmount: name)
+                errors.append(
+                    field.error("column '\(name)' has no unit: name it \(minorUnits) for 5200, or \(decimal) for 52.00")
+                )
+                hasUnits = false
+            } else if names[..<index].contains(name) {
+                errors.append(field.error("column '\(name)' appears twice"))
             }
         }
-        let missing = required.filter { name in !header.contains { $0.text == name } }
+        let hasDecimals = header.contains { amounts.contains(withoutUnit($0.text)) && $0.text.hasSuffix("Decimal") }
+        let needed = required + (hasDecimals && !required.contains("currency") ? ["currency"] : [])
+        let missing = needed.filter { !names.contains($0) }
         errors += missing.map { name in
             CSVTable.FieldError(
                 line: header.first?.line ?? 1, column: 1,
-                reason: "column '\(name)' is missing; the first line names the columns")
+                reason: "column \(choices(name)) is missing: the first line names the columns")
         }
-        return missing.isEmpty
+        return missing.isEmpty && hasUnits
     }
 
     /// Names the participant, permission or merchant that a change affects. Used in messages, and to find duplicates.
-    static func key(_ change: DirectoryChange) -> String {
+    public static func key(_ change: DirectoryChange) -> String {
         switch change {
         case .participant(let participant): "participant \(participant.id)"
         case .permission(let permission): RowReader.key(permission.instructing, permission.debtors)
         case .merchant(let merchant): "merchant \(merchant.id)"
+        case .profile(let profile): "profile of \(profile.participant)"
         case .defaulted(let id, _): "default of \(id)"
         case .calendar: "calendar"
         }
@@ -159,20 +194,32 @@ public struct DirectoryFile: Sendable {
 
     /// Checks the changes against everything in the directory, so that errors are found before anything is sent.
     ///
+    /// Call `keepUnnamedValues` first.
+    ///
     /// - Parameter merchants: needed only if the file contains merchants.
     public func errors(
         existing: [Participant], permissions: [Permission], merchants: Set<MerchantID> = [],
-        in topology: ClusterTopology
+        profiles: [ParticipantProfile] = [], in topology: ClusterTopology
     ) -> [CSVTable.FieldError] {
         var known = Dictionary(existing.map { ($0.id, $0) }) { $1 }
         // A permission for the same participants as another one replaces it.
         var allPermissions = Set(permissions.map { Self.key(.permission($0)) })
         var allMerchants = merchants
         var errors: [CSVTable.FieldError] = []
-        for (change, line) in zip(changes, lines) {
-            func report(_ field: String, _ report: DirectoryError) {
-                errors.append(CSVTable.FieldError(line: line, column: 1, field: field, reason: report.message))
+        // The participant that has each BIC and member id, in each currency.
+        var owners: [String: ParticipantID] = [:]
+        func identifiers(_ profile: ParticipantProfile) -> [(column: String, text: String)] {
+            let currency = Money.letters(known[profile.participant]?.currency ?? 0)
+            return profile.identifiers.map { ($0.contains(":") ? "memberId" : "bic", "\($0) in \(currency)") }
+        }
+        for profile in profiles {
+            for identifier in identifiers(profile) { owners[identifier.text] = profile.participant }
+        }
+        for (change, (line, currency)) in zip(changes, zip(lines, currencies)) {
+            func report(_ field: String, because reason: String) {
+                errors.append(CSVTable.FieldError(line: line, column: 1, field: field, reason: reason))
             }
+            func report(_ field: String, _ error: DirectoryError) { report(field, because: error.message) }
             switch change {
             case .participant(let new):
                 if let sponsor = new.id.sponsor, known[sponsor]?.currency != new.currency {
@@ -186,8 +233,30 @@ public struct DirectoryFile: Sendable {
                 known[new.id] = new
             case .permission(let permission):
                 if known[permission.instructing] == nil { report("instructing", .unknownInstructing) }
-                if case .one(let debtor) = permission.debtors, known[debtor] == nil { report("debtors", .unknownDebtor) }
+                if case .one(let debtor) = permission.debtors, known[debtor] == nil {
+                    report("debtors", .unknownDebtor)
+                }
+                // The ledger has only minor units. They must not mean another sum in the debtor's currency.
+                if let currency,
+                    let other = permission.debtors.currencies(among: known).subtracting([currency.number]).min()
+                {
+                    report(
+                        "currency",
+                        because: "a debtor has \(Money.letters(other)), not \(currency.letters): give the debtors' "
+                            + "currency, or minor units without a currency")
+                }
                 allPermissions.insert(Self.key(change))
+            case .profile(let profile):
+                if profile.name.isEmpty {
+                    report("name", because: "a participant with a BIC or member id needs a name")
+                }
+                for (column, text) in identifiers(profile) {
+                    let owner = owners[text, default: profile.participant]
+                    owners[text] = owner
+                    if owner != profile.participant {
+                        report(column, because: "\(text) belongs to participant \(owner)")
+                    }
+                }
             case .merchant(let merchant):
                 if known[merchant.acquirer] == nil { report("acquirer", .unknownAcquirer) }
                 allMerchants.insert(merchant.id)

@@ -6,9 +6,9 @@ import LocalCluster
 import TLS
 import Wire
 
-/// Makes clients for the commands. Each command uses the certificate that its work needs, from the cluster's directory.
+/// Makes clients for the commands. Each command uses the certificate that its work needs, from the workspace.
 enum Access {
-    /// For changes to the directory, and for orders to nodes.
+    /// For changes to the directory, and for operations on nodes.
     static func asOperator(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
         try client(directory, "operator", timeoutSeconds)
     }
@@ -16,6 +16,14 @@ enum Access {
     /// For reading the data of any participant.
     static func asRegulator(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
         try client(directory, "regulator", timeoutSeconds)
+    }
+
+    /// For what everybody may read. A participant's own workspace has only its own certificate.
+    static func asAnybody(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
+        let certificates = directory.certificates
+        let names = ["regulator", "operator"] + certificates.participants.map { Certificates.name(of: $0) }
+        let usable = names.first { (try? identity($0, directory)) != nil }
+        return try client(directory, usable ?? names[0], timeoutSeconds)
     }
 
     static func asParticipant(
@@ -46,7 +54,7 @@ enum Access {
         return agents.first { directory.certificates.participants.contains($0) } ?? first
     }
 
-    /// The certificates of these participants, as far as they are in the cluster's directory and can be used. For a
+    /// The certificates of these participants, as far as they are in the workspace and valid. For a
     /// load.
     static func identities(_ participants: [ParticipantID], _ directory: Workspace) -> [ClientIdentity] {
         var identities: [ClientIdentity] = []
@@ -82,7 +90,7 @@ enum Access {
         }
     }
 
-    /// A certificate of the cluster's directory. If it is replaced there, the client uses the new one.
+    /// A certificate of the workspace. If it is replaced there, the client uses the new one.
     private static func identity(
         _ name: String, _ directory: Workspace, participants: [ParticipantID] = []
     ) throws -> ClientIdentity {
@@ -90,8 +98,7 @@ enum Access {
         let load = { @Sendable in try certificates.credentials(name) }
         let credentials = try load()
         do {
-            // The nodes would refuse a bad certificate. Without this check, the command would wait in vain until its
-            // time is over.
+            // The nodes would refuse a bad certificate. Without this check, the command would wait until its timeout.
             try credentials.check()
         } catch {
             throw LaunchError.failed(
@@ -118,21 +125,21 @@ enum Access {
 }
 
 extension Workspace {
-    /// Asks the cluster something that changes nothing. If the cluster cannot answer now, the error says where to look.
-    func ask<SubmitStatus>(_ question: () throws -> SubmitStatus) throws -> SubmitStatus {
+    /// Runs a query, which changes nothing. If the cluster is unavailable, the error says where to look.
+    func query<Reply>(_ request: () throws -> Reply) throws -> Reply {
         do {
-            return try question()
+            return try request()
         } catch ClientError.refused(let refusal) where refusal.code.isTransient {
-            throw LaunchError.noAnswer(refusal.message, in: self)
+            throw LaunchError.unavailable(refusal.message, in: self)
         } catch ClientError.noReply {
-            throw LaunchError.noAnswer("no reply in time", in: self)
+            throw LaunchError.unavailable("no reply in time", in: self)
         }
     }
 }
 
 extension LaunchError {
     /// - Parameter reason: what the cluster lacks, as in `no leader in shard 1`.
-    static func noAnswer(_ reason: String, in directory: Workspace) -> LaunchError {
-        .failed("the cluster cannot answer now: \(reason), see 'suanpan cluster status\(directory.flag)'")
+    static func unavailable(_ reason: String, in directory: Workspace) -> LaunchError {
+        .failed("the cluster is unavailable: \(reason): see 'suanpan cluster status\(directory.flag)'")
     }
 }

@@ -139,7 +139,7 @@ struct CalendarConfirm: ParsableCommand {
         for shard in client.topology.placements.map(\.shard) {
             while try !confirm(today, to: shard, client) {
                 guard !deadline.hasPassed else {
-                    throw LaunchError.noAnswer("\([shard].named) logs nothing", in: location.directory)
+                    throw LaunchError.unavailable("\([shard].named) logs nothing", in: location.directory)
                 }
                 Deadline.pause(milliseconds: 20)
             }
@@ -150,7 +150,7 @@ struct CalendarConfirm: ParsableCommand {
     /// Returns whether the shard's log has reached the date.
     private func confirm(_ today: BusinessDay, to shard: ShardID, _ client: SuanpanClient) throws -> Bool {
         let order = Operation.confirmDate(shard: shard, today: today)
-        let reply = try location.directory.ask { try client.operate(order, at: .leader(shard)) }
+        let reply = try location.directory.query { try client.operate(order, at: .leader(shard)) }
         guard reply.result == .done || reply.result == .started else {
             throw LaunchError.failed("\(reply.message): set the clocks, or name the right day with --date")
         }

@@ -1,6 +1,7 @@
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import Text
 import Wire
 
 /// Sends changes to the directory.
@@ -12,10 +13,11 @@ enum DirectoryImport {
         let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil, caps: caps)
         Terminal.note(
             "importing \(population.participants.count) participants, \(population.permissions.count) permissions")
-        let version = try send(
-            population.participants.map { .participant($0) } + population.permissions.map { .permission($0) }
-                + Population.merchants.map { .merchant($0) },
-            to: directory)
+        var changes: [DirectoryChange] = population.participants.map { .participant($0) }
+        changes += population.permissions.map { .permission($0) }
+        changes += population.profiles.map { .profile($0) }
+        changes += Population.merchants.map { .merchant($0) }
+        let version = try send(changes, to: directory)
         try launcher.awaitDirectory(version)
         try directory.update { $0.importedVersion = version.rawValue }
     }
@@ -29,7 +31,7 @@ enum DirectoryImport {
         let reply = try client.change(changes)
         guard let failure = reply.failures.first else { return reply.version }
         throw LaunchError.failed(
-            "\(reply.failures.count) of \(changes.count) changes were not taken; the first is number "
-                + "\(failure.change + 1): \(failure.error.message)")
+            "the directory refused \(reply.failures.count) of \(changes.count.counted("change")), first "
+                + "\(DirectoryFile.key(changes[failure.change])): \(failure.error.message)")
     }
 }

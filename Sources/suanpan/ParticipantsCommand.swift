@@ -9,7 +9,14 @@ import Wire
 
 struct ParticipantsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "participants", abstract: "The directory of participants, permissions and merchants.",
+        commandName: "participants", abstract: "Manage participants, permissions and merchants.",
+        discussion: """
+            Wherever a command takes a participant, give its id, its name, its BIC, or its member id as in \
+            CNAPS:102100099996. A plain number is always an id.
+
+            Example:
+              suanpan participants list
+            """,
         subcommands: [
             ParticipantsImport.self, ParticipantsList.self, ParticipantsSet.self, ParticipantsFund.self,
             ParticipantsWithdraw.self, ParticipantsReservations.self, PositionCommand.self,
@@ -48,21 +55,27 @@ extension Launcher {
 struct ParticipantsImport: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Add or change participants, permissions or merchants from CSV; all of it or nothing.",
+        abstract: "Add or change participants, permissions or merchants from a CSV file.",
         discussion: """
-            The first line names the columns. Participants:
-              id,kind,status,currency,limit,answerMs
+            The first line names the columns; those in brackets are optional.
+            Participants:
+              id, kind, currency, netDebitCap, [status, responseTimeoutMs, name, bic,
+              clearingSystem, memberId]
             Permissions:
-              instructing,debtors,kinds,maximumAmount,floorLimit,dailyCap,reservedCap,status
+              instructing, debtors, kinds, maximumAmount, [floorLimit, dailyCap,
+              reservedCap, currency, status]
             Merchants:
-              merchant,acquirer,account,category,name,city,status
+              merchant, acquirer, account, category, name, city, [status]
 
-            Money is in minor units. Above the amount in 'floorLimit', a payment must ask the debtor's bank. Without \
-            this column, every payment must ask it. 'reservedCap' is the most that the participant may keep reserved \
-            of one debtor (default: ten times 'maximumAmount').
+            An amount's column ends with its unit: netDebitCapMinorUnits has 5200, and netDebitCapDecimal has 52.00. \
+            See docs/reference/files.md.
 
-            The command shows what it changes. A row without a status or a cap keeps the present one, and no import \
-            ends a default.
+            The command shows what it changes. If one row is wrong, it imports nothing. An empty status, daily cap, \
+            reserved cap or profile field keeps its present value, and no import ends a default.
+
+            Examples:
+              suanpan participants list --merchants --csv > merchants.csv
+              suanpan participants import merchants.csv --dry-run
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
@@ -75,17 +88,19 @@ struct ParticipantsImport: ParsableCommand {
         defer { client.close() }
         let existing = try DirectoryContents(client)
         let merchants = try contents.hasMerchants ? client.merchants() : []
+        let profiles = try client.profiles()
+        var present: [DirectoryChange] = existing.participants.map { .participant($0) }
+        present += existing.permissions.map { .permission($0) }
+        present += merchants.map { .merchant($0) }
+        present += profiles.map { .profile($0) }
+        contents.keepUnnamedValues(of: present)
         let errors = contents.errors(
             existing: existing.participants, permissions: existing.permissions, merchants: Set(merchants.map(\.id)),
-            in: try directory.topology())
+            profiles: profiles, in: try directory.topology())
         guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
-        let present: [DirectoryChange] =
-            existing.participants.map { .participant($0) } + existing.permissions.map { .permission($0) }
-            + merchants.map { .merchant($0) }
-        contents.keepRestrictions(of: present)
         Terminal.out(contents.differences(from: present).joined(separator: "\n"))
         if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }
-        // No shard has to hear of merchants.
+        // Merchants do not reach the shards.
         guard contents.hasMerchants else { return try Launcher.local(directory).apply(contents.changes) }
         try DirectoryImport.send(contents.changes, to: directory)
         Terminal.out("imported \(contents.changes.count.counted("merchant"))")
@@ -93,106 +108,159 @@ struct ParticipantsImport: ParsableCommand {
 }
 
 struct ParticipantsList: ParsableCommand {
+    enum Subject: EnumerableFlag {
+        case participants, profiles, permissions, merchants
+
+        static func help(for value: Self) -> ArgumentHelp? { "What to list." }
+    }
+
     static let configuration = CommandConfiguration(
-        commandName: "list",
-        abstract: "Participants, or permissions with --permissions, or merchants with --merchants.")
+        commandName: "list", abstract: "List participants, their profiles, permissions or merchants.",
+        discussion: """
+            Tables shorten long names. --profiles shows full names, BICs and member ids. CSV and JSON have all fields.
+
+            Examples:
+              suanpan participants list
+              suanpan participants list --profiles
+              suanpan participants list --permissions --csv
+            """)
     @OptionGroup var location: WorkspaceOptions
-    @Flag(help: "Permissions instead of participants.") var permissions = false
-    @Flag(help: "Merchants instead of participants.") var merchants = false
-    @Flag(help: "CSV that can be imported again.") var csv = false
+    @Flag var subject = Subject.participants
+    @Flag(help: "Print CSV that can be imported again.") var csv = false
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
         if csv, json { throw FlagError("give --csv or --json, not both") }
-        if permissions, merchants { throw FlagError("give --permissions or --merchants, not both") }
         let client = try Access.asRegulator(location.directory)
         defer { client.close() }
-        let (text, inDefault) = try contents(client)
-        if csv { return Terminal.out(text) }
-        // The table and the JSON have the columns of the CSV. They also show defaults, which no import can change.
-        var errors: [CSVTable.FieldError] = []
-        let table = CSVTable(text, errors: &errors)
-        var header = table.header.map(\.text)
-        var rows = table.rows.map { $0.map(\.text) }
-        if let inDefault {
-            header.append("inDefault")
-            rows = zip(rows, inDefault).map { $0 + ["\($1)"] }
+        let profiles = try client.profiles()
+        let tables = DirectoryTables(names: ParticipantNames(profiles))
+        if subject == .merchants {
+            let merchants = try client.merchants()
+            return show(tables.merchants(merchants), DirectoryFile.csv(merchants))
         }
-        Terminal.out(json ? Self.json(header, rows) : Table(header, rows: rows).text)
-    }
-
-    private func contents(_ client: SuanpanClient) throws -> (csv: String, inDefault: [Bool]?) {
-        if merchants { return (DirectoryFile.csv(try client.merchants()), nil) }
         let contents = try DirectoryContents(client)
-        if permissions { return (DirectoryFile.csv(contents.permissions), nil) }
-        return (DirectoryFile.csv(contents.participants), contents.participants.map(\.isInDefault))
+        let (participants, permissions) = (contents.participants, contents.permissions)
+        if subject == .permissions {
+            return show(tables.permissions(permissions, among: participants), DirectoryFile.csv(permissions))
+        }
+        show(
+            subject == .profiles ? tables.profiles(participants) : tables.participants(participants),
+            DirectoryFile.csv(participants, profiles: profiles), inDefault: participants.map(\.isInDefault))
     }
 
-    private static func json(_ header: [String], _ rows: [[String]]) -> String {
-        let objects = rows.map { row in JSONObject(zip(header, row).map { ($0, value($1, of: $0)) }) }
-        return "[" + objects.map(\.json).joined(separator: ",\n ") + "]"
+    /// The JSON has the columns of the CSV. It also shows defaults, which no import can change.
+    private func show(_ table: @autoclosure () -> Table, _ file: @autoclosure () -> String, inDefault: [Bool]? = nil) {
+        guard json else { return Terminal.out(csv ? file() : table().text) }
+        var errors: [CSVTable.FieldError] = []
+        let read = CSVTable(file(), errors: &errors)
+        let objects = read.rows.enumerated().map { index, row in
+            var fields = zip(read.header, row).map { ($0.text, Self.value($1.text, of: $0.text)) }
+            if let inDefault { fields.append(("inDefault", inDefault[index])) }
+            return JSONObject(fields)
+        }
+        Terminal.out("[" + objects.map(\.json).joined(separator: ",\n ") + "]")
     }
 
     private static func value(_ text: String, of column: String) -> any JSONValue {
-        if column == "inDefault" { return text == "true" }
-        // A shop may be called "7".
-        if column != "name", column != "city", let number = UInt64(text) { return number }
+        // A shop may be called "7", and a member id keeps its leading zeros.
+        let isText = ["name", "city", "clearingSystem", "memberId"].contains(column)
+        if !isText, let number = UInt64(text) { return number }
         return text.isEmpty ? String?.none : text
     }
 }
 
 struct ParticipantsSet: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Change one participant; takes effect on every shard without a restart.")
+        commandName: "set", abstract: "Change one participant, without a restart.",
+        discussion: """
+            A BIC or member id stays with its participant for ever: no other participant in the same currency can get \
+            it, even after '' has removed it from the profile.
+
+            Examples:
+              suanpan participants set 28 --name "Example Bank" --bic EXAMCNB0 \\
+                --member-id CNAPS:999100000028
+              suanpan participants set "Example Bank" --net-debit-cap 1000.00
+            """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The participant's number.") var participant: UInt32
+    @Argument(help: "The participant: its id, name, BIC or member id.") var participant: ParticipantOption
+    @Option(help: "Its name, in any script.") var name: String?
+    @Option(help: "Its BIC, of 8 or 11 characters.") var bic: String?
+    @Option(
+        name: .customLong("member-id"),
+        help: ArgumentHelp("Its id in a clearing system, as in USABA:021000021.", valueName: "system:id"))
+    var memberID: String?
     @Option(
         help: "onboarding, active, sendSuspended, suspended or closing.",
         completion: .list(ParticipantStatus.allCases.map { "\($0)" }))
     var status: String?
-    @Option(help: "Largest net debit position, in minor units.") var limit: UInt64?
-    @Option(help: "How long it may take to answer a question about a payment, as in 2s.") var responseTimeout: String?
-    @Flag(help: "Also issue a certificate in the cluster's directory, so that it can instruct from here.")
+    @Option(help: ArgumentHelp("Its largest net debit position, as in 1000.00.", valueName: "amount"))
+    var netDebitCap: MoneyOption?
+    @Option(
+        help: ArgumentHelp(
+            "How long it may take to respond to an authorisation request, as in 2s.", valueName: "duration"))
+    var responseTimeout: String?
+    @Flag(help: "Issue a certificate into the workspace, so that it can instruct from here.")
     var certificate = false
-    @Flag(help: "It has paid what its collateral paid for it: it may pay and withdraw again.") var endDefault = false
+    @Flag(help: "End its default, after it has repaid what its collateral covered.") var endDefault = false
 
     func run() throws {
         let responseTimeout = try self.responseTimeout.map { try parseResponseTimeout($0) }
-        let isChange = status != nil || limit != nil || responseTimeout != nil
-        guard isChange || endDefault || certificate else {
-            throw FlagError("nothing to set: give --status, --limit, --answer-time, --end-default or --certificate")
+        let status = try self.status.map(Self.status)
+        let changesParticipant = status != nil || netDebitCap != nil || responseTimeout != nil
+        let changesProfile = name != nil || bic != nil || memberID != nil
+        guard changesParticipant || changesProfile || endDefault || certificate else {
+            throw FlagError("nothing to set: give an option such as --name, --status or --net-debit-cap")
         }
         let directory = location.directory
+        let id = try participant.id(in: directory)
         let client = try Access.asOperator(directory)
-        let contents = try DirectoryContents(client)
-        client.close()
-        let id = ParticipantID(participant)
-        guard var changed = contents.participants.first(where: { $0.id == id }) else {
+        defer { client.close() }
+        guard var changed = try DirectoryContents(client).participants.first(where: { $0.id == id }) else {
             throw LaunchError.failed(
                 "there is no participant \(id): 'suanpan participants import FILE\(directory.flag)' adds one")
         }
-        if let status {
-            guard let known = ParticipantStatus.allCases.first(where: { "\($0)" == status }) else {
-                let names = ParticipantStatus.allCases.map { "\($0)" }.joined(separator: ", ")
-                throw FlagError("--status '\(status)': choose one of \(names)")
-            }
-            changed.status = known
+        changed.status = status ?? changed.status
+        changed.responseTimeout = responseTimeout ?? changed.responseTimeout
+        if let netDebitCap {
+            changed.netDebitCap = try netDebitCap.minorUnits(
+                in: changed.currency, flag: "--net-debit-cap", range: 0...Limits.maximumNetDebitCap)
         }
-        if let limit, limit > Limits.maximumNetDebitCap {
-            throw FlagError("--limit \(limit): at most \(Limits.maximumNetDebitCap)")
-        }
+        var changes: [DirectoryChange] = changesParticipant ? [.participant(changed)] : []
+        if changesProfile { changes.append(.profile(try profile(of: id, was: client.profile(of: id)))) }
+        if endDefault { changes.append(.defaulted(id, false)) }
         if certificate {
             try directory.certificates.issue(participant: id, cluster: try directory.topology().cluster)
             Terminal.out("issued \(directory.certificates.certificate(Certificates.name(of: id)))")
-            guard isChange || endDefault else { return }
+            if changes.isEmpty { return }
         }
-        changed.netDebitCap = limit ?? changed.netDebitCap
-        changed.responseTimeout = responseTimeout ?? changed.responseTimeout
-        let changes: [DirectoryChange] =
-            (isChange ? [.participant(changed)] : []) + (endDefault ? [.defaulted(id, false)] : [])
         try Launcher.local(directory).apply(changes)
         if changed.isInDefault, !endDefault {
             Terminal.note("participant \(id) stays in default until \(id.release(in: directory))")
         }
+    }
+
+    private static func status(_ text: String) throws -> ParticipantStatus {
+        if let known = ParticipantStatus.allCases.first(where: { "\($0)" == text }) { return known }
+        let names = ParticipantStatus.allCases.map { "\($0)" }.joined(separator: ", ")
+        throw FlagError("--status '\(text)': choose one of \(names)")
+    }
+
+    private func profile(of id: ParticipantID, was old: ParticipantProfile?) throws(FlagError) -> ParticipantProfile {
+        guard let name = name ?? old?.name else {
+            throw FlagError("participant \(id) has no name yet: give --name too")
+        }
+        var profile = old ?? ParticipantProfile(participant: id, name: name)
+        profile.name = name
+        profile.bic = bic ?? profile.bic
+        if let memberID {
+            let parts = memberID.split(separator: ":").map(String.init)
+            guard memberID.isEmpty || parts.count == 2 else {
+                throw FlagError("--member-id '\(memberID)': give the clearing system too, as in CNAPS:102100099996")
+            }
+            (profile.clearingSystem, profile.memberID) = (parts.first ?? "", parts.last ?? "")
+        }
+        if let reason = profile.inputError { throw FlagError(reason) }
+        return profile
     }
 }

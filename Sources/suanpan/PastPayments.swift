@@ -138,7 +138,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
         let client = try Access.asRegulator(directory)
         defer { client.close() }
         let leaderless = try client.windowStatuses().filter { $0.reply == nil && silent.contains($0.shard) }.map(\.shard)
-        guard leaderless.isEmpty else { throw LaunchError.noAnswer("no leader in \(leaderless.named)", in: directory) }
+        guard leaderless.isEmpty else { throw LaunchError.unavailable("no leader in \(leaderless.named)", in: directory) }
     }
 
     /// Throws an error if the cluster tells nothing more.

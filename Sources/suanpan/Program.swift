@@ -42,16 +42,34 @@ enum Program {
         case let error as LaunchError: code = error.exitCode
         case is ConfigurationError, is TopologyMismatch: code = ExitStatus.configuration
         case is FlagError: code = ExitStatus.usage
-        case is LoadError, is ClientError, is SettlementError, is DirectoryFile.Faults, is CodeError:
+        case is LoadError, is ClientError, is SettlementError, is DirectoryFile.ImportError, is CodeError:
             code = ExitStatus.failed
         default:
-            // Only help, the version, and errors of the argument parser are left here.
             code = Suanpan.exitCode(for: error).rawValue
-            let message = Suanpan.fullMessage(for: error)
-            if code == 0 { Terminal.out(message) } else { Terminal.note(message) }
+            // The argument parser also throws its help and the version.
+            guard code != ExitStatus.ok else {
+                Terminal.out(Suanpan.fullMessage(for: error))
+                return code
+            }
+            Terminal.note("suanpan: \(code == ExitStatus.usage ? usageMessage(error) : Suanpan.message(for: error))")
             return code
         }
         Terminal.note("suanpan: \(error)")
         return code
+    }
+
+    /// An error of the argument parser in the style of all others: what is wrong, then what to do.
+    private static func usageMessage(_ error: any Error) -> String {
+        var message = Suanpan.message(for: error).replacing(". Did you mean", with: ": did you mean")
+            .replacing(". Please provide", with: ": give")
+        message = message.prefix(1).lowercased() + message.dropFirst()
+        if message.hasSuffix(".") { message.removeLast() }
+        let details = Suanpan.fullMessage(for: error)
+        if !message.contains(": "), let help = details.firstMatch(of: /See ('[^']+ --help')/) {
+            message += ": see \(help.1)"
+        }
+        // The help of the argument says which values it takes.
+        if let help = details.firstMatch(of: /\nHelp: +(.+)/) { message += "\n  \(help.1)" }
+        return message
     }
 }

@@ -38,17 +38,37 @@ struct PopulationTests {
     }
 
     @Test("larger payments need authorisation, if the cluster has banks", arguments: [false, true])
-    func questions(banksAuthorise: Bool) {
+    func floorLimits(banksAuthorise: Bool) {
         let permissions = Population.generate(banksAuthorise: banksAuthorise).permissions
         let amount = banksAuthorise ? Population.smallAmount : Limits.maximumAmount
         #expect(permissions.allSatisfy { $0.floorLimit == amount && $0.maximumAmount == Limits.maximumAmount })
     }
 
     @Test("net debit caps last")
-    func limits() {
+    func ampleCaps() {
         for participant in Population.generate().participants where participant.kind != .settlementAgent {
             #expect(participant.netDebitCap >= 10 * Limits.maximumAmount)
             #expect(participant.netDebitCap <= Limits.maximumNetDebitCap)
         }
+    }
+
+    @Test("one large payment reaches the smallest realistic cap, but an hour of load reaches none")
+    func realisticCaps() {
+        let population = Population.generate(caps: .realistic)
+        let caps = Dictionary(uniqueKeysWithValues: population.participants.map { ($0.id, Double($0.netDebitCap)) })
+        #expect(population.banks.compactMap { caps[$0.participant] }.min()! < 20_000_000)
+        // At 20,000 payments a second, with the load's mean amounts, and without any credit.
+        let payments = 20_000.0 * 3_600
+        for bank in population.banks { #expect(caps[bank.participant]! > payments * bank.share * 9_000) }
+        for one in population.instructing {
+            #expect(caps[one.participant]! > payments * one.share * Population.payoutShare * 328_000)
+        }
+    }
+
+    @Test("names and test BICs are valid and distinct", arguments: [3_000, Limits.maximumParticipants])
+    func profiles(count: Int) {
+        let profiles = Population.generate(count: count).profiles
+        #expect(profiles.allSatisfy { $0.error == nil && $0.name.count <= 20 && Array($0.bic)[7] == "0" })
+        #expect(Set(profiles.map(\.name)).count == count && Set(profiles.map(\.bic)).count == count)
     }
 }

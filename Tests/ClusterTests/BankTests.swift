@@ -8,7 +8,7 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         let bank = try cluster.startBanks(
-            "--latency", "20ms", "--tail", "100ms", "--reject", "0", "--repeat", "0.1", "--json")
+            "--latency", "20ms", "--tail", "100ms", "--decline", "0", "--repeat", "0.1", "--json")
 
         let payments = (1...1_000).map { number in
             var payment = Instruction(
@@ -28,7 +28,7 @@ extension RealProcesses {
         bank.signal(SIGINT)
         let ended = try bank.wait()
         #expect(ended.code == 130, "\(ended)")
-        #expect(ended.json["questions"] as? Int == 1_000 && ended.json["yes"] as? Int == 1_000, "\(ended)")
+        #expect(ended.json["requests"] as? Int == 1_000 && ended.json["approved"] as? Int == 1_000, "\(ended)")
         #expect(ended.json["booked"] as? Int == 1_000 && ended.json["open"] as? Int == 0, "\(ended)")
         try cluster.expectValidAudit()
     }
@@ -36,7 +36,7 @@ extension RealProcesses {
     @Test func anOperatorFreesMoneyThatAnInstitutionKeepsReserved() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        let header = "instructing,debtors,kinds,maximumAmount,floorLimit,reservedCap\n"
+        let header = "instructing,debtors,kinds,maximumAmountMinorUnits,floorLimitMinorUnits,reservedCapMinorUnits\n"
         try cluster.mustRun([
             "participants", "import", cluster.file("m.csv", header + "1,17,payments,9000,9000,16000\n"),
         ])
@@ -46,9 +46,9 @@ extension RealProcesses {
         }
         #expect(outcomes == ["reserved", "reserved", "reserved", "permissionLimitExceeded"])
         let listed = try cluster.mustRun(["participants", "reservations", "17"])
-        #expect(listed.error.contains("3 payments reserved, 15600 in all"), "\(listed)")
+        #expect(listed.error.contains("3 payments reserved, CNY 156.00 in all"), "\(listed)")
         let cancelled = try cluster.mustRun(["participants", "reservations", "17", "--instructing", "1", "--cancel"])
-        #expect(cancelled.error.contains("2 payments cancelled, 10400 in all"), "\(cancelled)")
+        #expect(cancelled.error.contains("2 payments cancelled, CNY 104.00 in all"), "\(cancelled)")
         #expect(try cluster.mustRun(["participants", "position", "17", "--json"]).json["reserved"] as? Int == 5_200)
         try cluster.expectValidAudit()
     }
@@ -82,8 +82,8 @@ extension RealProcesses {
 
         // Bank 18 says yes, and bank 19 says no.
         let banks = [
-            try cluster.startBanks("--participants", "18", "--reject", "0"),
-            try cluster.startBanks("--participants", "19", "--reject", "1:accountInsufficientFunds"),
+            try cluster.startBanks("--participants", "18", "--decline", "0"),
+            try cluster.startBanks("--participants", "19", "--decline", "1:accountInsufficientFunds"),
         ]
         let yes = try submit(Payment(debtor: 18, sequence: 1, creditor: 2), "--ask", "--wait", "20s")
         #expect(yes.code == 0 && yes.json["outcome"] as? String == "accepted", "\(yes)")
@@ -96,7 +96,7 @@ extension RealProcesses {
         for bank in banks { #expect(bank.isRunning) }
 
         // A permission that a person writes asks the bank, unless it says something else.
-        let permission = try cluster.file("m.csv", "instructing,debtors,kinds,maximumAmount\n1,18,payments,9000\n")
+        let permission = try cluster.file("m.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,18,payments,9000\n")
         try cluster.mustRun(["participants", "import", permission])
         let unasked = try submit(Payment(debtor: 18, sequence: 2, creditor: 2))
         #expect(unasked.code == 1 && unasked.json["outcome"] as? String == "confirmationRequired", "\(unasked)")
@@ -110,7 +110,7 @@ extension LocalCluster {
         let bank = try start(["simulate", "bank"] + options)
         try eventually("the banks hear all questions") {
             guard bank.isRunning else { throw Failure("\(try bank.wait())") }
-            return bank.error.contains("participants answer questions now")
+            return bank.error.contains("participants authorise payments now")
         }
         return bank
     }
@@ -134,12 +134,12 @@ extension RealProcesses {
 
         let load = try cluster.run("load", "--rate", "500", "--duration", "2s", "--json")
         #expect(Load.ends.contains(load.code) && load.error.contains("mix: clearing, because"), "\(load)")
-        #expect(load.json["asked"] as? Int ?? 0 > 500 && load.json["accepted"] as? Int ?? 0 > 500, "\(load)")
+        #expect(load.json["withAuthorisation"] as? Int ?? 0 > 500 && load.json["accepted"] as? Int ?? 0 > 500, "\(load)")
 
         // Without banks, the nodes go on.
         try cluster.mustRun(["cluster", "kill", "banks"])
         let silent = try cluster.run("load", "--rate", "100", "--duration", "3s")
-        #expect(silent.error.contains("no bank answers"), "\(silent)")
+        #expect(silent.error.contains("no bank responds"), "\(silent)")
         let stopped = try cluster.run("cluster", "status", "--wait", "20s")
         #expect(stopped.code == 0 && stopped.out.contains(/\nbanks +stopped: /), "\(stopped)")
         try cluster.mustRun(["cluster", "restart", "banks"])
@@ -178,10 +178,10 @@ extension RealProcesses {
         func add(_ name: String, _ text: String) throws {
             try cluster.mustRun(["participants", "import", try cluster.file(name, text)])
         }
-        try add("first.csv", "id,kind,currency,limit\n1,paymentInstitution,156,500000000\n17,bank,156,500000000\n")
+        try add("first.csv", "id,kind,currency,netDebitCapMinorUnits\n1,paymentInstitution,CNY,500000000\n17,bank,CNY,500000000\n")
         try eventually("two participants answer") { try cluster.status().banks?.answering == 2 }
-        try add("second.csv", "id,kind,currency,limit\n18,bank,156,500000000\n")
-        try add("permissions.csv", "instructing,debtors,kinds,maximumAmount\n1,every bank,payments,500000000\n")
+        try add("second.csv", "id,kind,currency,netDebitCapMinorUnits\n18,bank,CNY,500000000\n")
+        try add("permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,every bank,payments,500000000\n")
         try eventually("three participants answer") { try cluster.status().banks?.answering == 3 }
         try cluster.mustRun(["participants", "set", "1", "--certificate"])
         let load = try cluster.run("load", "--rate", "200", "--duration", "2s", "--json")

@@ -7,25 +7,28 @@ extension RealProcesses {
         defer { cluster.end() }
         let before = try cluster.mustRun(["participants", "list", "--csv"]).out
         let broken = try cluster.file(
-            "broken.csv", "id,kind,currency,limit\n31,bank,156,500\n32,bank,156,5.00\n33,wallet,156,1\n31,bank,156,1\n")
+            "broken.csv",
+            "id,kind,currency,netDebitCapMinorUnits\n31,bank,CNY,500\n32,bank,CNY,5.00\n33,wallet,CNY,1\n31,bank,CNY,1\n"
+        )
         let refused = try cluster.run("participants", "import", broken)
         #expect(refused.code == 1)
-        for fault in [
-            "\(broken): line 3, column 13 (limit): '5.00' is no whole number",
-            "\(broken): line 4, column 4 (kind): 'wallet' is none of",
-            "\(broken): line 5, column 1 (id): participant 31 stands in line 2 already", "nothing was imported",
+        for error in [
+            "\(broken): line 3, column 13 (netDebitCapMinorUnits): '5.00' is not a whole number",
+            "\(broken): line 4, column 4 (kind): 'wallet' is not one of",
+            "\(broken): line 5, column 1 (id): participant 31 is already in line 2", "nothing was imported",
         ] {
-            #expect(refused.error.contains(fault), "'\(fault)' is missing: \(refused)")
+            #expect(refused.error.contains(error), "'\(error)' is missing: \(refused)")
         }
         #expect(try cluster.mustRun(["participants", "list", "--csv"]).out == before)
 
         // The sponsor would be participant 999.
-        let unknownSponsor = try cluster.file("sponsor.csv", "id,kind,currency,limit\n1049575,indirect,156,1\n")
-        let fault = try cluster.run("participants", "import", unknownSponsor)
-        #expect(fault.code == 1 && fault.error.contains("line 2, column 1 (id): the sponsor"), "\(fault)")
+        let unknownSponsor = try cluster.file(
+            "sponsor.csv", "id,kind,currency,netDebitCapMinorUnits\n1049575,indirect,CNY,1\n")
+        let orphan = try cluster.run("participants", "import", unknownSponsor)
+        #expect(orphan.code == 1 && orphan.error.contains("line 2, column 1 (id): the sponsor"), "\(orphan)")
 
-        // A new bank pays, up to its limit, without a restart of anything.
-        let good = try cluster.file("good.csv", "id,kind,currency,limit\n31,bank,156,500\n")
+        // A new bank pays, up to its net debit cap, without a restart of anything.
+        let good = try cluster.file("good.csv", "id,kind,currency,netDebitCapMinorUnits\n31,bank,CNY,500\n")
         try cluster.mustRun(["participants", "import", good])
         #expect(try cluster.submit(Payment(debtor: 31, sequence: 1, amount: 500)).code == 0)
         let over = try cluster.submit(Payment(debtor: 31, sequence: 2, amount: 1))
@@ -40,7 +43,7 @@ extension RealProcesses {
         #expect(try cluster.submit(Payment(debtor: 17, sequence: 2)).code == 0)
         // A decision stands: the id that was refused stays refused.
         #expect(try cluster.submit(Payment(debtor: 17, sequence: 1)).json["isoReason"] as? String == "AG10")
-        #expect(try cluster.run("participants", "set", "99", "--limit", "1").code == 1)
+        #expect(try cluster.run("participants", "set", "99", "--net-debit-cap", "0.01").code == 1)
 
         // A dead node does not make a change fail.
         try cluster.kill(.node(3))
@@ -48,6 +51,48 @@ extension RealProcesses {
         try cluster.mustRun(["participants", "import", good])
         try cluster.mustRun(["calendar", "hold"])
         let rows = try cluster.mustRun(["participants", "list", "--csv"]).out.split(separator: "\n")
-        #expect(rows.contains { $0.hasPrefix("17,") && $0.hasSuffix(",2000") }, "\(rows)")
+        #expect(rows.contains { $0.hasPrefix("17,") && $0.contains(",2000,") }, "\(rows)")
+    }
+
+    @Test func participantsHaveNames() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
+        defer { cluster.end() }
+        let chinese = String(repeating: "中国工商银行北京分行", count: 4)
+        let rows = [
+            #"31,bank,active,CNY,10000,1000,"\#(chinese)",ICBKCNBJ,CNAPS,102100099996"#,
+            #"32,bank,active,CNY,0,1000,"Smith, ""Jones"" & Co",,USABA,021000021"#,
+        ]
+        func exported() throws -> [String] {
+            try cluster.mustRun(["participants", "list", "--csv"]).out.split(separator: "\n").map(String.init)
+        }
+        let file = try cluster.file("named.csv", ([try exported()[0]] + rows).joined(separator: "\n"))
+        let preview = try cluster.mustRun(["participants", "import", file, "--dry-run"])
+        #expect(preview.out.contains("clearingSystem USABA, memberId 021000021"), "\(preview)")
+        try cluster.mustRun(["participants", "import", file])
+        let capsOnly = try cluster.file("caps.csv", "id,kind,currency,netDebitCapDecimal\n31,bank,CNY,100.00\n")
+        #expect(try cluster.mustRun(["participants", "import", capsOnly]).out.contains("1 unchanged"))
+        #expect(try Array(exported().suffix(2)) == rows)
+        #expect(try cluster.mustRun(["participants", "list", "--json"]).out.contains(#""021000021""#))
+
+        // The cap stops a payment until the bank has funded its account.
+        func pay(to creditor: String) throws -> Outcome {
+            try cluster.run(
+                "pay", "--debtor", "icbkcnbj", "--instructing", "1", "--creditor", creditor, "--amount", "150.00",
+                "--currency", "CNY")
+        }
+        let over = try pay(to: "USABA:021000021")
+        #expect(over.code == 1 && over.out.contains("insufficientFunds"), "\(over)")
+        try cluster.mustRun(["participants", "fund", chinese, "50.00"])
+        let paid = try pay(to: #"smith, "jones" & co"#)
+        #expect(paid.code == 0 && paid.error.contains(#"32 (Smith, "Jones" & Co)"#), "\(paid)")
+
+        // Names need not be unique, but then they pay nobody. A BIC stays with its participant.
+        try cluster.mustRun(["participants", "set", "CNAPS:102100099996", "--name", "Twin", "--bic", ""])
+        try cluster.mustRun(["participants", "set", "32", "--name", "Twin"])
+        let ambiguous = try cluster.run("participants", "position", "Twin")
+        #expect(ambiguous.code == 64 && ambiguous.error.contains("31 (Twin) or 32 (Twin)"), "\(ambiguous)")
+        let taken = try cluster.run("participants", "set", "32", "--bic", "ICBKCNBJ")
+        #expect(taken.code == 1 && taken.error.contains("profile of 32"), "\(taken)")
+        try cluster.expectValidAudit()
     }
 }

@@ -72,7 +72,7 @@ extension RealProcesses {
         #expect(try cluster.position(of: 17) == (0, 0) && cluster.exchanges() == ["failed"])
 
         // A simulated bank takes the price, and does not pay. So does a provider that has ended in between.
-        let taker = try cluster.startBanks("--participants", "32", "--latency", "0", "--reject", "0")
+        let taker = try cluster.startBanks("--participants", "32", "--latency", "0", "--decline", "0")
         var taken = try cluster.exchange("--answer-time", "1s")
         try eventually("the provider is asked again") {
             if taken.code != 2 { taken = try cluster.exchange("--answer-time", "1s") }
@@ -81,7 +81,7 @@ extension RealProcesses {
         taker.signal(SIGKILL)
         // Somebody may have given the price back meanwhile, so the command does not say who has it.
         #expect(taken.error.contains("participant 33 is not paid yet. 'suanpan exchange list"), "\(taken)")
-        let debt = "participant 32 owes 7750 in currency 156 to participant 17"
+        let debt = "participant 32 owes CNY 77.50 to participant 17"
         let list = try cluster.run("exchange", "list")
         #expect(list.code == 1 && list.out.contains(debt), "\(list)")
         #expect(list.out.split(separator: "\n").allSatisfy { $0.count <= 80 }, "\(list)")
@@ -105,7 +105,7 @@ extension RealProcesses {
         try cluster.mustRun(["payment", "refund", try #require(paid.ids.first)])
         #expect(try cluster.exchanges(code: 1) == ["failed", "failed", "unpaid"])
         for provider in providers { #expect(provider.isRunning) }
-        try cluster.awaitAudit(naming: "participant 17 owes 7750 in currency 156 to participant 32")
+        try cluster.awaitAudit(naming: "participant 17 owes CNY 77.50 to participant 32")
     }
 
     /// The provider's program is killed after one record, after two, and so on. The next program goes on.
@@ -145,7 +145,8 @@ extension Outcome {
 
 extension LocalCluster {
     fileprivate func importPeople() throws {
-        let people = "id,kind,currency,limit\n31,fxProvider,978,1000000\n32,fxProvider,156,0\n33,bank,978,0\n"
+        let people =
+            "id,kind,currency,netDebitCapMinorUnits\n31,fxProvider,EUR,1000000\n32,fxProvider,CNY,0\n33,bank,EUR,0\n"
         try mustRun(["participants", "import", try file("people.csv", people)])
     }
 

@@ -182,13 +182,16 @@ extension LocalCluster {
     /// Adds the generated participants. For nodes on this machine, `cluster up` does it.
     fileprivate func importGenerated(count: Int) throws {
         let population = Population.generate(count: count)
-        let participants = population.participants.map { "\($0.id),\($0.kind),\($0.currency),\($0.netDebitCap)\n" }
+        let participants = population.participants.map { "\($0.id),\($0.kind),CNY,\($0.netDebitCap)\n" }
         let permissions = population.permissions.map {
             "\($0.instructing),every bank,payments,\($0.maximumAmount),\($0.maximumAmount)\n"
         }
         for (name, header, rows) in [
-            ("participants.csv", "id,kind,currency,limit\n", participants),
-            ("permissions.csv", "instructing,debtors,kinds,maximumAmount,floorLimit\n", permissions),
+            ("participants.csv", "id,kind,currency,netDebitCapMinorUnits\n", participants),
+            (
+                "permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits,floorLimitMinorUnits\n",
+                permissions
+            ),
         ] {
             try mustRun(["participants", "import", try file(name, header + rows.joined())])
         }

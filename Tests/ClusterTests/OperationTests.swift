@@ -35,7 +35,7 @@ extension RealProcesses {
         #expect(format.code == 0, "\(format)")
         let process = try cluster.launch(node)
         try eventually("the node says that nobody has taken it in") {
-            (try? HTTP.get("/healthz", port: cluster.node(3).adminPort).body)?.contains("no leader has taken it in")
+            (try? HTTP.get("/healthz", port: cluster.node(3).adminPort).body)?.contains("no leader has added it to the shard")
                 == true
         }
         try eventually("the others are connected to it") {
@@ -115,7 +115,7 @@ extension RealProcesses {
         let own = try cluster.run(["pay", "--json", "--timeout", "2s"] + Payment(sequence: 1).arguments)
         #expect(own.code != 0 && own.out.contains("tooManyConnections"), "\(own)")
         #expect(try cluster.metrics(of: 1)["suanpan_limit_fill_ratio{limit=\"connections\"}"] == 1)
-        try cluster.mustRun(["participants", "set", "3", "--limit", "5"])
+        try cluster.mustRun(["participants", "set", "3", "--net-debit-cap", "0.05"])
         try cluster.mustRun(["participants", "list"])
         let other = try cluster.submit(Payment(debtor: 2, instructing: 2, sequence: 1, creditor: 3))
         #expect(other.code == 0, "\(other)")

@@ -11,8 +11,8 @@ extension RealProcesses {
         defer { cluster.end() }
         try cluster.giveTimeToAnswer(18...20)
         let banks = [
-            try cluster.startBanks("--participants", "18,20", "--reject", "0"),
-            try cluster.startBanks("--participants", "19", "--reject", "1:accountInsufficientFunds"),
+            try cluster.startBanks("--participants", "18,20", "--decline", "0"),
+            try cluster.startBanks("--participants", "19", "--decline", "1:accountInsufficientFunds"),
         ]
         func fail(_ sequence: UInt64) throws -> String {
             let payment = Payment(debtor: 19, sequence: sequence, creditor: 2)
@@ -62,8 +62,8 @@ extension RealProcesses {
         defer { cluster.end() }
         try cluster.giveTimeToAnswer(18...19)
         let banks = [
-            try cluster.startBanks("--participants", "18", "--reject", "0"),
-            try cluster.startBanks("--participants", "19", "--reject", "1:accountBlocked"),
+            try cluster.startBanks("--participants", "18", "--decline", "0"),
+            try cluster.startBanks("--participants", "19", "--decline", "1:accountBlocked"),
         ]
         let payment = Payment(debtor: 19, sequence: 1, creditor: 2)
         #expect(try cluster.run(["pay", "--ask", "--wait", "20s"] + payment.arguments).code == 1)
@@ -157,7 +157,7 @@ extension RealProcesses {
             try cluster.run("payment", "refund", "\(payment.id)", "--amount", "\(amount)")
         }
         #expect(try cluster.submit(payment).code == 0)
-        try cluster.mustRun(["participants", "set", "2", "--limit", "0"])
+        try cluster.mustRun(["participants", "set", "2", "--net-debit-cap", "0.00"])
         #expect(try refund(2_000).code == 0)
         let tooMuch = try refund(4_000)
         #expect(tooMuch.code == 1 && tooMuch.out.contains("insufficientFunds"), "\(tooMuch)")
@@ -201,7 +201,7 @@ extension RealProcesses {
         }
         let ends = try commands.map { try $0.wait(seconds: 30) }
         for end in ends {
-            #expect(end.code == 1 && end.error.contains("the cluster cannot answer now: "), "\(end)")
+            #expect(end.code == 1 && end.error.contains("the cluster is unavailable: "), "\(end)")
             #expect(end.error.contains("see 'suanpan cluster status"), "\(end)")
         }
         #expect(ends[0].error.contains("no leader in shards 1 2"), "\(ends[0])")

@@ -4,13 +4,13 @@ import Settings
 import Testing
 import Wire
 
-/// CSV of participants and permissions: read, written, and every report with its line, column and reason.
+/// CSV of participants and permissions: read, written, and every error with its line, column and reason.
 struct DirectoryFileTests {
     private static let good = """
-        id,kind,status,currency,limit,answerMs
-        1001,bank,active,156,5000000,1000
-        7,paymentInstitution,,156,0,
-        1049577,indirect,suspended,156,10,2000
+        id,kind,status,currency,netDebitCapMinorUnits,responseTimeoutMs
+        1001,bank,active,CNY,5000000,1000
+        7,paymentInstitution,,CNY,0,
+        1049577,indirect,suspended,CNY,10,2000
 
         """
 
@@ -35,34 +35,38 @@ struct DirectoryFileTests {
         ]
         #expect(file.changes == expected.map { .participant($0) })
         #expect(try DirectoryFile(text: DirectoryFile.csv(expected), file: "p.csv").changes == file.changes)
-        let slow = try DirectoryFile(text: "id,kind,currency,limit,answerMs\n7,bank,156,5,2500\n", file: "p.csv")
+        let slow = try DirectoryFile(
+            text: "id,kind,currency,netDebitCapMinorUnits,responseTimeoutMs\n7,bank,CNY,5,2500\n", file: "p.csv")
         let bank = Participant(id: ParticipantID(7), kind: .bank, currency: 156, netDebitCap: 5, responseTimeout: 25)
         #expect(slow.changes == [.participant(bank)])
         #expect(try DirectoryFile(text: DirectoryFile.csv([bank]), file: "p.csv").changes == slow.changes)
         // Columns may stand in another order, with CRLF, quotes and notes.
-        let other = "kind,id,limit,currency\r\n# a note\r\n\"bank\",1001,5,156\r\n"
+        let other = "kind,id,netDebitCapMinorUnits,currency\r\n# a note\r\n\"bank\",1001,5,CNY\r\n"
         #expect(try DirectoryFile(text: other, file: "p.csv").changes.count == 1)
     }
 
     @Test func anImportSaysWhatItChangesAndKeepsStatusesThatItDoesNotName() throws {
-        var suspended = Participant(id: ParticipantID(1), kind: .bank, status: .suspended, currency: 156, netDebitCap: 5)
+        var suspended = Participant(
+            id: ParticipantID(1), kind: .bank, status: .suspended, currency: 156, netDebitCap: 5)
         suspended.isInDefault = true
         let other = Participant(id: ParticipantID(2), kind: .bank, status: .suspended, currency: 156, netDebitCap: 5)
         let present = [DirectoryChange.participant(suspended), .participant(other)]
-        let text = "id,kind,status,currency,limit\n1,bank,,156,5\n2,bank,active,156,6\n3,bank,,156,0\n"
+        let text = "id,kind,status,currency,netDebitCapMinorUnits\n1,bank,,CNY,5\n2,bank,active,CNY,6\n3,bank,,CNY,0\n"
         var file = try DirectoryFile(text: text, file: "p.csv")
-        file.keepRestrictions(of: present)
+        file.keepUnnamedValues(of: present)
         #expect(
             file.differences(from: present) == [
                 "participant 1: stays in default", "participant 2: status suspended → active",
-                "participant 2: limit 5 → 6", "participant 3: new", "3 rows: 1 new, 1 changed, 1 unchanged",
+                "participant 2: netDebitCap CNY 0.05 → CNY 0.06", "participant 3: new",
+                "3 rows: 1 new, 1 changed, 1 unchanged",
             ])
         let strict = DirectoryChange.permission(
             Permission(
                 instructing: ParticipantID(2), debtors: .every(.bank), maximumAmount: 9, floorLimit: 0, dailyCap: 5,
                 reservedCap: 1, status: .blocked))
-        file = try DirectoryFile(text: "instructing,debtors,kinds,maximumAmount\n2,every bank,payments,9\n", file: "m")
-        file.keepRestrictions(of: [strict])
+        file = try DirectoryFile(
+            text: "instructing,debtors,kinds,maximumAmountMinorUnits\n2,every bank,payments,9\n", file: "m")
+        file.keepUnnamedValues(of: [strict])
         #expect(file.changes == [strict])
     }
 
@@ -76,51 +80,84 @@ struct DirectoryFileTests {
         ]
         let file = try DirectoryFile(text: DirectoryFile.csv(permissions), file: "m.csv")
         #expect(file.changes == permissions.map { .permission($0) })
-        // Without the optional columns every payment must ask the bank.
-        let short = "instructing,debtors,kinds,maximumAmount\n7,every bank,payments,1000000\n"
+        // Without the optional columns every payment needs the bank's authorisation.
+        let short = "instructing,debtors,kinds,maximumAmountMinorUnits\n7,every bank,payments,1000000\n"
         var strict = permissions[0]
         strict.floorLimit = 0
         #expect(try DirectoryFile(text: short, file: "m.csv").changes == [.permission(strict)])
     }
 
     @Test(arguments: [
-        ("1001,bank", "x1,bank", "line 2, column 1 (id): 'x1' is no whole number"),
+        ("1001,bank", "x1,bank", "line 2, column 1 (id): 'x1' is not a whole number"),
         ("1001,bank", "0,bank", "line 2, column 1 (id): 0 is not within 1 to 4294967295"),
-        ("7,paymentInstitution", "7,wallet", "line 3, column 3 (kind): 'wallet' is none of bank, paymentInstitution"),
-        ("active,156", "active,157", "line 2, column 18 (currency): no currency has this number"),
-        ("active,156", "active,1560", "line 2, column 18 (currency): 1560 is not within 1 to 999"),
-        ("5000000", "50.00", "line 2, column 22 (limit): '50.00' is no whole number; money is in minor units"),
+        (
+            "7,paymentInstitution", "7,wallet",
+            "line 3, column 3 (kind): 'wallet' is not one of bank, paymentInstitution"
+        ),
+        ("active,CNY", "active,XYZ", "line 2, column 18 (currency): 'XYZ' is not a currency"),
+        ("active,CNY", "active,978", "line 2, column 18 (currency): '978' is not a currency: write its ISO 4217"),
+        ("5000000", "50.00", "line 2, column 22 (netDebitCapMinorUnits): '50.00' is not a whole number: give minor"),
+        ("MinorUnits", "Decimal", "line 2, column 22 (netDebitCapDecimal): '5000000': CNY has 2 decimals"),
+        ("MinorUnits", "", "line 1, column 25: column 'netDebitCap' has no unit: name it netDebitCapMinorUnits for"),
         ("1049577,indirect", "9001,indirect", "line 4, column 1 (id): ids go from 1 to 1048575; an indirect"),
         ("1049577,indirect", "1049577,bank", "line 4, column 1 (id): ids go from 1 to 1048575; an indirect"),
         ("5000000,1000", "5000000", "line 2, column 22: 5 fields where the header has 6"),
-        ("active,156", "\"active,156", "line 2, column 11: this quote is never closed"),
-        ("7,paymentInstitution", "1001,paymentInstitution", "line 3, column 1 (id): participant 1001 stands in line 2"),
-        ("currency,limit", "curency,limit", "line 1, column 16: unknown column 'curency'"),
-        ("currency,limit", "limit,limit", "line 1, column 22: column 'limit' appears twice"),
+        ("active,CNY", "\"active,CNY", "line 2, column 11: this quote is never closed"),
+        (
+            "7,paymentInstitution", "1001,paymentInstitution",
+            "line 3, column 1 (id): participant 1001 is already in line 2"
+        ),
+        ("currency", "curency", "line 1, column 1: column currency is missing"),
+        ("status", "state", "line 1, column 9: unknown column 'state'"),
+        ("responseTimeoutMs", "netDebitCapDecimal", "line 1, column 47: column 'netDebitCap' appears twice"),
     ])
     func brokenLines(old: String, new: String, expected: String) {
         let found = errors(Self.good.replacing(old, with: new))
         #expect(found.first?.hasPrefix(expected) == true, "\(found)")
     }
 
-    @Test func everyFaultIsReportedAtOnce() {
+    @Test func everyErrorIsReportedAtOnce() {
         let found = errors(Self.good.replacing("bank", with: "bnk").replacing("indirect", with: "direct"))
         #expect(found.count == 2)
-        #expect(errors("").first == "line 1, column 1: column 'id' is missing; the first line names the columns")
-        #expect(errors("id,kind,currency,limit\n").first == "line 1, column 1: no line follows the header")
+        #expect(errors("").first == "line 1, column 1: column id is missing: the first line names the columns")
+        #expect(
+            errors("id,kind,currency,netDebitCapMinorUnits\n").first == "line 1, column 1: no line follows the header")
     }
 
-    @Test func everyFaultOfALineIsReported() {
-        let participant = errors("id,kind,currency,limit\n5,bank,156,1\n5,bnk,0,5.00\n")
+    @Test func everyErrorOfALineIsReported() {
+        let participant = errors("id,kind,currency,netDebitCapMinorUnits\n5,bank,CNY,1\n5,bnk,0,5.00\n")
         #expect(participant.count == 4 && participant.allSatisfy { $0.hasPrefix("line 3, ") }, "\(participant)")
-        let time = errors("id,kind,currency,limit,answerMs\n5,bank,156,1,50\n")
-        #expect(time == ["line 2, column 14 (answerMs): 50 is no multiple of 100"])
-        let permission = errors("instructing,debtors,kinds,maximumAmount,status\n0,all,cash+card,0,no\n")
+        let time = errors("id,kind,currency,netDebitCapMinorUnits,responseTimeoutMs\n5,bank,CNY,1,50\n")
+        #expect(time == ["line 2, column 14 (responseTimeoutMs): 50 is not a multiple of 100"])
+        let permission = errors("instructing,debtors,kinds,maximumAmountMinorUnits,status\n0,all,cash+card,0,no\n")
         #expect(permission.count == 6, "\(permission)")
     }
 
+    @Test("a decimal amount has the decimals of its currency")
+    func decimalAmounts() throws {
+        let text = "id,kind,currency,netDebitCapDecimal\n1,bank,CNY,52.00\n2,bank,JPY,52\n3,bank,KWD,52.000\n"
+        let participants = try DirectoryFile(text: text, file: "p.csv").changes.compactMap {
+            if case .participant(let one) = $0 { one } else { nil }
+        }
+        #expect(participants.map(\.netDebitCap) == [5_200, 52, 52_000])
+
+        let header = "instructing,debtors,kinds,maximumAmountDecimal"
+        #expect(errors("\(header)\n1,1,payments,52.00\n").first?.contains("column currency is missing") == true)
+        func permission(over debtors: String) throws -> DirectoryFile {
+            try DirectoryFile(text: "\(header),currency\n1,\(debtors),payments,52.00,CNY\n", file: "p.csv")
+        }
+        let expected = Permission(
+            instructing: ParticipantID(1), debtors: .one(ParticipantID(1)), maximumAmount: 5_200, floorLimit: 0)
+        #expect(try permission(over: "1").changes == [.permission(expected)])
+        // 52.00 yuan must not become 5,200 yen.
+        for (debtors, fields) in [("1", []), ("2", ["currency"]), ("every bank", ["currency"])] {
+            let found = try permission(over: debtors).errors(existing: participants, permissions: [], in: topology())
+            #expect(found.compactMap(\.field) == fields)
+        }
+    }
+
     @Test func filesOfExcel() throws {
-        let text = "\u{FEFF}id;kind;currency;limit\r\n1001;bank;156;5\r\n;;;\r\n"
+        let text = "\u{FEFF}id;kind;currency;netDebitCapMinorUnits\r\n1001;bank;CNY;5\r\n;;;\r\n"
         let participant = Participant(id: ParticipantID(1_001), kind: .bank, currency: 156, netDebitCap: 5)
         #expect(try DirectoryFile(text: text, file: "p.csv").changes == [.participant(participant)])
     }
@@ -144,10 +181,11 @@ struct DirectoryFileTests {
         #expect(file.errors(existing: [], permissions: [], in: topology).isEmpty)
         let old = Participant(id: ParticipantID(7), kind: .bank, currency: 156, netDebitCap: 0)
         #expect(file.errors(existing: [old], permissions: [], in: topology).map(\.line) == [3])
-        let orphan = try DirectoryFile(text: "id,kind,currency,limit\n1048582,indirect,156,1\n", file: "p.csv")
+        let orphan = try DirectoryFile(
+            text: "id,kind,currency,netDebitCapMinorUnits\n1048582,indirect,CNY,1\n", file: "p.csv")
         #expect(orphan.errors(existing: [old], permissions: [], in: topology).map(\.field) == ["id"])
         let permission = try DirectoryFile(
-            text: "instructing,debtors,kinds,maximumAmount\n7,8,payments,1\n", file: "m.csv")
+            text: "instructing,debtors,kinds,maximumAmountMinorUnits\n7,8,payments,1\n", file: "m.csv")
         #expect(permission.errors(existing: [old], permissions: [], in: topology).map(\.field) == ["debtors"])
     }
 
@@ -158,7 +196,7 @@ struct DirectoryFileTests {
             Participant(id: ParticipantID($0), kind: .bank, currency: 156, netDebitCap: 0)
         }
         func errors(adding id: Int) throws -> [String] {
-            try DirectoryFile(text: "id,kind,currency,limit\n\(id),bank,156,5\n", file: "p.csv")
+            try DirectoryFile(text: "id,kind,currency,netDebitCapMinorUnits\n\(id),bank,CNY,5\n", file: "p.csv")
                 .errors(existing: existing, permissions: [], in: topology).map(\.reason)
         }
         #expect(try errors(adding: 25_000).isEmpty)
@@ -175,7 +213,7 @@ struct DirectoryFileTests {
         }
         let topology = try topology()
         func errors(_ instructing: Int, _ debtors: String) throws -> [String] {
-            let text = "instructing,debtors,kinds,maximumAmount\n\(instructing),\(debtors),payments,2\n"
+            let text = "instructing,debtors,kinds,maximumAmountMinorUnits\n\(instructing),\(debtors),payments,2\n"
             return try DirectoryFile(text: text, file: "p.csv")
                 .errors(existing: [institution, bank], permissions: full, in: topology).map(\.reason)
         }

@@ -3,7 +3,7 @@ import LocalCluster
 import Testing
 import Wire
 
-/// CSV of merchants: written, read, and every report with its line and column.
+/// CSV of merchants: written, read, and every error with its line and column.
 struct MerchantFileTests {
     private static let short = """
         merchant,acquirer,account,category,name,city
@@ -36,12 +36,12 @@ struct MerchantFileTests {
 
     @Test(arguments: [
         ("5001,", "0,", "line 2, column 1 (merchant): 0 is not within 1 to"),
-        ("5462", "bakery", "line 2, column 13 (category): 'bakery' is no whole number"),
+        ("5462", "bakery", "line 2, column 13 (category): 'bakery' is not a whole number"),
         ("5462", "12345", "line 2, column 13 (category): 12345 is not within 0 to 9999"),
         ("Corner Bakery", "", "line 2, column 18 (name): the field is empty"),
         ("Hangzhou", "杭杭杭杭杭杭杭杭杭杭杭", "line 2, column 32 (city): '杭杭杭杭杭杭杭杭杭杭杭' has control characters, or"),
-        ("Hangzhou\n", "Hangzhou\n5001,2,1,1,a,b\n", "line 3, column 1 (merchant): merchant 5001 stands in line 2"),
-        (",city", ",town", "line 1, column 1: column 'city' is missing"),
+        ("Hangzhou\n", "Hangzhou\n5001,2,1,1,a,b\n", "line 3, column 1 (merchant): merchant 5001 is already in line 2"),
+        (",city", ",town", "line 1, column 1: column city is missing"),
     ])
     func brokenLines(old: String, new: String, expected: String) {
         let found = errors(Self.short.replacing(old, with: new))

@@ -78,6 +78,13 @@ struct TimeTests {
 }
 
 struct TableTests {
+    @Test func wideCharactersTakeTwoColumns() {
+        let table = Table(["city", "node"], rows: [["北京", "1"], ["Wuhan", "2"]])
+        #expect(table.text == "city   node\n北京      1\nWuhan     2\n")
+        let long = Table(["name", "id"], rows: [[String(repeating: "银", count: 40), "1"]]).shortening(column: 0)
+        #expect(long.text.hasSuffix("\n" + String(repeating: "银", count: 37) + "…   1\n"))
+    }
+
     @Test func numbersStandToTheRight() {
         let table = Table(["node", "city"], rows: [["1", "Beijing"], ["12", "Wuhan"]])
         #expect(table.text == "node  city\n   1  Beijing\n  12  Wuhan\n")

@@ -23,7 +23,7 @@ struct ExchangeWatch {
     init(_ directory: Workspace) throws {
         let reader = try Access.asRegulator(directory, timeoutSeconds: 5)
         defer { reader.close() }
-        let providers = try directory.ask { try DirectoryContents(reader).exchangeProviders }
+        let providers = try directory.query { try DirectoryContents(reader).exchangeProviders }
         guard !providers.isEmpty else { throw LaunchError.noExchangeProvider(in: directory) }
         client = try SuanpanClient(
             topology: reader.topology, identities: [Access.bureau(for: providers.map(\.id), directory)],

@@ -50,7 +50,7 @@ struct RefundCommand: ParsableCommand {
         let payee = original.creditor
         let client = try Access.asParticipant(payee, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
-        let refundID = try directory.ask { try client.id(given: given, debtor: payee, instructing: payee) }
+        let refundID = try directory.query { try client.id(given: given, debtor: payee, instructing: payee) }
         let refund = Instruction.refund(amount ?? original.amount, of: original, id: refundID)
         let plan = "wants to give back \(refund.amount) to participant \(refund.creditor)"
         let result = try payOnce(refund.id, plan, in: directory) { try client.pay(refund) }
@@ -88,7 +88,7 @@ struct RefundCommand: ParsableCommand {
     private func original(_ id: TransactionID, in directory: Workspace) throws -> Instruction {
         let client = try Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
-        let decision = try directory.ask { try client.query([id])[0] }
+        let decision = try directory.query { try client.query([id])[0] }
         if decision.status == .expired { return try forgotten(id, client, in: directory) }
         guard decision.status == .decided, decision.outcome == .accepted else {
             if let other = try client.payment(insteadOf: id, in: directory) {

@@ -106,7 +106,7 @@ struct Settler {
             // The settlement lets a participant pay again. So its shard must know of the default first.
             let deadline = Deadline(seconds: 10)
             while try reader.position(of: participant).directoryVersion < version {
-                if deadline.hasPassed { throw LaunchError.noAnswer("a shard lags behind the directory", in: directory) }
+                if deadline.hasPassed { throw LaunchError.unavailable("a shard lags behind the directory", in: directory) }
                 Deadline.pause(milliseconds: 10)
             }
             let due = settlement.positions.first { $0.participant == participant }?.due ?? 0

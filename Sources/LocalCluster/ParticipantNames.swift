@@ -1,0 +1,85 @@
+import ClearingModel
+import Text
+
+/// Profiles of participants. It finds the participant that somebody has named, and shows names beside ids.
+public struct ParticipantNames: Sendable {
+    private let profiles: [ParticipantID: ParticipantProfile]
+
+    public init(_ profiles: [ParticipantProfile] = []) {
+        self.profiles = Dictionary(profiles.map { ($0.participant, $0) }) { $1 }
+    }
+
+    public subscript(id: ParticipantID) -> ParticipantProfile? { profiles[id] }
+
+    /// For a column next to the ids: `-` if the name is unknown.
+    public func name(_ id: ParticipantID) -> String { profiles[id]?.name ?? "-" }
+
+    /// For a sentence: `17 (Corner Bank)`, or `17` if the name is unknown.
+    public func label(_ id: ParticipantID) -> String { "\(id)" + (profiles[id].map { " (\($0.name))" } ?? "") }
+
+    /// The id, if the text is a plain number. Such a text is never a name, so it needs no directory.
+    public static func id(in text: String, flag: String) throws(FlagError) -> ParticipantID? {
+        guard text.allSatisfy({ $0.isASCII && $0.isNumber }) else { return nil }
+        // A member id without its clearing system must not pass for the id of another participant.
+        guard let number = UInt32(text), "\(number)" == text else {
+            throw FlagError(
+                "\(flag) '\(text)' is not a participant's id: write a member id with its clearing system, as in "
+                    + "CNAPS:102100099996")
+        }
+        return ParticipantID(number)
+    }
+
+    /// The one participant that has this name, BIC or `SYSTEM:member id`, in any case. It never guesses, because the
+    /// result decides who is paid.
+    public func participant(_ text: String, flag: String) throws(FlagError) -> ParticipantID {
+        let (lower, upper) = (text.lowercased(), text.uppercased())
+        // A BIC of 8 characters has the branch code XXX. A member id has a colon.
+        let identifier = upper.count == 8 && !upper.contains(":") ? upper + "XXX" : upper
+        let all = profiles.values.sorted { $0.participant < $1.participant }
+        let matches = all.filter { one in
+            one.name.lowercased() == lower || one.identifiers.contains(identifier)
+        }
+        guard matches.count < 2 else {
+            throw FlagError("\(flag) '\(text)' is ambiguous: give the id of \(candidates(matches))")
+        }
+        if let match = matches.first { return match.participant }
+        var similar = all.filter { $0.name.lowercased().contains(lower) }
+        if similar.isEmpty, let closest = Spelling(lower).closest(of: all, name: { $0.name.lowercased() }) {
+            similar = [closest]
+        }
+        let advice =
+            similar.isEmpty
+            ? "'suanpan participants list --profiles' shows all" : "did you mean \(candidates(similar))?"
+        throw FlagError("\(flag) '\(text)': no participant has this name, BIC or member id: \(advice)")
+    }
+
+    private func candidates(_ profiles: [ParticipantProfile]) -> String {
+        let shown = profiles.prefix(5).map { label($0.participant) }
+        let rest = profiles.count - shown.count
+        return (shown + (rest > 0 ? ["\(rest.grouped) more"] : [])).joined(separator: " or ")
+    }
+}
+
+extension ParticipantProfile {
+    /// `CNAPS:102100099996`; empty if there is no member id.
+    public var qualifiedMemberID: String { memberID.isEmpty ? "" : "\(clearingSystem):\(memberID)" }
+
+    /// Why a profile that somebody has typed is wrong. Beyond the directory's rules, it finds member ids that a
+    /// spreadsheet has damaged.
+    public var inputError: String? {
+        let digits = memberID.utf8.map { Int($0) - 48 }
+        let isNumber = digits.allSatisfy { (0...9).contains($0) }
+        let advice = "a spreadsheet keeps it only in a column of text"
+        if clearingSystem == "CNAPS", !memberID.isEmpty, !isNumber || digits.count != 12 {
+            return "'\(memberID)' is not a CNAPS code of 12 digits: \(advice)"
+        }
+        if clearingSystem == "USABA", !memberID.isEmpty {
+            guard isNumber, digits.count == 9 else {
+                return "'\(memberID)' is not an ABA routing number of 9 digits, with any leading zero: \(advice)"
+            }
+            let sum = zip(digits, [3, 7, 1, 3, 7, 1, 3, 7, 1]).reduce(0) { $0 + $1.0 * $1.1 }
+            if sum % 10 != 0 { return "ABA routing number '\(memberID)' has a wrong check digit: check each digit" }
+        }
+        return error?.message
+    }
+}

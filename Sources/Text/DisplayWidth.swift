@@ -1,0 +1,28 @@
+extension String {
+    /// How many columns of a terminal the text takes. A Chinese character takes two.
+    public var displayWidth: Int { reduce(0) { $0 + $1.displayWidth } }
+
+    /// The text, or as much of it as fits `width` columns together with an ellipsis.
+    public func shortened(to width: Int) -> String {
+        guard displayWidth > width else { return self }
+        var used = 1
+        let kept = prefix { character in
+            used += character.displayWidth
+            return used <= width
+        }
+        return kept + "…"
+    }
+}
+
+extension Character {
+    /// The blocks that Unicode's annex 11 calls wide or fullwidth: Hangul, Chinese, kana and their punctuation.
+    private static let wide: [ClosedRange<UInt32>] = [
+        0x1100...0x115F, 0x2E80...0x303E, 0x3041...0xA4CF, 0xAC00...0xD7A3, 0xF900...0xFAFF, 0xFE30...0xFE6F,
+        0xFF01...0xFF60, 0xFFE0...0xFFE6, 0x20000...0x3FFFD,
+    ]
+
+    fileprivate var displayWidth: Int {
+        guard let first = unicodeScalars.first, first.value >= 0x1100 else { return 1 }
+        return first.properties.isEmojiPresentation || Self.wide.contains { $0.contains(first.value) } ? 2 : 1
+    }
+}

@@ -1,0 +1,35 @@
+import ArgumentParser
+import ClearingModel
+import ClientConnection
+import LocalCluster
+import Wire
+
+/// A participant on the command line: its id, name, BIC, or member id as in `CNAPS:102100099996`.
+struct ParticipantOption: ExpressibleByArgument {
+    let text: String
+
+    init(argument: String) { text = argument }
+
+    var defaultValueDescription: String { text }
+
+    /// A plain number is an id, and needs no cluster. Anything else is looked up in the directory.
+    ///
+    /// - Parameter flag: the option's name, for errors.
+    func id(in workspace: Workspace, flag: String = "participant") throws -> ParticipantID {
+        if let id = try ParticipantNames.id(in: text, flag: flag) { return id }
+        let client = try Access.asAnybody(workspace)
+        defer { client.close() }
+        return try ParticipantNames(workspace.query { try client.profiles() }).participant(text, flag: flag)
+    }
+}
+
+extension ParticipantNames {
+    /// The names of these participants, to show them. There are none if the directory does not reply soon: payments
+    /// do not depend on it.
+    init(of ids: [ParticipantID], in workspace: Workspace) {
+        let client = try? Access.asAnybody(workspace, timeoutSeconds: 2)
+        defer { client?.close() }
+        let ids = Set(ids)
+        self.init((try? ids.count > 8 ? client?.profiles() : ids.compactMap { try client?.profile(of: $0) }) ?? [])
+    }
+}
