@@ -11,7 +11,8 @@ extension AuditReport {
             "overRefundCount": overRefundCount, "notes": notes, "noteCount": noteCount,
             "records": records, "repeated": repeated, "reserved": reserved, "refused": refused,
             "unknownAccepted": unknownAccepted, "unknownRejected": unknownRejected,
-            "unknownNeverDecided": unknownNeverDecided, "told": told, "wrongNotifications": wrongNotifications, "untold": missingNotifications,
+            "unknownNeverDecided": unknownNeverDecided, "notifications": notifications,
+            "wrongNotifications": wrongNotifications, "missingNotifications": missingNotifications,
             "checkpointsCompared": checkpointsCompared, "openWindow": windows.open.rawValue,
             "closedWindow": closedThrough.rawValue, "settledWindow": windows.settled.rawValue,
         ]
@@ -29,7 +30,8 @@ extension AuditReport {
         var sums = [["payments", "\(payments)"]]
         if reserved > 0 { sums.append(["still reserved", "\(reserved)"]) }
         sums += [
-            ["records", "\(records)"], ["sent again, without effect", "\(repeated)"], ["imbalance", "\(imbalance)"],
+            ["records", "\(records)"], ["idempotent retries", "\(repeated)"],
+            ["imbalance, minor units", "\(imbalance)"],
             ["checkpoints compared", "\(checkpointsCompared)"], ["nodes read", "\(nodesRead)"],
         ]
         if acknowledged + refused + unknownAccepted + unknownRejected + unknownNeverDecided > 0 {
@@ -39,17 +41,22 @@ extension AuditReport {
                 ["unknown, not accepted", "\(unknownRejected)"], ["unknown, never decided", "\(unknownNeverDecided)"],
             ]
         }
-        if told + missingNotifications > 0 {
-            sums += [["told", "\(told)"], ["told wrongly", "\(wrongNotifications)"], ["not told", "\(missingNotifications)"]]
+        if notifications + missingNotifications > 0 {
+            sums += [
+                ["notifications", "\(notifications)"], ["wrong notifications", "\(wrongNotifications)"],
+                ["missing notifications", "\(missingNotifications)"],
+            ]
         }
         var text =
             Table(["shard", "replicas", "committed", "records", "accepted", ""], rows: shardRows).text + "\n"
-            + Table(["window", "currency", "debits", "credits", "in flight", ""], rows: balanceRows, right: [0]).text
+            + Table(
+                ["window", "currency", "debits", "credits", "in flight", ""], rows: balanceRows, right: [0, 2, 3, 4]
+            ).text
             + "\n"
             + Table(rows: sums, right: [1]).text
         if !cash.isEmpty {
             let header = ["currency", "before", "deposits", "withdrawals", "collected", "now"]
-            text += "\nmoney at the central bank:\n" + Table(header, rows: cashRows, right: [1, 5]).text
+            text += "\nmoney at the central bank:\n" + Table(header, rows: cashRows, right: [1, 2, 3, 4, 5]).text
         }
         for (title, texts, count) in [
             ("problems", problems, problemCount), ("could not be checked", unchecked, uncheckedCount),
@@ -76,24 +83,23 @@ extension AuditReport {
                 rows.append(balance)
             }
         }
-        return rows.map {
-            [
-                $0.windows, "\($0.currency)", "\($0.debits)", "\($0.credits)", "\($0.inFlight)", stage(of: $0.window),
-            ]
+        return rows.map { row in
+            [row.windows, Money.letters(row.currency)]
+                + [row.debits, row.credits, row.inFlight].map { Money($0, currency: row.currency).number }
+                + [stage(of: row.window)]
         }
     }
 
     private func stage(of window: WindowID) -> String {
         if window <= windows.settled { return "settled" }
-        if window <= closedThrough { return "closed by all shards" }
+        if window <= closedThrough { return "closed" }
         return window < windows.open ? "closing" : "open"
     }
 
     private var cashRows: [[String]] {
-        cash.map {
-            [
-                "\($0.currency)", "\($0.before)", "\($0.deposited)", "\($0.withdrawn)", "\($0.collected)", "\($0.held)",
-            ]
+        cash.map { row in
+            let sums = [row.before, Int128(row.deposited), Int128(row.withdrawn), Int128(row.collected), row.held]
+            return [Money.letters(row.currency)] + sums.map { Money($0, currency: row.currency).number }
         }
     }
 }

@@ -1,4 +1,5 @@
 import ClearingModel
+import Text
 
 /// The result of an audit.
 public enum AuditVerdict: String, Sendable {
@@ -24,7 +25,7 @@ public struct AuditReport: Sendable {
     /// The replay of one shard.
     public struct Shard: Sendable {
         public var shard: ShardID
-        /// Number of nodes whose copy of the log was read.
+        /// Number of nodes whose replica of the log was read.
         public var replicas: Int
         /// Everything up to here is committed and was replayed.
         public var committed: LogIndex
@@ -65,10 +66,10 @@ public struct AuditReport: Sendable {
 
         /// `nil` if all debits were credited or are in flight.
         var fault: String? {
-            difference == 0
-                ? nil
-                : "window \(windows), currency \(currency): debits \(debits) are not credits \(credits) + in flight "
-                    + "\(inFlight)" + (overpaid > 0 ? " − overpaid \(overpaid)" : "")
+            if difference == 0 { return nil }
+            func money(_ units: some BinaryInteger) -> Money { Money(units, currency: currency) }
+            return "window \(windows): debits \(money(debits)) are not credits \(money(credits)) + in flight "
+                + "\(money(inFlight))" + (overpaid > 0 ? " − overpaid \(money(overpaid))" : "")
         }
     }
 
@@ -99,8 +100,8 @@ public struct AuditReport: Sendable {
             let expected = before + Int128(deposited) - Int128(withdrawn) + Int128(collected)
             return held == expected
                 ? nil
-                : "currency \(currency): the participants have \(held) at the central bank, but their deposits, "
-                    + "withdrawals and dues make \(expected)"
+                : "the participants have \(Money(held, currency: currency)) at the central bank, but their deposits, "
+                    + "withdrawals and dues make \(Money(expected, currency: currency))"
         }
     }
 
@@ -111,7 +112,7 @@ public struct AuditReport: Sendable {
     public var records: UInt64 { shards.reduce(0) { $0 + $1.records } }
     /// Number of records whose id was decided earlier. They changed nothing.
     public internal(set) var repeated: UInt64 = 0
-    /// Number of payments that are still reserved, because the asked party has not answered.
+    /// Number of payments that are still reserved, because the authoriser has not responded.
     public internal(set) var reserved: UInt64 = 0
     /// Number of journal lines with a decision.
     public internal(set) var acknowledged: UInt64 = 0
@@ -119,7 +120,7 @@ public struct AuditReport: Sendable {
     public internal(set) var missing: UInt64 = 0
     /// The ids of the missing decisions, in the order of the journal.
     public internal(set) var lost: [TransactionID] = []
-    /// Number of ids with two accepted decisions.
+    /// Number of duplicated payments: ids with two accepted decisions.
     public internal(set) var duplicated: UInt64 = 0
     /// Σ |debits − credits − in flight| over all windows and currencies, in minor units.
     public var imbalance: UInt128 { balances.reduce(0) { $0 + $1.difference } }
@@ -130,11 +131,11 @@ public struct AuditReport: Sendable {
     public internal(set) var unknownRejected: UInt64 = 0
     public internal(set) var unknownNeverDecided: UInt64 = 0
 
-    /// Number of lines that subscribers have heard.
-    public internal(set) var told: UInt64 = 0
-    /// Number of these lines that are not what the log decided, that came twice, or that concern somebody else.
+    /// Number of notifications that subscribers have received.
+    public internal(set) var notifications: UInt64 = 0
+    /// Number of these notifications that are not what the log decided, that came twice, or that concern somebody else.
     public internal(set) var wrongNotifications: UInt64 = 0
-    /// Number of decisions of which somebody has not heard who must hear of them.
+    /// Number of decisions whose notification did not reach a party.
     public internal(set) var missingNotifications: UInt64 = 0
 
     /// What is wrong: the first descriptions, and their total number.

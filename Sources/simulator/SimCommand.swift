@@ -48,7 +48,7 @@ struct SimCommand: ParsableCommand {
     @Option(help: "Child processes of a sweep.")
     var workers: Int = 2
 
-    @Flag(help: "Three nodes, four shards, 200 payments a second: the world that speed is measured in.")
+    @Flag(help: "Three nodes, four shards, 200 TPS: the world in which speed is measured.")
     var standard = false
 
     @Option(help: "Instead of what the seed says.")
@@ -165,9 +165,10 @@ struct SimCommand: ParsableCommand {
             let explained = verbose ? violation : SimRun.explained(violation, in: parameters, omitting: omitted)
             Terminal.note(explained.report(command: worlds.repeating(seed: seed, omitting: omitted)))
         } else {
-            Terminal.note("no violation in \(Double(outcome.simulated) / 1e6) simulated seconds, \(outcome.steps) steps")
+            Terminal.note(
+                "no violation in \(Double(outcome.simulated) / 1e6) simulated seconds, \(outcome.steps) steps")
             Terminal.note("checked: " + SweepCoverage.text(outcome.coverage.checks))
-            Terminal.note("faults that struck: " + SweepCoverage.text(outcome.coverage.faults))
+            Terminal.note("faults injected: " + SweepCoverage.text(outcome.coverage.faults))
             Terminal.note("rare events: " + SweepCoverage.text(outcome.coverage.rareEvents))
             for number in outcome.idle { Terminal.note("fault \(number) found nothing to break") }
         }

@@ -73,6 +73,6 @@ struct SimScenario {
     private mutating func setLoad(_ load: Scenario.Load) {
         world.rate = SimWorlds.usualRate
         world.banks = load.mix == "transfers" ? 0 : 1
-        differences.append("load: 200 payments a second instead of \(load.rate), because every step is checked")
+        differences.append("load: 200 TPS instead of \(load.rate), because every step is checked")
     }
 }

@@ -97,7 +97,7 @@ struct SimSweep {
         Terminal.out(
             "\(sum.seeds) seeds, \(sum.hours) simulated hours, \(sum.speed) times real time on one core, "
                 + "\(sum.stepsPerSecond) steps a second")
-        Terminal.out("faults that struck   " + SweepCoverage.text(sum.coverage.faults))
+        Terminal.out("faults injected      " + SweepCoverage.text(sum.coverage.faults))
         Terminal.out("checks               " + SweepCoverage.text(sum.coverage.checks))
         Terminal.out("rare events          " + SweepCoverage.text(sum.coverage.rareEvents.filter { $0.count > 0 }))
         for line in sum.coverage.missed { Terminal.out(line) }

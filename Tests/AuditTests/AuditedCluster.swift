@@ -102,7 +102,7 @@ final class AuditedCluster {
         backlog[node][shard] = []
     }
 
-    /// An entry that one node wrote while it led alone: nobody else has it, and nobody was told.
+    /// An entry that one node wrote while it led alone: nobody else has it, and nobody received.
     @discardableResult
     func stray(on node: Int, _ shard: ShardID) -> RaftEntry {
         let entry = RaftEntry(

@@ -7,7 +7,8 @@ import Wire
 
 /// Payments that ask a bank. The audit must decide them as the ledger does.
 struct AuthorisationTests {
-    /// A cluster with daily caps, low limits and an indirect participant, and the banks that answer its questions.
+    /// A cluster with daily caps, low limits and an indirect participant, and the banks that answer its authorisation
+    /// requests.
     private func world(seed: UInt64, rounds: Int) -> (AuditedCluster, Banks) {
         let cluster = AuditedCluster(seed: seed, participants: 40, rounds: 0)
         for bank in 20..<30 { cluster.people[bank].netDebitCap = 300_000 }
@@ -50,7 +51,9 @@ struct AuthorisationTests {
         #expect(report.payments == UInt64(cluster.accepted))
         #expect(report.reserved == UInt64(banks.waiting.joined().count))
         // The banks have answered in all ways.
-        for outcome in [Outcome.reserved, .voided, .accountInsufficientFunds, .debtorTimeout, .debtorOffline, .notReserved] {
+        for outcome in [
+            Outcome.reserved, .voided, .accountInsufficientFunds, .debtorTimeout, .debtorOffline, .notReserved,
+        ] {
             #expect(cluster.journal.contains { $0.contains("\"\(outcome.name)\"") }, "\(outcome)")
         }
     }
@@ -141,7 +144,7 @@ struct AuthorisationTests {
         #expect(after.payments == UInt64(cluster.accepted) && after.duplicated == 0)
         #expect(!after.table.contains("still reserved"))
 
-        // A client was told "accepted" before the bank had answered.
+        // A client received "accepted" before the bank had answered.
         cluster.journal(asked, reserved, outcome: "accepted")
         let wrong = cluster.expect(.invalid)
         #expect(wrong.problems.contains { $0.contains("acknowledged as accepted") && $0.contains("gives reserved") })
@@ -152,7 +155,7 @@ struct AuthorisationTests {
         let others = ["dayNotOpen", "notReserved", "reserved"]
         let results = cluster.journal.filter { line in !others.contains { line.contains("\"\($0)\"") } }
         let right = cluster.audit(heard: results)
-        #expect(right.verdict == .valid && right.told == UInt64(results.count), "\(right.table)")
+        #expect(right.verdict == .valid && right.notifications == UInt64(results.count), "\(right.table)")
 
         let question = try #require(cluster.journal.first { $0.contains("\"reserved\"") })
         let wrong = cluster.audit(heard: results + [question])
@@ -188,7 +191,7 @@ private final class Banks {
         cluster.settle()
     }
 
-    /// Most payments ask somebody. Some records answer a question that nobody has asked.
+    /// Most payments ask somebody. Some records answer an authorisation request that nobody has asked.
     private func asking(_ payment: Instruction) -> Instruction {
         guard payment.kind != .queryOrVoid, payment.flags == 0, cluster.random.below(4) > 0 else { return payment }
         var asked = payment

@@ -78,7 +78,7 @@ struct DamageTests {
     @Test func aMajorityThatIsGoneCannotBeJudged() {
         let cluster = cluster()
         let report = cluster.expect(.unknown, without: [0, 2])
-        #expect(report.unchecked.contains { $0.contains("no majority") }, "\(report.table)")
+        #expect(report.unchecked.contains { $0.contains("no quorum") }, "\(report.table)")
     }
 
     @Test func nothingAtAllCannotBeJudged() {

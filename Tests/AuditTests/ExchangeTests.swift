@@ -12,7 +12,8 @@ struct ExchangeTests {
     init() {
         let people = [
             Participant(id: ParticipantID(901), kind: .fxProvider, currency: 978, netDebitCap: 1_000_000),
-            Participant(id: ParticipantID(902), kind: .fxProvider, currency: Population.currency, netDebitCap: 1_000_000),
+            Participant(
+                id: ParticipantID(902), kind: .fxProvider, currency: Population.currency, netDebitCap: 1_000_000),
             Participant(id: ParticipantID(903), kind: .bank, currency: 978, netDebitCap: 1_000_000),
         ]
         cluster.commitDirectory(people.map { .participant($0) })

@@ -28,7 +28,7 @@ struct HistoryTests {
         let all = fork.allLines
         fork.new.journal = all
         let report = fork.new.audit()
-        expectSplit(report, "nodes 2 and 3 agree, node 1 stands alone since entry 2. ")
+        expectSplit(report, "nodes 2 and 3 agree, node 1 diverges since entry 2. ")
         #expect(report.payments == UInt64(fork.new.accepted) && report.imbalance == 0)
         #expect(report.acknowledged == UInt64(all.count))
         #expect(report.missing == UInt64(fork.oldLines.count))
@@ -46,7 +46,7 @@ struct HistoryTests {
         let report = fork.new.expect(.invalid)
         #expect(
             report.problems.contains {
-                $0.hasPrefix("shard 2: nodes 2 and 3 agree, node 1 stands alone since entry \(next). ")
+                $0.hasPrefix("shard 2: nodes 2 and 3 agree, node 1 diverges since entry \(next). ")
             }, "\(report.table)")
         // Nothing happened in the directory, so nobody contradicts anybody there.
         #expect(!report.problems.contains { $0.hasPrefix("directory") }, "\(report.table)")
@@ -61,7 +61,7 @@ struct HistoryTests {
         fork.new.journal = fork.allLines
         let report = fork.new.expect(.invalid)
         #expect(
-            report.problems[0].hasPrefix("shard 1: nodes 1 and 2 agree, node 3 stands alone since entry"),
+            report.problems[0].hasPrefix("shard 1: nodes 1 and 2 agree, node 3 diverges since entry"),
             "\(report.table)")
         #expect(report.payments == UInt64(fork.old.accepted))
         #expect(report.missing == UInt64(new.count))
@@ -76,7 +76,7 @@ struct HistoryTests {
         fork.old.hint(fork.kept)
         for _ in 0..<5 { fork.new.round(to: fork.others) }
         let report = fork.new.audit()
-        expectSplit(report, "nodes 2 and 3 agree, node 1 stands alone since entry 2. ")
+        expectSplit(report, "nodes 2 and 3 agree, node 1 diverges since entry 2. ")
         #expect(report.payments == UInt64(fork.new.accepted) && report.missing == 0)
     }
 
@@ -87,7 +87,7 @@ struct HistoryTests {
         let report = fork.new.expect(.invalid, without: [2])
         #expect(
             report.problems[0].hasPrefix(
-                "shard 1: no history is on a majority: node 2 goes on, node 1 stands alone since entry"),
+                "shard 1: no history is on a quorum: node 2 continues, node 1 diverges since entry"),
             "\(report.table)")
         #expect(
             report.unchecked.contains { $0.hasPrefix("shard 1: only 1 of 3 voters' logs could be read") },
@@ -102,7 +102,7 @@ struct HistoryTests {
         let report = two.new.audit()
         #expect(
             report.problems.first?.hasPrefix(
-                "shard 1: nodes 1, 3 and 5 agree, nodes 2 and 4 have another history since entry") == true,
+                "shard 1: nodes 1, 3 and 5 agree, nodes 2 and 4 diverge since entry") == true,
             "\(report.table)")
         #expect(report.payments == UInt64(two.new.accepted))
     }
@@ -116,7 +116,7 @@ struct HistoryTests {
         let report = fork.new.audit(journal: false)
         let line = report.problems.first ?? ""
         #expect(line.hasPrefix("shard 1: nodes 3, 4 and 5 agree, node "), "\(report.table)")
-        #expect(line.contains("node 1 stands alone since") && line.contains("node 2 stands alone since"), "\(line)")
+        #expect(line.contains("node 1 diverges since") && line.contains("node 2 diverges since"), "\(line)")
         #expect(report.payments == UInt64(fork.new.accepted))
     }
 
@@ -172,12 +172,12 @@ struct HistoryTests {
             for _ in 0..<7 { box.fork.new.round(to: box.fork.others) }
             box.fork.new.hint(box.fork.others)
         }
-        expectSplit(report, "nodes 2 and 3 agree, node 1 stands alone since entry 2. ")
+        expectSplit(report, "nodes 2 and 3 agree, node 1 diverges since entry 2. ")
         #expect(report.uncheckedCount == 0 && report.missing == 0 && report.imbalance == 0, "\(report.table)")
     }
 }
 
-/// One replica goes on alone because the others are lost for good.
+/// Unsafe recovery: one replica continues because the others are lost for good.
 struct RecoveredTests {
     private func cluster() -> AuditedCluster {
         let cluster = AuditedCluster(seed: 31, rounds: 10)
@@ -224,7 +224,7 @@ struct RecoveredTests {
         #expect(
             report.problems[0].hasPrefix("directory: ") == false
                 && report.problems[0].hasPrefix(
-                    "shard 1: node 3 goes on, nodes 1 and 2 have another history since entry"),
+                    "shard 1: node 3 continues, nodes 1 and 2 diverge since entry"),
             "\(report.table)")
         #expect(report.payments == UInt64(fork.new.accepted) && report.missing == UInt64(fork.oldLines.count))
     }

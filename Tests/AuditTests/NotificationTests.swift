@@ -6,11 +6,11 @@ import Testing
 struct NotificationTests {
     private let cluster = AuditedCluster(seed: 5, rounds: 15)
 
-    /// One subscriber hears for all payers and institutions, and another one for all payees.
+    /// One subscriber received for all payers and institutions, and another one for all payees.
     private var heard: [String] {
         decided.flatMap { line -> [String] in
             let told = line.contains("\"accepted\"") ? [5, 2] : [4]
-            return told.map { line.replacing("}", with: ",\"told\":\($0)}") }
+            return told.map { line.replacing("}", with: ",\"roles\":\($0)}") }
         }
     }
 
@@ -23,7 +23,8 @@ struct NotificationTests {
     ) {
         let report = cluster.audit(heard: heard)
         let isRight =
-            report.verdict == .invalid && report.problemCount == Int(wrong + missingNotifications) && report.wrongNotifications == wrong
+            report.verdict == .invalid && report.problemCount == Int(wrong + missingNotifications)
+            && report.wrongNotifications == wrong
             && report.missingNotifications == missingNotifications && report.problems.contains { $0.contains(text) }
         #expect(isRight, "'\(text)' in \(report.table)", sourceLocation: sourceLocation)
     }
@@ -32,7 +33,9 @@ struct NotificationTests {
         let heard = heard
         let report = cluster.audit(heard: heard)
         #expect(report.verdict == .valid, "\(report.table)")
-        #expect(report.told == UInt64(heard.count) && report.told > report.payments * 2 && report.missingNotifications == 0)
+        #expect(
+            report.notifications == UInt64(heard.count) && report.notifications > report.payments * 2
+                && report.missingNotifications == 0)
     }
 
     /// `suanpan payment subscribe` prints more about each payment.
@@ -40,37 +43,37 @@ struct NotificationTests {
         let more = ", \"isoReason\": null, \"kind\": \"payout\", \"amount\": 5}"
         let heard = decided.map { $0.replacing("}", with: more) }
         let report = cluster.audit(heard: heard)
-        #expect(report.verdict == .valid && report.told == UInt64(heard.count), "\(report.table)")
+        #expect(report.verdict == .valid && report.notifications == UInt64(heard.count), "\(report.table)")
     }
 
     @Test func aPayeeWhomNobodyTold() throws {
         var heard = heard
-        let at = try #require(heard.firstIndex { $0.contains("\"told\":2}") })
+        let at = try #require(heard.firstIndex { $0.contains("\"roles\":2}") })
         heard.remove(at: at)
-        expect(heard, missingNotifications: 1, "is accepted, and nobody told its payee")
+        expect(heard, missingNotifications: 1, "is accepted, and nobody notified its payee")
     }
 
     @Test func aSubscriberThatHeardNothing() {
-        expect([], missingNotifications: UInt64(decided.count), "nobody told its payer and payee and institution")
+        expect([], missingNotifications: UInt64(decided.count), "nobody notified its payer and payee and institution")
     }
 
     @Test func aPaymentThatWasToldTwice() throws {
-        let again = try #require(heard.first { $0.contains("\"told\":5}") })
-        expect(heard + [again], wrong: 1, "told twice to its payer and institution")
+        let again = try #require(heard.first { $0.contains("\"roles\":5}") })
+        expect(heard + [again], wrong: 1, "notified twice to its payer and institution")
     }
 
     @Test func anotherOutcomeThanTheOneInTheLog() throws {
         var heard = heard
-        let at = try #require(heard.firstIndex { $0.contains("\"told\":2}") })
+        let at = try #require(heard.firstIndex { $0.contains("\"roles\":2}") })
         heard[at] = heard[at].replacing("accepted", with: "insufficientFunds")
         expect(heard, wrong: 1, missingNotifications: 1, "which decided something else")
     }
 
     @Test func aRejectionThatThePayeeHeardOf() throws {
         var heard = heard
-        let at = try #require(heard.firstIndex { $0.contains("\"told\":4}") })
-        heard[at] = heard[at].replacing("\"told\":4}", with: "\"told\":6}")
-        expect(heard, wrong: 1, missingNotifications: 1, "somebody whom it does not concern")
+        let at = try #require(heard.firstIndex { $0.contains("\"roles\":4}") })
+        heard[at] = heard[at].replacing("\"roles\":4}", with: "\"roles\":6}")
+        expect(heard, wrong: 1, missingNotifications: 1, "a participant that it does not concern")
     }
 
     @Test func aPaymentThatIsNotInTheLog() throws {

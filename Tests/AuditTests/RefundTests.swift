@@ -32,7 +32,8 @@ struct RefundTests {
         var stranger = refund(1, of: payment)
         stranger.id.instructing = payment.id.instructing
         #expect(stranger.id.instructing != stranger.id.debtor && decide(stranger) == .unsupported)
-        let asked = refund(30, of: payment).withAuthorisation(Instruction.creditorAuthorises, timeout: Limits.longestTimeout)
+        let asked = refund(30, of: payment).withAuthorisation(
+            Instruction.creditorAuthorises, timeout: Limits.longestTimeout)
         let outcomes = [refund(60, of: payment), refund(60, of: payment), asked, refund(20, of: payment)].map(decide)
         #expect(outcomes == [.accepted, .refundExceeded, .reserved, .refundExceeded])
         let owner = Int(cluster.topology.slots.route(payment.creditor, sequence: 0).rawValue)
@@ -65,14 +66,14 @@ struct RefundTests {
         var payment = try paid()
         payment.amount = 1_000
         #expect(decide(refund(101, of: payment)) == .accepted)
-        expectOverRefund("\(payment.id), from which it has got 100")
+        expectOverRefund("\(payment.id), from which it has received CNY 1.00")
     }
 
     @Test func whatWasNeverPaidIsRefunded() throws {
         var payment = try paid()
         payment.id.dayAndSequence += 1 << 40
         #expect(decide(refund(1, of: payment)) == .accepted)
-        expectOverRefund("from which it has got 0")
+        expectOverRefund("from which it has received CNY 0.00")
     }
 
     /// The first entries are deleted, so the replay starts from checkpoints.
@@ -87,13 +88,15 @@ struct RefundTests {
         var other = payment
         other.id.dayAndSequence += 1 << 40
         #expect(decide(refund(1, of: other)) == .accepted)
-        expectOverRefund("from which it has got 0")
+        expectOverRefund("from which it has received CNY 0.00")
     }
 
     @Test func anotherAmountThatHarmsNobodyIsOnlyNoted() throws {
         var payment = try paid()
         payment.amount = 99
         #expect(decide(refund(99, of: payment)) == .accepted)
-        #expect(cluster.expect(.valid).notes.contains { $0.contains("says that the payment was 99: it was 100") })
+        #expect(
+            cluster.expect(.valid).notes.contains { $0.contains("says that the payment was CNY 0.99: it was CNY 1.00") }
+        )
     }
 }

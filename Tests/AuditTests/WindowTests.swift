@@ -85,7 +85,7 @@ struct WindowTests {
         cluster.settleWindow()
         cluster.cutOff()
         let report = cluster.expect(.valid)
-        for text in ["1–2 ", " settled", " closed by all shards", " closing"] {
+        for text in ["1–2 ", " settled", " closed", " closing"] {
             #expect(report.table.contains(text), "'\(text)' in \(report.table)")
         }
         #expect(report.json.contains("\"openWindow\": 5, \"closedWindow\": 3, \"settledWindow\": 2"))
@@ -158,7 +158,7 @@ struct InvalidWindowTests {
         for shard in 2...3 { cluster.commit(shard) { cluster.exchange(shard, &$0) } }
         cluster.forge(1) { $0.add(cluster.enlarged(real)) }
         cluster.forge(1) { $0.add(other) }
-        expectInvalid("its net positions in currency 156 sum to 1000, not to 0")
+        expectInvalid("its net positions sum to CNY 10.00, not to 0")
     }
 
     @Test func aWindowThatTheDirectoryHasNotOpened() {

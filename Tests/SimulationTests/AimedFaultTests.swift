@@ -64,7 +64,7 @@ struct AimedFaultTests {
         let second = PlannedFault(number: 2, kind: .pause, at: 0, after: 1, lasts: 500_000, aim: FaultAim(.busiest))
         let story = run([first, second], seconds: 15, omitting: omitted)
         let phase = try #require(story.lines("safety phase").first)
-        let begun = try #require(story.lines("#2 freeze of ").first)
+        let begun = try #require(story.lines("#2 pause of ").first)
         let started = try #require(story.lines("started", node: 2).last { $0.at < phase.at + 15_000_000 })
         #expect(begun.at >= phase.at + 6_000_000 && begun.at > started.at)
         #expect(story.lines("killed").count == (omitted.isEmpty ? 1 : 0))

@@ -1,6 +1,6 @@
 import Testing
 
-/// A bug put in on purpose, and the seed at which its search begins (docs/internals/simulation.md, "A test of the tests").
+/// A bug put in on purpose, and the seed at which its search begins (docs/internals/simulation.md).
 struct KnownBug: Sendable, CustomTestStringConvertible {
     var mutation: String
     var seed: UInt64

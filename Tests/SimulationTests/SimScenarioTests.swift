@@ -41,7 +41,7 @@ struct SimScenarioTests {
         #expect(run.hash != nil)
         #expect(try self.run(text, ["--seed", "1"]).hash == run.hash)
         let without = try self.run(text, ["--without", "1,3"])
-        #expect(without.status == 0 && without.text.contains("faults that struck: kill 0,"), "\(without.text)")
+        #expect(without.status == 0 && without.text.contains("faults injected: kill 0,"), "\(without.text)")
     }
 
     @Test("names a fault that cannot be simulated")

@@ -48,7 +48,8 @@ extension ByteReader {
         }
         return Participant(
             id: ParticipantID(id), kind: kind, status: status, currency: try take("a participant's currency"),
-            netDebitCap: try take("a participant's limit"), responseTimeout: try take("a participant's answer time"),
+            netDebitCap: try take("a participant's net debit cap"),
+            responseTimeout: try take("a participant's response timeout"),
             isInDefault: try flag("a participant's default"))
     }
 

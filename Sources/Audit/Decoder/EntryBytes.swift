@@ -61,7 +61,7 @@ struct EntryHead {
     }
 }
 
-/// The position in a stream of credits: the last batch.
+/// The position in a credit stream: the last batch.
 struct StreamCursor: Equatable {
     /// How often the stream was restarted (24 bits), and the number of the batch since then (40 bits).
     var number: UInt64 = 0
@@ -127,7 +127,7 @@ struct BatchBytes {
     var rows: [CreditRow]
 
     var isTotals: Bool { window == .zero }
-    /// The batch tells the totals of the participants up to this one.
+    /// The batch carries the totals of the participants up to this one.
     var notifiedThrough: UInt32 { completeThrough.rawValue }
 
     init(_ body: UnsafeRawBufferPointer, key: SipKey) throws(DecodeError) {

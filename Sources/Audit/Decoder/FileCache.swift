@@ -1,4 +1,4 @@
-/// Keeps a few segment files open, and some of their blocks in memory, for reads at random places.
+/// Keeps a few segment files open, and some of their blocks in memory, for reads at random offsets.
 final class FileCache {
     private static let maximumFiles = 64
     private static let blockBytes = 32 << 10

@@ -26,7 +26,7 @@ final class JournalFile {
 
     var path: String { file.path }
 
-    /// The place and the id of a line, for messages.
+    /// The file position and the id of a line, for messages.
     func name(_ line: JournalLine) -> String { "\(path), line \(line.number), \(TransactionID(line.id))" }
 
     func forEachLine(_ body: (JournalLine) -> Void) {

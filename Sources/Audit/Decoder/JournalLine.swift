@@ -1,10 +1,10 @@
 import ClearingModel
 
-/// One line of a journal: a payment of a load that has ended, or a payment that a subscriber has heard of.
+/// One line of a journal: a payment of a load that has ended, or a subscriber's notification.
 struct JournalLine {
     enum Answer {
-        /// The log decided this outcome. `nil`: the id was decided earlier with another body, and the place is that of
-        /// the earlier decision.
+        /// The log decided this outcome. `nil`: the id was decided earlier with another body, and the position is that
+        /// of the earlier decision.
         case decided(UInt8?)
         /// The request was refused before it was logged. This says nothing about the id.
         case refused
@@ -21,7 +21,7 @@ struct JournalLine {
     var slot: UInt64 = 0
     var window: UInt64 = 0
     var ledgerTime: UInt64 = 0
-    /// Which participants the subscriber heard it for: 1 payer, 2 payee, 4 instructing. `nil` = everybody.
+    /// The roles in which the subscriber was notified: 1 payer, 2 payee, 4 instructing. `nil` = everybody.
     var roles: UInt8?
 }
 
@@ -102,7 +102,7 @@ struct JournalParser {
             case 4 where key.matches("slot"): guard number(&result.slot, 16) else { return nil }
             case 6 where key.matches("window"): guard number(&result.window, 32) else { return nil }
             case 10 where key.matches("ledgerTime"): guard number(&result.ledgerTime, 64) else { return nil }
-            case 4 where key.matches("told"):
+            case 5 where key.matches("roles"):
                 var roles: UInt64 = 0
                 guard number(&roles, 0) else { return nil }
                 result.roles = UInt8(clamping: roles)

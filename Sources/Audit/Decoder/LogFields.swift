@@ -3,7 +3,7 @@ import ClearingModel
 // The fixed structures in a node's data directory. They are decoded from the description in docs/reference/log.md
 // alone.
 
-/// A place in a node's log: segment number × 2³² + offset.
+/// An address in a node's log: segment number × 2³² + offset.
 struct LogPosition: Comparable, CustomStringConvertible {
     var raw: UInt64
     init(_ raw: UInt64) { self.raw = raw }
@@ -29,7 +29,7 @@ extension UnsafeRawBufferPointer {
     fileprivate func hasHeader(_ magic: UInt64) -> Bool { version(ofHeader: magic) == fileVersion }
 }
 
-/// The header of a segment, or of the file `identity`. It tells to which cluster and replica the file belongs.
+/// The header of a segment, or of the file `identity`. It says to which cluster and replica the file belongs.
 struct FileHeader {
     /// The header has a block of its own.
     static let size = 4_096
@@ -98,7 +98,7 @@ struct WriteBatchHeader {
 
     var generation: UInt64 { number >> 40 }
 
-    /// `nil` unless the header is valid at this place in every respect.
+    /// `nil` unless the header is valid at this address in every respect.
     init?(_ bytes: UnsafeRawBufferPointer, at place: LogPosition, cluster: ClusterID, replica: ReplicaID, fileSize: Int)
     {
         guard bytes.count >= Self.size, bytes.little(0, UInt32.self) == 0x4752_5053, bytes.little(4, UInt16.self) == 1,

@@ -11,7 +11,7 @@ public struct HeldEntry: Hashable, Sendable {
 
 /// The durable part of one replica's log. It follows every write and sync, or reads the files.
 ///
-/// It knows nothing about the process that writes. It regards as durable what the disk was told to sync.
+/// It knows nothing about the process that writes. It regards as durable what the disk has synced.
 public final class LogFollower {
     private struct Batch {
         var place: LogPosition
@@ -125,7 +125,7 @@ public final class LogFollower {
 
     // MARK: Files
 
-    /// Reads the log again from its files, after a power cut or after damage.
+    /// Reads the log again from its files, after a power loss or after damage.
     ///
     /// - Parameter isIntact: whether all durable data is undamaged. Then it still must not be overwritten.
     public func restart(from files: any DataFiles, isIntact: Bool) {
@@ -140,7 +140,7 @@ public final class LogFollower {
     }
 
     /// Makes the next scan read all files again, because a process starts or ends. A scan that has just followed a
-    /// power cut is reused.
+    /// power loss is reused.
     public func forgetScan() {
         if isReaderFresh {
             scannedThrough = Array(repeating: 0, count: shardCount + 1)

@@ -20,9 +20,9 @@ final class NodeReader {
     private var walk: SegmentWalk?
     private var generations: [UInt64: LogPosition] = [:]
     private var highestSynced = LogPosition(0)
-    /// The damaged places of the log. If only the payload of a record is damaged, also the record.
+    /// The damaged regions of the log. If only the payload of a record is damaged, also the record.
     private var damage: [(text: String, record: WrittenRecord?)] = []
-    /// The log was cut while it was being read, so the data that was read is outdated.
+    /// The log was truncated while it was being read, so the data that was read is outdated.
     private(set) var isStale = false
 
     init(
@@ -138,7 +138,7 @@ final class NodeReader {
         }
     }
 
-    /// Adds a note for each damaged place of the log, and says what the node has repaired since. Call this after all
+    /// Adds a note for each damaged region of the log, and says what the node has repaired since. Call this after all
     /// reading: a repair stands further on in the log.
     func noteDamage() {
         let isWhole = damage.contains { $0.record == nil } && logs.allSatisfy(\.isWhole)
@@ -168,8 +168,8 @@ final class NodeReader {
         }
         if header.cluster != cluster || header.replica != replica || header.number != number {
             findings.note(
-                "node \(node): \(path(ofSegment: number)) says it is segment \(header.number) of replica \(header.replica), "
-                    + "cluster \(header.cluster): a misplaced file")
+                "node \(node): \(path(ofSegment: number)) says it is segment \(header.number) of replica "
+                    + "\(header.replica), cluster \(header.cluster): a misplaced file")
         }
     }
 

@@ -3,7 +3,7 @@ import ClearingModel
 /// Finds what the log of a node says about one payment. Meanwhile the node may write.
 ///
 /// It begins with the newest segment, and goes back only as far as it must. Of most entries it reads only the header of
-/// their record. Ask the leader of a shard: other replicas may have entries that nobody has committed.
+/// their record. Use the leader of a shard: other replicas may have entries that nobody has committed.
 public final class RecentLog {
     private struct Entry {
         var record: WrittenRecord
@@ -29,7 +29,7 @@ public final class RecentLog {
 
     /// - Parameters:
     ///   - directory: the data directory of the node.
-    ///   - isOver: whether the time is over. Then all answers are `nil`.
+    ///   - isOver: whether the deadline has passed. Then all results are `nil`.
     public init?(node: NodeID, directory: String, cluster: ClusterID, isOver: @escaping () -> Bool) {
         let reader = NodeReader(
             node: node, directory: directory, cluster: cluster, shardCount: 0, findings: Findings())
@@ -40,7 +40,7 @@ public final class RecentLog {
         self.isOver = isOver
     }
 
-    /// The payment that a shard has decided in this place. `nil` = it was not found in time.
+    /// The payment that a shard has decided at this position. `nil` = it was not found in time.
     public func payment(_ id: TransactionID, of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
         let entries = entries(of: shard) { $0.record.index <= index }
         let place = entries.partitionPoint { $0.record.index < index }
@@ -85,7 +85,7 @@ public final class RecentLog {
     // MARK: - Entries
 
     /// The newest entries of a shard, ascending. They go back to one that `isEnough`, or to the first entry of the
-    /// shard. Empty if the log does not reach so far, or if the time is over.
+    /// shard. Empty if the log does not reach so far, or if the deadline has passed.
     private func entries(of shard: ShardID, backTo isEnough: (Entry) -> Bool) -> [Entry] {
         var found: [Entry] = []
         for number in reader.segments.reversed() {
@@ -98,7 +98,7 @@ public final class RecentLog {
         return []
     }
 
-    /// The entries of a shard in one segment, ascending. `nil` if it cannot be read, or if the time is over.
+    /// The entries of a shard in one segment, ascending. `nil` if it cannot be read, or if the deadline has passed.
     private func entries(of shard: ShardID, in number: UInt64) -> [Entry]? {
         guard let file = reader.segment(number) else { return nil }
         let size = file.size

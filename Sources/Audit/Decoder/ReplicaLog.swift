@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The place of one entry in a node's files. It has 20 bytes, because there may be tens of millions of entries.
+/// The address of one entry in a node's files. It has 20 bytes, because there may be tens of millions of entries.
 struct EntryRef {
     /// 0 means a hole: the entry cannot be read, and nothing is known about it.
     var segment: UInt32 = 0
@@ -40,7 +40,7 @@ public struct DurableVote: Hashable, Sendable {
     public var term = Term.zero
     public var vote: ReplicaID?
     /// The replica does not know what it has forgotten, so it does not vote.
-    public var isInDoubt = false
+    public var isRecovering = false
     /// The highest commit index in any hard state so far. Everything up to here is committed for ever.
     public var hint = LogIndex.zero
 
@@ -119,7 +119,7 @@ struct ReplicaLog {
         switch record.kind {
         case .hardState:
             hardState.term = record.term
-            hardState.isInDoubt = record.detail & 1 != 0
+            hardState.isRecovering = record.detail & 1 != 0
             hardState.vote =
                 record.extra == 0
                 ? nil
@@ -205,7 +205,7 @@ struct ReplicaLog {
         _ index: UInt64, _ term: UInt64, newLast: UInt64, _ lastTerm: UInt64, _ voters: Voters
     ) -> Bool {
         defer { isStarted = true }
-        // If there are entries already, the original start of the log is damaged. These entries keep their places.
+        // If there are entries already, the original start of the log is damaged. These entries keep their indexes.
         if !isStarted, refs.isEmpty {
             // The earlier entries were in segments that are deleted.
             (base, baseTerm) = newLast > index ? (newLast, lastTerm) : (index, term)

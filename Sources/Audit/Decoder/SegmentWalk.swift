@@ -54,9 +54,9 @@ struct SegmentWalk {
     struct Bounds {
         /// No write batch continues after this offset.
         var limit: Int
-        /// Everything before this place was durable.
+        /// Everything before this address was durable.
         var synced: LogPosition
-        /// For each process, where it started to write. Write batches of earlier processes from that place on are no
+        /// For each process, where it started to write. Write batches of earlier processes from that address on are no
         /// longer valid.
         var generations: [UInt64: LogPosition]
 
@@ -113,14 +113,15 @@ struct SegmentWalk {
             } while position + WriteBatchHeader.alignment <= limit && next(window, bounds) == nil
             damage(
                 start,
-                "no valid write batch header here; \(records.count - known) records saved, \(position - start) bytes skipped",
+                "no valid write batch header here; \(records.count - known) records saved, \(position - start) "
+                    + "bytes skipped",
                 nil)
         }
         return window.bytesRead
     }
 
     /// Reads the records of a write batch. Returns `false` if it is a torn write batch at the end of the log. Its
-    /// records do not count.
+    /// records are discarded.
     private mutating func take(
         _ header: WriteBatchHeader, _ window: FileWindow, isDurable: Bool, _ records: inout [WrittenRecord],
         _ damage: (Int, String, WrittenRecord?) -> Void

@@ -7,7 +7,7 @@ public struct AuditInput: Sendable {
     public var directories: [NodeID: String]
     /// A journal that `suanpan load` has written.
     public var journal: String?
-    /// A journal of what subscribers heard. Together they must have heard every payment since the first one.
+    /// A journal of notifications. Together the subscribers must have received every payment since the first one.
     public var heard: String?
     /// Called now and then with a description of the progress.
     public var progress: @Sendable (String) -> Void
@@ -35,7 +35,7 @@ public struct AuditInput: Sendable {
 ///          (group 0)                       │         books: debits = credits + in flight?
 ///                                          ├───────► WindowBook: positions sum to 0? settled as reported?
 ///                                      OutcomeStore ◄─┬─ JournalCheck: every acknowledged decision
-///                                                     ├─ NotificationCheck: what subscribers heard
+///                                                     ├─ NotificationCheck: the notifications
 ///                                                     └─ RefundCheck: was more refunded than paid?
 /// ```
 /// The audit shares only `ClearingModel` and the checksum with the program that wrote the logs. It reads the formats as
@@ -106,7 +106,7 @@ public enum Auditor {
             } else if !log.hasQuorum {
                 findings.unchecked(
                     "\(log.name): only \(log.readableVoters) of \(log.voters?.voters.count ?? 0) voters' logs could be "
-                        + "read, no majority: which entries after \(log.firm) are committed is unknown")
+                        + "read, no quorum: which entries after \(log.firm) are committed is unknown")
             }
             log.compare(hinted: firstCut[log.shard])
         }

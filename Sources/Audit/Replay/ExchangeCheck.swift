@@ -25,7 +25,7 @@ struct ExchangeCheck {
             let debt = ExchangeDebt(
                 sourceLeg: sourceLeg, paid: rest(of: sourceLeg), delivered: rest(of: destinationLeg))
         else { return }
-        findings.note("\(debt), after an exchange with the price \(sourceLeg.id)")
+        findings.note("\(debt), after an exchange with the source leg \(sourceLeg.id)")
     }
 
     /// How much of a payment the creditor has: 0 if it was not accepted.

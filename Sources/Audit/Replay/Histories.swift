@@ -2,21 +2,21 @@ import ClearingModel
 
 /// Finds out whether the logs of one shard belong to one history. They do not if some disks were lost or restored from
 /// an old image, and their nodes then continued without entries that others still have. In that case the history on a
-/// majority of the voters counts, because it answers the clients.
+/// quorum is authoritative, because it answers the clients.
 ///
-/// Logs may also differ without such a fault. A leader that was cut off keeps entries that nobody else has, until it
-/// hears of a later term. But committed entries are in the log of every later leader.
+/// Logs may also differ without such a fault. A partitioned leader keeps entries that nobody else has, until it
+/// learns of a later term. But committed entries are in the log of every later leader.
 struct Histories {
     /// Logs that do not contradict each other.
     private struct Side {
         var living: [NodeReader]
         var hasQuorum: Bool
-        /// The highest rank counts: a majority wins, otherwise the newest log, by last term and then by last entry. A
+        /// The highest rank decides: a quorum wins, otherwise the newest log, by last term and then by last entry. A
         /// group that continued after `recover` has the later term.
         var rank: (Int, UInt64, UInt64)
     }
 
-    /// The logs of the history that counts: the one on a majority of the voters, or else the newest one.
+    /// The logs of the authoritative history: the one on a quorum, or else the newest one.
     let authoritative: [NodeReader]
     let outsiders: [NodeReader]
     /// The logs of `authoritative`, without those of replicas that a later incarnation of their node has replaced.
@@ -64,13 +64,14 @@ struct Histories {
         let others = sides.indices.filter { $0 != best }.map { at -> String in
             let since = sides[at].flatMap { other in sides[best].compactMap { parting($0, other) } }.min() ?? 0
             return Self.names(sides[at])
-                + (sides[at].count == 1 ? " stands alone" : " have another history") + " since entry \(since)"
+                + (sides[at].count == 1 ? " diverges" : " diverge") + " since entry \(since)"
         }
-        let ours = Self.names(authoritative) + (authoritative.count == 1 ? " goes on" : " agree")
+        let ours = Self.names(authoritative) + (authoritative.count == 1 ? " continues" : " agree")
         contradiction =
-            (judged[best].hasQuorum ? "\(ours), " : "no history is on a majority: \(ours), ")
+            (judged[best].hasQuorum ? "\(ours), " : "no history is on a quorum: \(ours), ")
             + others.joined(separator: ", ")
-            + ". Disks were lost or restored from an old image, and are in use without the others' entries: keep all disks"
+            + ". Disks were lost or restored from an old image, and are in use without the others' entries: keep "
+            + "all disks"
     }
 
     private static func judge(_ side: [NodeReader], _ living: [NodeReader], _ shard: Int) -> Side {

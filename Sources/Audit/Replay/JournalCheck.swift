@@ -33,8 +33,8 @@ struct JournalCheck {
 
     private func name(_ line: JournalLine) -> String { journal.name(line) }
 
-    /// Checks that an acknowledged decision is in the committed log, at the same place, with the same id and the same
-    /// outcome.
+    /// Checks that an acknowledged decision is in the committed log, at the same position, with the same id and the
+    /// same outcome.
     private mutating func confirm(_ line: JournalLine, _ code: UInt8?) {
         findings.report.acknowledged += 1
         guard let shard = replay.shard(line.shard), let model = shard.model,
@@ -74,7 +74,8 @@ struct JournalCheck {
                 findings.report.duplicated += 1
             }
             findings.problem(
-                "\(name(line)): acknowledged as decided (\(Self.outcome(code))) in entry \(line.index), slot \(line.slot) "
+                "\(name(line)): acknowledged as decided (\(Self.outcome(code))) in entry \(line.index), slot "
+                    + "\(line.slot) "
                     + "of shard \(line.shard), but the id was decided in \(place) (\(Self.outcome(last ?? 0)))")
         } else if let code, code != found {
             findings.problem(
@@ -96,14 +97,15 @@ struct JournalCheck {
     private func lose(_ line: JournalLine, _ why: String, in shard: ShardReplay?) {
         if let shard, !shard.isComplete {
             return findings.unchecked(
-                "\(name(line)): shard \(line.shard) was not replayed up to entry \(line.index), or no majority of its logs "
-                    + "could be read")
+                "\(name(line)): shard \(line.shard) was not replayed up to entry \(line.index), or no quorum of "
+                    + "its logs could be read")
         }
         findings.report.missing += 1
         findings.report.lost.append(TransactionID(line.id))
         let elsewhere = shard?.log.node(with: line.id, index: line.index, slot: Int(line.slot))
         findings.problem(
-            "\(name(line)): acknowledged in entry \(line.index), slot \(line.slot) of shard \(line.shard), and \(why): an "
+            "\(name(line)): acknowledged in entry \(line.index), slot \(line.slot) of shard \(line.shard), and "
+                + "\(why): an "
                 + "acknowledged decision is lost" + (elsewhere.map { "; it is in the log of node \($0)" } ?? ""))
     }
 

@@ -9,7 +9,7 @@ public struct ReplayedRecord: Hashable, Sendable {
     public var window: UInt32
 }
 
-/// The place and the outcome of a decision.
+/// The position and the outcome of a decision.
 public struct ReplayedDecision: Hashable, Sendable {
     public var index: LogIndex
     public var slot: Int
@@ -22,10 +22,10 @@ public struct ReplayedPosition: Hashable, Sendable {
     /// Deposits less withdrawals.
     public var prefunded: Int128
     public var settled: Int128
-    /// Σ credits − Σ debits of all windows that are not folded.
+    /// Σ credits − Σ debits of all windows that are not settled.
     public var net: Int128
     public var available: Int128
-    /// Money of payments that wait for an answer.
+    /// Amounts reserved for payments that await authorisation.
     public var reserved: Int128
 
     public init(
@@ -99,7 +99,7 @@ public final class LiveReplay {
     /// The running hash after the last applied entry, as defined in docs/reference/entries.md.
     public func runningHash(of shard: ShardID) -> UInt64 { shard.isDirectory ? 0 : model(shard).runningHash }
 
-    /// The record at a place; `nil` if no applied entry has it.
+    /// The record at a position; `nil` if no applied entry has it.
     public func record(of shard: ShardID, at index: LogIndex, slot: Int) -> ReplayedRecord? {
         let outcomes = model(shard).outcomes
         guard let ordinal = outcomes.ordinal(index: index.rawValue, slot: slot),
@@ -110,7 +110,7 @@ public final class LiveReplay {
             window: head.window)
     }
 
-    /// The instruction at a place.
+    /// The instruction at a position.
     public func instruction(of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
         model(shard).outcomes.read(Instruction.queryOrVoid(.none), index: index.rawValue, slot: slot)
     }
@@ -128,7 +128,7 @@ public final class LiveReplay {
     public func nextOrdinal(of shard: ShardID) -> Ordinal { Ordinal(model(shard).nextOrdinal) }
 
     /// The record with this ordinal and its decision; `nil` if it decided nothing that the ledger keeps. Of a payment
-    /// that asks somebody there are two: the reservation and its end.
+    /// that needs authorisation there are two: the reservation and its end.
     ///
     /// - Precondition: the ordinal is below `nextOrdinal`.
     public func decided(
@@ -157,7 +157,7 @@ public final class LiveReplay {
         openDays(of: shard) + model(shard).closedDays.sorted().suffix(closed).map { BusinessDay($0) }
     }
 
-    /// Number of payments of a shard that wait for an answer now.
+    /// Number of payments of a shard that await authorisation now.
     public func reservations(of shard: ShardID) -> Int { shard.isDirectory ? 0 : model(shard).reservations.count }
 
     /// Number of accepted payments so far, in all shards.
@@ -181,8 +181,8 @@ public final class LiveReplay {
         return row >= 0 ? model.accounts[row] : nil
     }
 
-    /// Whether a participant's limit was ever lowered, or credits were taken back from it. Only then may it owe more
-    /// than allowed.
+    /// Whether a participant's net debit cap was ever lowered, or credits were taken back from it. Only then may it owe
+    /// more than allowed.
     public func wasLowered(_ participant: ParticipantID, in shard: ShardID) -> Bool {
         account(participant, shard)?.wasLowered ?? false
     }

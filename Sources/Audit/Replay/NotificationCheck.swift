@@ -1,8 +1,8 @@
 import ClearingModel
 
-/// Compares a journal of subscribers with the decisions of the replay. Payer, payee and instructing participant hear of
-/// an accepted payment, each of them once. Only the instructing participant hears of a rejected one. Deposits and
-/// withdrawals have no payee.
+/// Compares a journal of subscribers with the decisions of the replay. Payer, payee and instructing participant are
+/// notified of an accepted payment, each of them once. Only the instructing participant is notified of a rejected one.
+/// Deposits and withdrawals have no payee.
 ///
 /// The journal contains results. A reservation is no result, but its end is one.
 struct NotificationCheck {
@@ -12,7 +12,7 @@ struct NotificationCheck {
     private let journal: JournalFile
     private let replay: Replay
     private let findings: Findings
-    /// For each shard, who was told of each of its records. The bits are those of `JournalLine.roles`.
+    /// For each shard, who was notified of each of its records. The bits are those of `JournalLine.roles`.
     private var roles: [[UInt8]]
 
     init(_ journal: JournalFile, replay: Replay, findings: Findings) {
@@ -27,7 +27,7 @@ struct NotificationCheck {
         for (shard, roles) in zip(replay.shards, roles) { findMissing(shard, roles) }
     }
 
-    /// Who must hear of a record with this outcome.
+    /// The parties to notify of a record with this outcome.
     private static func audience(_ code: UInt8) -> UInt8 {
         guard let outcome = Outcome(rawValue: code), outcome.isKept, outcome != .reserved else { return 0 }
         return outcome.isAccepted ? 0b111 : 0b100
@@ -38,7 +38,7 @@ struct NotificationCheck {
     }
 
     private mutating func check(_ line: JournalLine) {
-        findings.report.roles += 1
+        findings.report.notifications += 1
         let shard = replay.shard(line.shard)
         // Either the entry is past its retention, or nobody knows what the log has there.
         if let shard, line.index <= shard.start || !shard.isComplete { return }
@@ -48,16 +48,16 @@ struct NotificationCheck {
             outcomes.id(index: line.index, slot: slot) == line.id
         else {
             let place = "entry \(line.index), slot \(line.slot) of shard \(line.shard)"
-            return wrong(line, "a subscriber heard this of \(place), which decided something else")
+            return wrong(line, "a subscriber got this notification for \(place), which decided something else")
         }
         let audience = Self.audience(code)
         let hearers = line.roles ?? audience
         guard hearers != 0, hearers & ~audience == 0 else {
-            return wrong(line, "told to somebody whom it does not concern")
+            return wrong(line, "sent to a participant that it does not concern")
         }
         let (place, at) = (Int(line.shard) - 1, Int(ordinal - outcomes.ordinals.lowerBound))
         let again = roles[place][at] & hearers
-        if again != 0 { wrong(line, "told twice to its \(Self.names(again))") }
+        if again != 0 { wrong(line, "notified twice to its \(Self.names(again))") }
         roles[place][at] |= hearers
     }
 
@@ -68,7 +68,8 @@ struct NotificationCheck {
 
     private func findMissing(_ shard: ShardReplay, _ roles: [UInt8]) {
         guard shard.isComplete, let outcomes = shard.model?.outcomes else {
-            return findings.unchecked("\(shard.log.name): not replayed to its end, so nobody knows who had to be told")
+            return findings.unchecked(
+                "\(shard.log.name): not replayed to its end, so its notifications cannot be checked")
         }
         for (ordinal, roles) in zip(outcomes.ordinals, roles) {
             var missing = Self.audience(outcomes[ordinal]) & ~roles
@@ -91,7 +92,8 @@ struct NotificationCheck {
         let place = outcomes.place(of: ordinal) ?? (0, 0)
         let id = outcomes.id(index: place.index, slot: place.slot).map { "\(TransactionID($0))" } ?? "a payment"
         let outcome = Outcome(rawValue: outcomes[ordinal])?.name ?? "decided"
-        return "\(shard.log.name), entry \(place.index), slot \(place.slot): \(id) is \(outcome), and nobody told its "
+        return
+            "\(shard.log.name), entry \(place.index), slot \(place.slot): \(id) is \(outcome), and nobody notified its "
             + names(missing)
     }
 }

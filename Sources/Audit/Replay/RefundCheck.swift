@@ -18,9 +18,10 @@ struct RefundCheck {
     func run() {
         var unknown = 0
         for shard in replay.shards {
-            guard let refunds = shard.model?.refunds.sums else { continue }
+            guard let model = shard.model else { continue }; let refunds = model.refunds.sums
             for key in refunds.keys.sorted() {
-                if !check(key, refunds[key]!) { unknown += 1 }
+                let row = model.row(key.participant);
+                if !check(key, refunds[key]!, currency: row < 0 ? 0 : model.accounts[row].currency) { unknown += 1 }
             }
         }
         guard unknown > 0 else { return }
@@ -30,7 +31,7 @@ struct RefundCheck {
     }
 
     /// Returns `false` if the replay does not have the payment.
-    private func check(_ key: RefundBook.Key, _ sum: RefundBook.Sum) -> Bool {
+    private func check(_ key: RefundBook.Key, _ sum: RefundBook.Sum, currency: UInt16) -> Bool {
         guard sum.refunded > 0 else { return true }
         var paid: UInt64 = 0
         switch find(key.payment) {
@@ -39,11 +40,12 @@ struct RefundCheck {
         case .unknown: return false
         }
         let payment = TransactionID(key.payment)
-        let text = "participant \(key.participant) has refunded \(sum.refunded) of payment \(payment)"
+        func money(_ units: UInt64) -> Money { Money(units, currency: currency) }
+        let text = "participant \(key.participant) has refunded \(money(sum.refunded)) of payment \(payment)"
         if sum.refunded > paid {
-            findings.overRefund("\(text), from which it has got \(paid)")
+            findings.overRefund("\(text), from which it has received \(money(paid))")
         } else if sum.amount != paid {
-            findings.note("\(text), and says that the payment was \(sum.amount): it was \(paid)")
+            findings.note("\(text), and says that the payment was \(money(sum.amount)): it was \(money(paid))")
         }
         return true
     }

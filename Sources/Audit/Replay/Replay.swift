@@ -82,7 +82,7 @@ final class Replay {
             findings.problem(
                 "credit batch \(applied.cursor.name) from shard \(source) to shard \(destination), applied in entry "
                     + "\(applied.index) of shard \(destination): shard \(source) never closed it "
-                    + "(\(applied.lines) lines over \(applied.total) were credited for nothing)")
+                    + "(\(applied.lines) lines of \(applied.total) minor units were credited for nothing)")
         }
         for (source, destination) in streams.unapplied where shards[destination - 1].isComplete {
             let stream = streams.stream(from: source, to: destination)
@@ -94,7 +94,7 @@ final class Replay {
         }
     }
 
-    /// Adds the faults that no restart has corrected.
+    /// Adds the errors that no restart has corrected.
     private func judge() {
         for fault in streams.faults { findings.problem(fault) }
         for window in windows.uneven {

@@ -7,9 +7,9 @@ final class ShardLog: EntrySource {
     private let readers: [NodeReader]
     private let findings: Findings
     private let files: FileCache
-    /// The nodes with records of this shard whose log belongs to the history that counts (see `Histories`).
+    /// The nodes with records of this shard whose log belongs to the authoritative history (see `Histories`).
     private(set) var holders: [NodeReader] = []
-    /// For each holder, the last entry that belongs to that history. Later entries come from a leader that was cut off;
+    /// For each holder, the last entry that belongs to that history. Later entries come from a partitioned leader;
     /// nobody else has them.
     private var reach: [UInt64] = []
     /// The nodes whose log of this shard contradicts that history.
@@ -17,7 +17,7 @@ final class ShardLog: EntrySource {
     private var contradiction: String?
     /// Everything up to here is certainly committed.
     private(set) var firm: UInt64 = 0
-    /// Everything up to here is on a majority or certainly committed. The replay ends here.
+    /// Everything up to here is on a quorum or certainly committed. The replay ends here.
     private(set) var through: UInt64 = 0
     /// The replay starts after this entry. Either this entry is past its retention, or no node fetched it after a
     /// snapshot.
@@ -36,17 +36,17 @@ final class ShardLog: EntrySource {
     var name: String { shard == 0 ? "directory" : "shard \(shard)" }
     func log(_ reader: NodeReader) -> ReplicaLog { reader.logs[shard] }
 
-    /// Whether the logs of a majority of the voters could be read.
+    /// Whether the logs of a quorum could be read.
     var hasQuorum: Bool { voters.map { readableVoters >= $0.quorum } ?? false }
 
     // MARK: - What is committed
 
     /// Evaluates what the readers have read so far.
     ///
-    /// An entry is certainly committed if a commit index or a checkpoint covers it. It is also certain if a majority of
-    /// the voters has it and its term is the last one of all readable voters: then no log without it can win an
-    /// election. Entries of an older term on a majority are replayed too. But a later leader may still have replaced
-    /// them, so they prove nothing.
+    /// An entry is certainly committed if a commit index or a checkpoint covers it. It is also certain if a quorum has
+    /// it and its term is the last one of all readable voters: then no log without it can win an election. Entries of
+    /// an older term on a quorum are replayed too. But a later leader may still have replaced them, so they prove
+    /// nothing.
     func update(checkpoints: [CheckpointFile]) {
         let checkpoints = checkpoints.filter { Int($0.shard) == shard }
         let committed = { [self] (reader: NodeReader) in
@@ -69,7 +69,7 @@ final class ShardLog: EntrySource {
         through = max(through, agreed)
     }
 
-    /// Whether a checkpoint belongs to the history that counts.
+    /// Whether a checkpoint belongs to the authoritative history.
     func counts(_ checkpoint: CheckpointFile) -> Bool { !outsiders.contains { $0.node == checkpoint.node } }
 
     /// The last entry that no node needs to have, and that none has: each log ends before it or starts after it. Any
@@ -97,9 +97,9 @@ final class ShardLog: EntrySource {
         return index
     }
 
-    /// Checks that every committed entry is the same on all nodes, and that a majority has it.
+    /// Checks that every committed entry is the same on all nodes, and that a quorum has it.
     ///
-    /// - Parameter hinted: `through` after the first of the two readings. A majority must still have this entry.
+    /// - Parameter hinted: `through` after the first of the two readings. A quorum must still have this entry.
     func compare(hinted: UInt64) {
         if let contradiction { findings.problem("\(name): \(contradiction)") }
         let floor = min(base, holders.map { log($0).floor }.min() ?? 0)
@@ -114,9 +114,10 @@ final class ShardLog: EntrySource {
                 if !known.ref.matches(ref) {
                     findings.problem(
                         "\(name), entry \(index): node \(holders[known.at].node) has term \(known.ref.term), checksum "
-                            + "\(known.ref.crc) at \(holders[known.at].place(of: known.ref)); node \(holders[at].node) has "
-                            + "term \(ref.term), checksum \(ref.crc) at \(holders[at].place(of: ref)). It is committed and "
-                            + "must not differ: keep both disks, rejoin the node that is wrong")
+                            + "\(known.ref.crc) at \(holders[known.at].place(of: known.ref)); node "
+                            + "\(holders[at].node) has "
+                            + "term \(ref.term), checksum \(ref.crc) at \(holders[at].place(of: ref)). It is "
+                            + "committed and must not differ: keep both disks, rejoin the node that is wrong")
                 }
             }
         }
@@ -141,7 +142,7 @@ final class ShardLog: EntrySource {
         var reader: NodeReader
     }
 
-    /// The entry in the log of one holder; `nil` if it has none that belongs to the history that counts.
+    /// The entry in the log of one holder; `nil` if it has none that belongs to the authoritative history.
     @inline(__always)
     private func ref(_ index: UInt64, _ holder: Int) -> EntryRef? {
         index <= reach[holder] ? log(holders[holder]).ref(index) : nil
@@ -188,7 +189,7 @@ final class ShardLog: EntrySource {
             && files.read(found.reader, found.ref.segment, Int(found.ref.offset) + offset, into: target)
     }
 
-    /// A node that has this id at this place of its log. The log may also belong to another history.
+    /// A node that has this id at this position of its log. The log may also belong to another history.
     func node(with id: IDWords, index: UInt64, slot: Int) -> NodeID? {
         (outsiders + holders).first { reader in
             guard let ref = log(reader).ref(index), ref.isReadable, ref.kind == WrittenRecord.data else { return false }
@@ -199,7 +200,7 @@ final class ShardLog: EntrySource {
         }?.node
     }
 
-    /// Describes why the copies of an entry cannot be read, for a message.
+    /// Describes why the replicas of an entry cannot be read, for a message.
     func copies(of index: UInt64) -> String {
         let texts = holders.enumerated().map { at, holder -> String in
             guard let ref = ref(index, at), !ref.isHole else { return "node \(holder.node): not there" }

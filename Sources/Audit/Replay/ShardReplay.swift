@@ -15,7 +15,7 @@ final class ShardReplay {
     private(set) var index: UInt64 = 0
     /// Whether the replay had to stop.
     private var isStuck = false
-    /// Whether everything up to the target was replayed and the target is certain. Without a majority nobody knows
+    /// Whether everything up to the target was replayed and the target is certain. Without a quorum nobody knows
     /// which other entries were committed.
     var isComplete: Bool { log.hasQuorum && !isStuck && index >= target }
 
@@ -61,8 +61,8 @@ final class ShardReplay {
         }
         isStuck = true
         findings.unchecked(
-            "\(log.name): no node has the entries 1 to \(log.base) any more, nor a checkpoint to start from: nothing of "
-                + "it was checked")
+            "\(log.name): no node has the entries 1 to \(log.base) any more, nor a checkpoint to start from: "
+                + "nothing of it was checked")
     }
 
     private func restore(_ checkpoint: CheckpointFile) throws(DecodeError) {
@@ -97,8 +97,8 @@ final class ShardReplay {
             guard let (found, payload) = log.read(index + 1, into: buffer) else {
                 isStuck = true
                 findings.unchecked(
-                    "\(log.name): entry \(index + 1) cannot be read anywhere (\(log.copies(of: index + 1))): restore one "
-                        + "of the disks; nothing after it was checked")
+                    "\(log.name): entry \(index + 1) cannot be read anywhere (\(log.copies(of: index + 1))): "
+                        + "restore one of the disks; nothing after it was checked")
                 return nil
             }
             index += 1
@@ -157,7 +157,8 @@ final class ShardReplay {
             findings.report.checkpointsCompared += 1
             if let fault = state.withUnsafeBytes({ model.fault(inState: $0) }) {
                 findings.problem(
-                    "\(log.name): \(first.path) is the state after entry \(index), and \(fault). A node's ledger and the "
+                    "\(log.name): \(first.path) is the state after entry \(index), and \(fault). A node's ledger "
+                        + "and the "
                         + "replay disagree: keep its disk, and compare the entries before with those of another node")
             }
         }

@@ -70,10 +70,10 @@ final class DirectoryModel {
         }
     }
 
-    /// The first secret counts. A leader logs one only if there is none.
+    /// The first secret is final. A leader logs one only if there is none.
     private func apply(_ new: ClusterSecret, index: UInt64) {
         guard secret == .none else {
-            return findings.problem("directory, entry \(index): a second secret; the first one counts")
+            return findings.problem("directory, entry \(index): a second secret; the first one stays")
         }
         secret = new
         version += 1
@@ -195,9 +195,9 @@ final class DirectoryModel {
             .filter { $0 != "XXX" && $0 != ":" }
     }
 
-    /// Whether a text has 1 to so many bytes, none of them wrong, and no control characters.
+    /// Whether a text has 1 to so many bytes, all of them valid UTF-8, and no control characters.
     private static func isLine(_ text: String, atMost bytes: Int) -> Bool {
-        // Wrong bytes were read as U+FFFD.
+        // Invalid bytes were read as U+FFFD.
         let isControl = { (value: UInt32) in value < 0x20 || value >= 0x7F && value < 0xA0 || value == 0xFFFD }
         return (1...bytes).contains(text.utf8.count) && !text.unicodeScalars.contains { isControl($0.value) }
     }

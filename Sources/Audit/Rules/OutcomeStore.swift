@@ -22,11 +22,11 @@ final class EntriesInMemory: EntrySource {
     }
 }
 
-/// The decisions of one shard's replay, by place and by id. It needs one byte for each record, and eight for each entry
-/// and for each id.
+/// The decisions of one shard's replay, by position and by id. It needs one byte for each record, and eight for each
+/// entry and for each id.
 ///
-/// Two records can decide the same id: first it is reserved, and then another record ends the reservation. Each place
-/// keeps its own outcome. The id has the last one.
+/// Two records can decide the same id: first it is reserved, and then another record ends the reservation. Each
+/// position keeps its own outcome. The id has the last one.
 final class OutcomeStore {
     private let entries: any EntrySource
     /// The key for the fingerprints of ids. No id is decided before the shard has the secret from which it is made.
@@ -61,7 +61,7 @@ final class OutcomeStore {
     /// The ordinals of all records.
     var ordinals: Range<UInt64> { baseOrdinal..<end }
 
-    /// The ordinal of the record at a place; `nil` if the replay has not seen it.
+    /// The ordinal of the record at a position; `nil` if the replay has not seen it.
     func ordinal(index: UInt64, slot: Int) -> UInt64? {
         guard index >= firstIndex, index < firstIndex + UInt64(firstOrdinals.count) else { return nil }
         let at = Int(index - firstIndex)
@@ -72,7 +72,7 @@ final class OutcomeStore {
     /// The outcome code of a record; 0 if its id was decided earlier.
     subscript(ordinal: UInt64) -> UInt8 { codes[Int(ordinal - baseOrdinal)] }
 
-    /// The place of a record.
+    /// The position of a record.
     func place(of ordinal: UInt64) -> (index: UInt64, slot: Int)? {
         guard ordinal >= baseOrdinal, ordinal < end else { return nil }
         var (low, high) = (0, firstOrdinals.count)

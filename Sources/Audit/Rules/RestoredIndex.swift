@@ -17,7 +17,7 @@ struct RestoredIndex {
         return at
     }
 
-    /// If an id has several slots, the one with the highest ordinal counts. The slots may come in any order.
+    /// If an id has several slots, the one with the highest ordinal wins. The slots may come in any order.
     private mutating func insert(_ fingerprint: UInt64, _ word: UInt64) {
         if (count + 1) * 2 > cells.count {
             let old = cells

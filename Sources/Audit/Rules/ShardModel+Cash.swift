@@ -1,6 +1,6 @@
 import ClearingModel
 
-// Money that participants bring to the central bank, and take back.
+// Deposits and withdrawals at the central bank.
 extension ShardModel {
     /// Decides a deposit or a withdrawal.
     func decideCash(_ record: RecordBytes) -> Outcome {
@@ -26,7 +26,7 @@ extension ShardModel {
         return .accepted
     }
 
-    /// The most that a participant can take back now. The money must still cover the positions of every window that is
+    /// The most that a participant can withdraw now. The money must still cover the positions of every window that is
     /// not settled.
     private func withdrawable(_ row: Int) -> Int128 {
         let members = (0..<accounts.count).filter { group(of: $0) == row }

@@ -103,7 +103,8 @@ extension ShardModel {
                 != (mine.net, mine.settled, mine.netDebitCap, mine.prefunded, mine.sponsored)
             {
                 return
-                    "participant \(mine.id) stands at \(theirs.net) with limit \(theirs.netDebitCap), \(theirs.prefunded) "
+                    "participant \(mine.id) stands at \(theirs.net) minor units with net debit cap "
+                    + "\(theirs.netDebitCap), \(theirs.prefunded) "
                     + "prefunded and \(theirs.settled) settled, in the replay at \(mine.net) with \(mine.netDebitCap), "
                     + "\(mine.prefunded) and \(mine.settled)"
             }
@@ -114,7 +115,9 @@ extension ShardModel {
                 return "participant \(mine.id) has other rights than in the replay"
             }
             if theirs.authorisations != mine.authorisations {
-                return "participant \(mine.id) is asked as \(theirs.authorisations), in the replay as \(mine.authorisations)"
+                return
+                    "participant \(mine.id) authorises as \(theirs.authorisations), in the replay as "
+                    + "\(mine.authorisations)"
             }
         }
         // A correction may leave a window without positions.

@@ -134,7 +134,7 @@ struct RecordRule {
     private static let payments = InstructionKinds.payments.rawValue
 
     let model: ShardModel
-    /// Payments of earlier days ask nobody, because these days are due to close.
+    /// Payments of earlier days cannot request authorisation, because these days are due to close.
     let firstDay: UInt16
 
     private func account(_ id: UInt64) -> Int { model.accountRows.find(id) }
@@ -161,7 +161,7 @@ struct RecordRule {
         return decideParties(record, debtor, ordinal, day)
     }
 
-    /// Whether a record has none of the faults of rule 2.
+    /// Whether a record has none of the errors of rule 2.
     @inline(__always)
     private func isSupported(_ record: RecordBytes) -> Bool {
         guard record.debtor != 0, record.instructing != 0 else { return false }
@@ -182,7 +182,7 @@ struct RecordRule {
         }
     }
 
-    /// Whether a record is a yes or a no without a fault.
+    /// Whether a record is a valid approval or decline.
     func isResponse(_ record: RecordBytes) -> Bool { (record.act == 2 || record.act == 4) && isSupported(record) }
 
     private func routesHere(_ id: IDWords) -> Bool {
@@ -218,7 +218,8 @@ struct RecordRule {
         return pay(record, debtor, creditor, cap, ordinal, day)
     }
 
-    /// Rules 12 to 17: whether the debtor has enough money, what was refunded before, and whether somebody is asked.
+    /// Rules 12 to 17: whether the debtor has enough money, what was refunded before, and whether it needs
+    /// authorisation.
     @inline(__always)
     private func pay(
         _ record: RecordBytes, _ debtor: Int, _ creditor: Int, _ cap: Cap?, _ ordinal: UInt64, _ day: Int

@@ -1,10 +1,10 @@
 import ClearingModel
 
-/// A payment that waits for the answer of the asked party.
+/// A payment that awaits authorisation.
 struct Reservation: Equatable {
     var payment: Instruction
     var ordinal: UInt64
-    /// The last ledger time for an answer.
+    /// The last ledger time for an authorisation response.
     var deadline: UInt64
     /// Whose daily cap has counted the payment: 0 nobody's, 1 that of the permission for the debtor, 2 that of the
     /// permission for its kind.
@@ -14,13 +14,13 @@ struct Reservation: Equatable {
     var authoriser: ParticipantID { debtorAuthorises ? payment.id.debtor : payment.creditor }
 }
 
-/// What a shard remembers of the questions to a participant.
+/// What a shard remembers of the authorisation requests to a participant.
 struct Authorisations: Equatable, BitwiseCopyable {
     /// In units of 100 ms. No payment gives the participant less time.
     var responseTimeout: UInt16 = 0
-    /// The ordinal of its last answer that came in time.
+    /// The ordinal of its last response that came in time.
     var lastResponse: UInt64 = 0
-    /// The time of the next question; 0 = any time.
+    /// The time of the next authorisation request; 0 = any time.
     var next: UInt64 = 0
     /// Payments that wait for the participant, and for those that it sponsors.
     var waiting = 0
@@ -31,7 +31,7 @@ struct Authorisations: Equatable, BitwiseCopyable {
 extension ShardModel {
     /// The number of reservations for which a shard has room.
     private static let room = 1 << 18
-    /// In microseconds. A party that has left a question unanswered gets one question in this time.
+    /// In microseconds. A party that has missed a timeout gets one authorisation request in this time.
     private static let pause: UInt64 = 1_000_000
 
     func row(_ id: ParticipantID) -> Int { accountRows.find(UInt64(id.rawValue)) }
@@ -52,7 +52,8 @@ extension ShardModel {
 
     // MARK: - Reserving
 
-    /// Rules 15 to 17: reserves a payment that asks somebody. Returns `nil`, or why the party cannot be asked.
+    /// Rules 15 to 17: reserves a payment that needs authorisation. Returns `nil`, or why the authoriser is
+    /// unavailable.
     func reserve(_ record: RecordBytes, ordinal: UInt64, day: Int, cap: UInt8) -> Outcome? {
         let authoriser = accountRows.find(record.flags == 1 ? record.debtor : record.creditor)
         let authorisations = accounts[authoriser].authorisations
@@ -134,7 +135,7 @@ extension ShardModel {
         return missingRight(of: payment) ?? .accepted
     }
 
-    /// Somebody answers a payment that was made void. Nothing changes but what the shard knows of the asked party.
+    /// The authoriser responds to a voided payment. Nothing changes but what the shard knows of the authoriser.
     func noteResponse(_ answer: RecordBytes, _ ordinal: UInt64) {
         let authoriser = accountRows.find(answer.flags == 1 ? answer.debtor : answer.creditor)
         guard authoriser >= 0 else { return }
@@ -146,7 +147,7 @@ extension ShardModel {
     private static func end(of reservation: Reservation, by record: RecordBytes, isLate: Bool) -> Outcome? {
         let timeout: Outcome = reservation.debtorAuthorises ? .debtorTimeout : .creditorTimeout
         if record.isQueryOrVoid { return isLate ? timeout : .voided }
-        // A signing's agreement number does not belong to the body, but it may be a fault.
+        // A signing's agreement number does not belong to the body, but it may be invalid.
         guard record.hasRightOwnFields, record.hasBody(of: reservation.payment) else { return nil }
         switch record.act {
         case 2: return isLate ? timeout : .accepted
@@ -157,7 +158,7 @@ extension ShardModel {
         }
     }
 
-    /// The reason of a no; `nil` if it is not one that a bank may give.
+    /// The reason of a decline; `nil` if it is not one that a bank may give.
     static func bankReason(_ record: RecordBytes) -> Outcome? {
         let code = record.timeoutOrReason
         return (40...48).contains(code) ? Outcome(rawValue: UInt8(code)) : nil

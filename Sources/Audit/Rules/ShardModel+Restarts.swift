@@ -1,9 +1,9 @@
 import ClearingModel
 
-// Streams of credits that begin again (docs/internals/decisions/0015-credits-start-again.md).
+// Restarts of credit streams (docs/internals/decisions/0015-credits-start-again.md).
 
 extension ShardModel.Outgoing {
-    /// Begins again. The credits of unconfirmed batches leave again after the totals, so they are not in the totals.
+    /// Begins again. The credits of unconfirmed batches are resent after the totals, so they are not in the totals.
     mutating func restart(_ start: StreamCursor) {
         let credits = unconfirmed.map(\.rows).filter { rows in rows.contains { $0.window > .zero } }
         for row in credits.joined() { totals.remove(row) }
@@ -54,7 +54,7 @@ extension ShardModel {
         close(rows, destination, window: .zero, completeThrough: WindowID(notifiedThrough))
     }
 
-    /// Takes over the totals that the source tells. If this shard has credited something else, the difference is booked
+    /// Takes over the totals that the source sends. If this shard has credited something else, the difference is booked
     /// in `window`.
     func correct(_ batch: BatchBytes, in window: WindowID) {
         let source = batch.source
@@ -80,10 +80,10 @@ extension ShardModel {
         guard added > 0 || taken > 0 else { return }
         findings.note(
             "\(place): restart \(batch.cursor.restart) of the credits from shard \(source) corrects window \(window): "
-                + "\(added) added, \(taken) taken back")
+                + "\(added) minor units added, \(taken) taken back")
     }
 
-    /// Money was taken back from a participant. It and its sponsor may now owe more than their limits allow.
+    /// Money was taken back from a participant. It and its sponsor may now owe more than their net debit caps allow.
     private func allowDebt(of participant: UInt32) {
         let row = accountRows.find(UInt64(participant))
         accounts.base[row].wasLowered = true
@@ -91,7 +91,7 @@ extension ShardModel {
         if sponsor >= 0 { accounts.base[sponsor].wasLowered = true }
     }
 
-    /// Whether a stream was restarted, and its destination has not heard all totals yet.
+    /// Whether a stream was restarted, and its destination has not received all totals yet.
     func isRestarting(to destination: ShardModel) -> Bool {
         let restart = outgoing[destination.shard].last.restart
         let end = destination.incoming[shard]

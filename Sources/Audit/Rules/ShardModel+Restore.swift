@@ -14,7 +14,7 @@ extension ByteReader {
             let row = CreditRow(
                 participant: try take("an open credit"), window: try window(), amount: try take("an open credit"),
                 payments: try take("an open credit"))
-            // A line that leaves again may be a part of a larger sum.
+            // A line that is resent may be a part of a larger sum.
             let most = max(UInt128(UInt64.max), UInt128(row.payments) * 1_000_000_000_000)
             guard row.payments > 0, row.amount <= most else {
                 throw DecodeError("an open credit of \(row.amount) from \(row.payments) payments")
@@ -175,14 +175,14 @@ extension ShardModel {
             else { throw DecodeError("a reservation that cannot be: \(reservation.payment.id)") }
             hold(reservation)
         }
-        for _ in 0..<(try reader.count("asked participants", atMost: Limits.maximumParticipants)) {
-            let row = try known(try reader.take("an asked participant", UInt32.self))
-            accounts[row].authorisations.lastResponse = try reader.take("an asked participant")
-            accounts[row].authorisations.next = try reader.take("an asked participant")
+        for _ in 0..<(try reader.count("authorisers", atMost: Limits.maximumParticipants)) {
+            let row = try known(try reader.take("an authoriser", UInt32.self))
+            accounts[row].authorisations.lastResponse = try reader.take("an authoriser")
+            accounts[row].authorisations.next = try reader.take("an authoriser")
         }
     }
 
-    /// What the state says of faults and restarts in the streams to and from another shard.
+    /// What the state says of halts and restarts in the streams to and from another shard.
     private func restoreFaults(_ other: Int) {
         let start = "\(place): the state from which the replay starts has a halted stream"
         if outgoing[other].isHalted {
@@ -206,8 +206,8 @@ extension ShardModel {
             try reader.zero(UInt16.self, "a stream's reserved field")
             outgoing[other].completeThrough = try reader.window()
             incoming[other].completeThrough = try reader.window()
-            outgoing[other].notifiedThrough = try reader.take("told totals")
-            incoming[other].notifiedThrough = try reader.take("told totals")
+            outgoing[other].notifiedThrough = try reader.take("the progress of totals")
+            incoming[other].notifiedThrough = try reader.take("the progress of totals")
             outgoing[other].totals = try reader.creditTotals()
             incoming[other].totals = try reader.creditTotals()
             for total in outgoing[other].totals.rows() + incoming[other].totals.rows() {
@@ -229,7 +229,7 @@ extension ShardModel {
             streams.begin(from: shard, to: other, confirmed: confirmed.number, closed: last.number, batches: batches)
             streams.begin(from: other, to: shard, applied: incoming[other].cursor.number)
             restoreFaults(other)
-            // Those of up to 64 windows, and of up to 8 batches that leave again.
+            // Those of up to 64 windows, and of up to 8 batches that are resent.
             for _ in 0..<(try reader.count("waiting credits", atMost: 72)) {
                 let rows = try reader.openCredits()
                 for row in rows { _ = try known(row.participant) }

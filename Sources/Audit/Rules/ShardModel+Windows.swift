@@ -31,12 +31,12 @@ extension ShardModel {
         window == windows.open ? accounts[row].totals : earlierTotals[window]?[accounts[row].id] ?? WindowTotals()
     }
 
-    /// The reports of the windows that are closed and not folded, oldest first.
+    /// The reports of the windows that are closed and not settled, oldest first.
     var unfolded: ArraySlice<ReplayedReport> { reports.drop { $0.window <= settledThrough } }
 
-    // MARK: - Closing and folding
+    // MARK: - Closing and settling
 
-    /// Closes the windows whose credits are complete. Then folds those that are settled.
+    /// Closes the windows whose credits are complete. Then applies the settlement of those that are settled.
     func closeWindows() {
         while closedThrough.next < windows.open,
             (1...shardCount).allSatisfy({ $0 == shard || incoming[$0].completeThrough > closedThrough })

@@ -22,17 +22,18 @@ final class ShardModel {
         /// It is indirect, and the shard does not know its sponsor yet.
         var lacksSponsor = false
         var decidesHere = false
-        /// Whether its limit was ever lowered, or credits were taken back from it or from somebody that it sponsors.
+        /// Whether its net debit cap was ever lowered, or credits were taken back from it or from somebody that it
+        /// sponsors.
         var wasLowered = false
         var netDebitCap: UInt64 = 0
         /// Deposits less withdrawals.
         var prefunded: Int128 = 0
         var settled: Int128 = 0
-        /// Σ credits − Σ debits of all windows that are not folded.
+        /// Σ credits − Σ debits of all windows that are not settled.
         var net: Int128 = 0
         /// In the open window.
         var totals = WindowTotals()
-        /// Money of payments that wait for an answer.
+        /// Amounts reserved for payments that await authorisation.
         var reserved: Int128 = 0
         /// Σ `balance` of the participants that it sponsors.
         var sponsored: Int128 = 0
@@ -80,13 +81,13 @@ final class ShardModel {
         /// As the last closed batch said.
         var completeThrough = WindowID.zero
         /// Rows of windows that ended before the rows were in a batch, oldest window first. After a restart, the rows
-        /// of each batch that leaves again come before them.
+        /// of each batch that is resent come before them.
         var waiting: [[CreditRow]] = []
         var isHalted = false
         var openLines = 0
         /// All batches so far have paid this.
         var totals = CreditTotals()
-        /// After a restart, the totals are told up to this participant. `.max` = nobody waits for totals.
+        /// After a restart, the totals are sent up to this participant. `.max` = nobody waits for totals.
         var notifiedThrough = UInt32.max
     }
 
@@ -127,7 +128,7 @@ final class ShardModel {
     let directory: DirectoryModel
     let outcomes: OutcomeStore
 
-    // Place
+    // Log position
     var index: UInt64 = 0
     var term: UInt64 = 0
     var ledgerTime: UInt64 = 0
@@ -164,7 +165,7 @@ final class ShardModel {
     /// What participants have paid and received in earlier windows that are not closed.
     var earlierTotals: [WindowID: [UInt32: WindowTotals]] = [:]
 
-    /// Payments that wait for an answer, by id.
+    /// Payments that await authorisation, by id.
     var reservations: [IDWords: Reservation] = [:]
     /// Their sums, by the first eight bytes of their ids: debtor and instructing participant.
     var reservedSums: [UInt64: Int128] = [:]
@@ -183,7 +184,7 @@ final class ShardModel {
     var firstWindow = WindowID(1)
     /// What has changed the money at the central bank, by currency.
     var cash: [AuditReport.Cash] = []
-    /// Accepted payments that order another currency.
+    /// Accepted source legs of exchanges.
     var sourceLegs: [Instruction] = []
     /// Deposits and withdrawals among the accepted records.
     var acceptedCash: UInt64 = 0
@@ -251,7 +252,7 @@ final class ShardModel {
         outcomes.find(id).map { outcomes[$0] } ?? restored.find(outcomes.fingerprint(of: id))?.outcome
     }
 
-    /// The first secret counts for ever.
+    /// The first secret is final.
     func learn(_ new: ClusterSecret) {
         guard secret == .none, new != .none else { return }
         secret = new

@@ -13,7 +13,7 @@ struct BookKey: Hashable, Comparable {
 /// It keeps only batches that are known from one end. So the memory depends on how far apart the replays of two shards
 /// are.
 ///
-/// A restart ends all faults of a stream. Earlier batches are not compared any more, because totals replace them.
+/// A restart ends all errors of a stream. Earlier batches are not compared any more, because totals replace them.
 final class StreamBook {
     /// A batch, computed from the source's payments.
     struct Closed {
@@ -113,7 +113,7 @@ final class StreamBook {
         streams[at].applied.removeAll { $0.cursor.number <= applied }
     }
 
-    /// Adds a fault that one end of a stream has found. It is a problem until this end begins the stream again.
+    /// Adds an error that one end of a stream has found. It is a problem until this end begins the stream again.
     func add(_ fault: String, _ end: WritableKeyPath<Stream, [String]>, from source: Int, to destination: Int) {
         streams[slot(source, destination)][keyPath: end].append(fault)
     }
@@ -126,8 +126,8 @@ final class StreamBook {
         guard closed.cursor != applied.cursor else { return }
         add(
             "credit batch \(closed.cursor.name) from shard \(source) to shard \(destination): the payments of shard "
-                + "\(source) up to entry \(closed.cursor.sourceIndex) make \(closed.lines) lines over \(closed.total), "
-                + "shard \(destination) credited \(applied.lines) lines over \(applied.total) in entry "
+                + "\(source) up to entry \(closed.cursor.sourceIndex) make \(closed.lines) lines of \(closed.total), "
+                + "shard \(destination) credited \(applied.lines) lines of \(applied.total) minor units in entry "
                 + "\(applied.index)",
             \.destinationFaults, from: source, to: destination)
     }

@@ -1,17 +1,18 @@
 import ClearingModel
+import Text
 
-/// The settlement windows of the cluster. Compares the orders of the directory with the reports of all shards.
+/// The settlement windows of the cluster. Compares the operations of the directory with the reports of all shards.
 ///
-/// It keeps a window from its first report until all shards have folded it. It keeps an uneven window for ever, because
-/// another window has the difference.
+/// It keeps a window from its first report until all shards have applied its settlement. It keeps an uneven window for
+/// ever, because another window has the difference.
 final class WindowBook {
     /// A window that all shards have closed, and whose net positions do not sum to 0.
     struct Uneven {
         var key: BookKey
         var net: Int128
         var fault: String {
-            "window \(key.window) is closed by all shards, and its net positions in currency \(key.currency) sum to "
-                + "\(net), not to 0"
+            "window \(key.window) is closed by all shards, and its net positions sum to "
+                + "\(Money(net, currency: key.currency)), not to 0"
         }
     }
 
@@ -20,7 +21,7 @@ final class WindowBook {
         var hashes: [UInt64?]
         /// Σ credits − Σ debits by currency.
         var net: [UInt16: Int128] = [:]
-        /// The same, only of the shards that have folded the window.
+        /// The same, only of the shards that have applied the window's settlement.
         var settledNet: [UInt16: Int128] = [:]
         var settledShards = 0
     }
@@ -31,7 +32,7 @@ final class WindowBook {
     private var digests: [WindowID: UInt64] = [:]
     private var windows: [WindowID: Window] = [:]
     private(set) var uneven: [Uneven] = []
-    /// The newest windows that a shard has used, and the place of that entry.
+    /// The newest windows that a shard has used, and the position of that entry.
     private var heard = (state: WindowState.first, place: "")
     private let shardCount: Int
     private let key: SipKey
@@ -149,7 +150,8 @@ final class WindowBook {
                     account.prefunded + account.settled
             }
         }
-        // The positions of a window sum to 0 only after all shards have folded it, and never if it is uneven.
+        // The positions of a window sum to 0 only after all shards have applied its settlement, and never if it is
+        // uneven.
         for window in windows.sorted(by: { $0.key < $1.key }).map(\.value) {
             for currency in window.settledNet.keys.sorted() {
                 found[currency]?.held -= window.settledNet[currency] ?? 0

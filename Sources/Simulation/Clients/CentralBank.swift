@@ -35,7 +35,7 @@ struct CentralBank {
     private static let timeout = 1_000
     /// The number of ids that orders have had.
     private var ids: UInt64 = 0
-    /// What participants bring as soon as they can.
+    /// What participants deposit as soon as they can.
     private var savings: [(owner: ParticipantID, amount: UInt64)] = []
     /// Whether participants come again and again.
     private var hasVisitors = false
@@ -51,7 +51,7 @@ struct CentralBank {
 
     // MARK: Deposits and withdrawals
 
-    /// The safety phase begins. Participants that pay only what they have prefunded bring their first money.
+    /// The safety phase begins. Participants that pay only what they have prefunded make their first deposit.
     mutating func open() {
         hasVisitors = true
         guard parameters.isPrefunded else { return }
@@ -61,13 +61,13 @@ struct CentralBank {
         }
     }
 
-    /// The faults are over. The same participants bring enough for the rest of the world.
+    /// The faults are over. The same participants deposit enough for the rest of the world.
     mutating func beginLiveness() {
         hasVisitors = false
         if parameters.isPrefunded { savings = accounts.map { ($0.owner, Self.plenty) } }
     }
 
-    /// Perhaps a participant brings money, or wants some back. Called about a hundred times in a simulated second.
+    /// Perhaps a participant deposits or withdraws. Called about a hundred times in a simulated second.
     mutating func serve(on day: BusinessDay) {
         if let next = savings.firstIndex(where: { self[$0.owner].order == nil }) {
             let (owner, amount) = savings.remove(at: next)

@@ -3,8 +3,8 @@ import Client
 
 /// An institution with a certificate of its own that tries what it must not do.
 ///
-/// It reserves the money of banks in small debits to itself, and says yes much later: by then the operators may have
-/// blocked it. And it answers the payments of others, with itself as the creditor, to learn their outcomes.
+/// It reserves the money of banks in small debits to itself, and approves much later: by then the operators may have
+/// blocked it. And it responds to the payments of others, with itself as the creditor, to learn their outcomes.
 struct HostileParticipant {
     static let id = ParticipantID(2)
     /// The banks that have permitted it to debit them.
@@ -13,7 +13,7 @@ struct HostileParticipant {
     static let maximumPending = 8
 
     private var random: SeededRandom
-    /// Its debits, and when it says yes to them.
+    /// Its debits, and when it approves them.
     private var held: [(debit: Instruction, until: UInt64)] = []
 
     init(seed: UInt64) { random = SeededRandom(seed: seed ^ 0xBAD) }
@@ -37,7 +37,7 @@ struct HostileParticipant {
         }
     }
 
-    /// A payment to itself that asks itself, and may wait for five seconds.
+    /// A payment to itself that it authorises itself, and may wait for five seconds.
     private func payment(_ id: TransactionID, of amount: UInt64) -> Instruction {
         var payment = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: 156, creditor: Self.id)
         (payment.flags, payment.timeoutOrReason) = (Instruction.creditorAuthorises, 50)

@@ -1,7 +1,7 @@
 import ClearingModel
 import Client
 
-/// What a client heard about one of its requests, for tests.
+/// The reply to one of a client's requests, for tests.
 public struct ObservedReply: Sendable {
     public enum Answer: Sendable {
         case submit(Instruction, RecordResult)

@@ -15,7 +15,7 @@ struct SimulatedAgent {
 
     /// What the running program knows.
     private struct Memory {
-        /// The windows, as the directory told them last; `nil` = it has to ask.
+        /// The windows, as the directory reported them last; `nil` = it has to query them.
         var windows: WindowState?
         /// The reports of the next window, one shard after the other.
         var hashes: [UInt64] = []
@@ -27,7 +27,7 @@ struct SimulatedAgent {
         var sent: Set<TransactionID> = []
         /// Orders of days that the cluster has forgotten. The participant's position tells whether they were accepted.
         var forgotten: [Instruction] = []
-        /// The same, by the token of the question.
+        /// The same, by the token of the query.
         var authorisations: [UInt64: Instruction] = [:]
         /// What the program does once more.
         var again: [PaymentRequest.Kind] = []

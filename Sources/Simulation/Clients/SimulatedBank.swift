@@ -2,39 +2,39 @@ import ClearingModel
 import Client
 import Wire
 
-/// Answers the questions to some or all participants. How it does that changes every few seconds.
+/// Responds to the authorisation requests to some or all participants. How it does that changes every few seconds.
 struct SimulatedBank {
     private enum Behaviour: CaseIterable {
-        /// It answers within some milliseconds.
+        /// It responds within some milliseconds.
         case prompt
-        /// It answers within seconds, often after the deadline.
+        /// It responds within seconds, often after the deadline.
         case slow
-        /// It answers nothing until its manner changes.
+        /// It does not respond until its behaviour changes.
         case silent
-        /// It says yes and then no, or no and then yes.
+        /// It approves and then declines, or the reverse.
         case contradicting
-        /// It gives the same answer several times.
+        /// It gives the same response several times.
         case repeating
-        /// It first gives an answer that fits no question.
+        /// It first gives a response that fits no request.
         case careless
     }
 
-    /// Limit for answers without a reply (`SimulatedWorkload.maximumPending`).
+    /// Limit for responses without a reply (`SimulatedWorkload.maximumPending`).
     static let maximumPending = 30
     private static let reasons = Outcome.allCases.filter { Outcome.declineReasons.contains($0) }
 
     private var random: SeededRandom
-    /// The manners that this bank has in this world.
+    /// The behaviours that this bank has in this world.
     private let behaviours: [Behaviour]
     private var behaviour = Behaviour.prompt
     private var changesAt: UInt64 = 0
-    /// Answers, and when to send them.
+    /// Responses, and when to send them.
     private var planned: [(answer: Instruction, at: UInt64)] = []
     private var pending: [UInt64: SimulatedWorkload.PaymentRequest] = [:]
     private var nextToken: UInt64 = 1
-    /// A place before the oldest question that it has not answered.
+    /// A cursor before the oldest authorisation request that is pending.
     private var cursor: FeedCursor
-    /// True in the liveness phase: it answers at once.
+    /// True in the liveness phase: it responds at once.
     var isPrompt = false
 
     init(_ topology: ClusterTopology, seed: UInt64) {
@@ -51,11 +51,11 @@ struct SimulatedBank {
         return cursor
     }
 
-    // MARK: Questions
+    // MARK: Requests
 
     /// - Parameters:
-    ///   - cursor: the place where this part begins.
-    ///   - authority: whose questions it answers. It also hears of reservations that ask others.
+    ///   - cursor: the position where this part begins.
+    ///   - authority: whose authorisation requests it handles. It also sees reservations with other authorisers.
     mutating func heard(_ part: FeedPart, from cursor: FeedCursor, as authority: Authority, at now: UInt64) {
         if planned.isEmpty, pending.isEmpty { self.cursor = cursor }
         for line in part.lines where line.decision.outcome == .reserved {
@@ -89,7 +89,7 @@ struct SimulatedBank {
 
     private mutating func plan(_ answer: Instruction, at time: UInt64) { planned.append((answer, time)) }
 
-    /// The answer with another amount, with another account, or to a payment that nobody has made.
+    /// The response with another amount, with another account, or to a payment that nobody has made.
     private mutating func mistaken(_ answer: Instruction) -> Instruction {
         var answer = answer
         switch random.below(3) {
@@ -104,15 +104,16 @@ struct SimulatedBank {
         return answer
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// The next answer that is due; `nil` if there is none.
+    /// The next response that is due; `nil` if there is none.
     mutating func next(_ now: UInt64) -> SimulatedWorkload.PaymentRequest? {
         guard pending.count < Self.maximumPending,
             let place = planned.firstIndex(where: { isPrompt || $0.at <= now })
         else { return nil }
         let answer = planned.remove(at: place).answer
-        let intent = SimulatedWorkload.PaymentRequest(token: nextToken, kind: .submit(answer), at: now, timeout: 5_000_000)
+        let intent = SimulatedWorkload.PaymentRequest(
+            token: nextToken, kind: .submit(answer), at: now, timeout: 5_000_000)
         nextToken += 1
         pending[intent.token] = intent
         return intent
@@ -120,7 +121,7 @@ struct SimulatedBank {
 
     mutating func ended(_ token: UInt64) -> SimulatedWorkload.PaymentRequest? { pending.removeValue(forKey: token) }
 
-    /// An answer has ended. Without a reply the bank sends it again.
+    /// The submission of a response has ended. Without a reply the bank sends it again.
     mutating func learned(_ result: RecordResult, of answer: Instruction, at now: UInt64) {
         switch result {
         case .unknown: plan(answer, at: now)

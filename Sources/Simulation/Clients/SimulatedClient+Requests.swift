@@ -2,10 +2,10 @@ import ClearingModel
 import Client
 import Wire
 
-/// The requests of a simulated client, and what it is told.
+/// The requests of a simulated client, and their replies.
 extension SimulatedClient {
-    /// The longest delay between a deadline and the moment when the caller hears of it: a tick, a step of the timer
-    /// wheel and a turn.
+    /// The longest delay between a deadline and the moment when the caller learns of it: a tick, a step of the timer
+    /// wheel and a loop iteration.
     private static let grace: UInt64 = 50_000
 
     /// Sends what the workload, the bank or the settlement agent wants to send in this tick.
@@ -16,13 +16,14 @@ extension SimulatedClient {
             case .submit(let instruction):
                 let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: intent.timeout * 1_000)
                 world.checker.sent(instruction)
-                // A payment that asks a bank may end without anybody's fault.
+                // A payment that needs authorisation may end without anybody's fault.
                 if world.isHealing, role == .payer, instruction.flags == 0,
                     world.checker.refusedForGood.attempts(instruction.id) == 1
                 {
                     world.newWork.sent(to: world.topology.slots.route(instruction.id))
                 }
-                let taken = core.submit(instruction, deadline: deadline, token: intent.token, now: monotonic(world), &out)
+                let taken = core.submit(
+                    instruction, deadline: deadline, token: intent.token, now: monotonic(world), &out)
                 precondition(taken, "the core said it has room")
             case .query(let id):
                 var writer = WireWriter()
@@ -62,7 +63,7 @@ extension SimulatedClient {
         return workload.ended(token)
     }
 
-    /// Sends a request to the leader of a shard, and waits at most `timeout` microseconds for the answer.
+    /// Sends a request to the leader of a shard, and waits at most `timeout` microseconds for the reply.
     func call<M: ClientMessage>(_ message: M, _ shard: ShardID, token: UInt64, timeout: UInt64, in world: World) {
         var writer = WireWriter()
         message.encode(into: &writer)
@@ -82,11 +83,12 @@ extension SimulatedClient {
     func ended(_ completion: Completion, in world: World) {
         guard let intent = ended(completion.token), case .submit(let instruction) = intent.kind else { return }
         world.heard?(ObservedReply(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
-        // Every instruction must end with an answer, or with "unknown" at its deadline.
+        // Every instruction must end with a reply, or with "unknown" at its deadline.
         if world.now > intent.at + intent.timeout + Self.grace {
             world.fail(
                 "DeadlineKept", "every instruction ends at the latest at its deadline",
-                "\(instruction.id) ended \(world.now - intent.at) µs after it was sent; the caller waits \(intent.timeout)"
+                "\(instruction.id) ended \(world.now - intent.at) µs after it was sent; the caller waits "
+                    + "\(intent.timeout)"
             )
         }
         switch completion.result {
@@ -127,7 +129,9 @@ extension SimulatedClient {
         }
     }
 
-    private func observed(_ id: TransactionID, _ body: [UInt8], _ intent: SimulatedWorkload.PaymentRequest, in world: World) {
+    private func observed(
+        _ id: TransactionID, _ body: [UInt8], _ intent: SimulatedWorkload.PaymentRequest, in world: World
+    ) {
         let decision = body.withUnsafeBytes { raw in
             (try? Decisions.decode(raw)).flatMap { $0.count == 1 ? $0[0] : nil }
         }

@@ -2,11 +2,11 @@ import ClearingModel
 import Wire
 
 /// Operators who cut off settlement windows: by hand, or by giving the cluster a schedule. They look at the state, and
-/// order the next step.
+/// request the next step.
 struct SimulatedCutOffs {
     private let parameters: WorldParameters
     private var random: SeededRandom
-    /// The windows, as the directory told them last; `nil` = ask first.
+    /// The windows, as the directory reported them last; `nil` = query them first.
     private var known: WindowReply?
     /// The token of the request that waits for its reply.
     private(set) var token: UInt64?
@@ -43,7 +43,7 @@ struct SimulatedCutOffs {
             return WindowRequest()
         }
         guard let next = nextOrder(known) else { return nil }
-        // An order that was carried out does no harm if it comes again.
+        // Each operation is idempotent.
         let order = random.oneIn(10) ? last ?? next : next
         (token, last) = (new, order)
         return WindowRequest(order)

@@ -13,7 +13,7 @@ struct SimulatedOperator {
     /// The request that waits for its reply, and its number of changes.
     var changesUnderWay: (token: UInt64, count: Int)?
     var nextToken: UInt64 = 1
-    /// Orders to take a replica into a group, by token.
+    /// Requests to take a replica into a group, by token.
     var replacements: [UInt64: (replica: ReplicaID, shard: ShardID)] = [:]
     /// For each replica, the groups whose leader has confirmed that it is a voter.
     var takenIn: [ReplicaID: Set<ShardID>] = [:]
@@ -123,13 +123,13 @@ struct SimulatedOperator {
         return .participant(participant)
     }
 
-    /// Makes all participants active again, with their usual limits.
+    /// Makes all participants active again, with their usual net debit caps.
     mutating func restoreParticipants() {
         for number in 1...UInt32(parameters.participants) { changes.append(.participant(usual(number))) }
         if let defaulter { changes.append(.defaulted(defaulter, false)) }
     }
 
-    /// A random participant, active and with its usual limit.
+    /// A random participant, active and with its usual net debit cap.
     mutating func anyone() -> Participant {
         let number = UInt32(1 + random.below(UInt64(parameters.participants)))
         return usual(number)
@@ -143,7 +143,7 @@ struct SimulatedOperator {
             netDebitCap: parameters.isPrefunded ? 0 : 1 << 50, responseTimeout: [1, 5, 10, 20][Int(number % 4)])
     }
 
-    /// Gives a participant a random limit, unless it may owe nothing.
+    /// Gives a participant a random net debit cap, unless it may owe nothing.
     private mutating func lowerCap(_ participant: inout Participant, to most: UInt64) {
         let netDebitCap = random.within(0...most)
         if !parameters.isPrefunded { participant.netDebitCap = netDebitCap }
@@ -227,8 +227,8 @@ extension World {
             return
         }
         guard let (token, count) = simulatedOperator.changesUnderWay, token == call.token else { return }
-        // Changes without an acknowledgement are sent again. Each change contains the new state of a participant, so
-        // sending it twice does no harm.
+        // Changes without an acknowledgement are sent again. Each change contains the new state of a participant, so it
+        // is idempotent.
         if case .reply(.directoryChangeReply, let body) = call.result,
             let reply = body.withUnsafeBytes({ try? DirectoryChangeReply.decode($0) })
         {

@@ -2,14 +2,14 @@ import ClearingModel
 import Client
 import Wire
 
-/// What a simulated subscriber or bank listens to, and how far it has heard.
+/// The subscription of a simulated subscriber or bank, with its cursor.
 struct SimulatedListener {
     /// `none` = all participants of its certificate; for a regulator, everybody.
     let participant: ParticipantID
     let filter: FeedFilter
     let authority: Authority
     var cursor: FeedCursor
-    /// What its program has written down, each time before it ended.
+    /// The cursors that its program has saved, each before an exit.
     private var written: [FeedCursor]
     fileprivate var random: SeededRandom
 
@@ -36,7 +36,7 @@ struct SimulatedListener {
         FeedInterest(filter: filter, participants: participant == .none ? authority.participants : [participant])
     }
 
-    /// Its program has ended, and starts again: at `place`, or with something that it had written down.
+    /// Its program has ended, and starts again: at `place`, or with a cursor that it had saved.
     fileprivate mutating func goBack(to place: FeedCursor?) {
         written.append(cursor)
         cursor = place ?? random.pick(written)
@@ -57,7 +57,7 @@ extension WorldParameters {
     }
 }
 
-/// Clients that hear of payments. They often change their replicas, and sometimes hear everything again.
+/// Clients that subscribe to payments. They often change their replicas, and sometimes replay the feed.
 extension SimulatedClient {
     func subscribe(in world: World) {
         guard let listener else { return }
@@ -66,7 +66,7 @@ extension SimulatedClient {
             &out)
     }
 
-    /// In each tick, the client may lose a connection, so that other replicas have to tell it. Or its program ends.
+    /// In each tick, the client may lose a connection, so that another replica has to serve it. Or its program ends.
     func wander(in world: World) {
         guard !world.isHealing else { return }
         let open = wires.indices.filter { wires[$0] != nil }
@@ -95,13 +95,13 @@ extension SimulatedClient {
         }
     }
 
-    /// The shards of which this subscriber or bank has not heard everything; empty for other clients.
+    /// The shards of which this subscriber or bank has not received every event; empty for other clients.
     func unheard(in world: World) -> [String] {
         guard let listener else { return [] }
         return world.topology.placements.filter { !$0.shard.isDirectory }.compactMap { placement in
             let shard = placement.shard
             let (heard, end) = (listener.cursor[shard], world.checker.replay.nextOrdinal(of: shard))
-            return heard < end ? "client \(number) has heard of \(heard) of \(end) payments in shard \(shard)" : nil
+            return heard < end ? "client \(number) has received \(heard) of \(end) payments in shard \(shard)" : nil
         }
     }
 }

@@ -1,7 +1,7 @@
 import ClearingModel
 import DequeModule
 
-/// Payments with rules of their own: refunds, signings, and payments that take the place of failed ones.
+/// Payments with rules of their own: refunds, signings, and payments that resume failed ones.
 extension SimulatedWorkload {
     /// Remembers how a payment has ended. If a note has named a payment of this client, the client sends it now.
     mutating func note(_ record: Instruction, _ outcome: Outcome?) {
@@ -42,7 +42,7 @@ extension SimulatedWorkload {
         return refund
     }
 
-    /// Makes a signing of a payment that asks the debtor's bank. Half of them pay nothing yet.
+    /// Makes a signing of a payment that the debtor's bank authorises. Half of them pay nothing yet.
     mutating func sign(_ payment: inout Instruction) {
         payment.kindCode = InstructionKind.sign.rawValue
         payment.maximumAmount = random.below(1_000_000)

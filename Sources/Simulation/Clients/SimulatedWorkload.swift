@@ -25,17 +25,17 @@ struct LatestRecords {
 
 /// What all clients together know of the latest payments.
 final class RecentPayments {
-    /// Other clients repeat them, alter them and ask for their outcome. Usually the newest one has no answer yet.
+    /// Other clients repeat them, alter them and query their outcome. Usually the newest one has no reply yet.
     var sent = LatestRecords()
     /// Any client may refund them.
     var accepted = LatestRecords()
-    /// Any client may pay in another way in their place.
+    /// Any client may resume them with another payment.
     var failed = LatestRecords()
 }
 
-/// What a simulated participant does. It pays, repeats and alters payments, gives up early, asks for outcomes and voids
-/// ids. It gives money back, signs agreements and resumes failed payments (`SimulatedWorkload+Products.swift`). It asks
-/// again about every payment whose final outcome it does not know.
+/// What a simulated participant does. It pays, repeats and alters payments, gives up early, queries outcomes and voids
+/// ids. It gives money back, signs agreements and resumes failed payments (`SimulatedWorkload+Products.swift`). It
+/// retries every payment whose final outcome it does not know.
 struct SimulatedWorkload {
     /// A request that the client wants to send.
     struct PaymentRequest {
@@ -48,7 +48,7 @@ struct SimulatedWorkload {
         }
         var token: UInt64
         var kind: Kind
-        /// When the client made the request, and how long it waits for the answer, in simulated microseconds.
+        /// When the client made the request, and how long it waits for the reply, in simulated microseconds.
         var at: UInt64
         var timeout: UInt64
     }
@@ -71,7 +71,7 @@ struct SimulatedWorkload {
     private var unresolved: Deque<Instruction> = []
     /// Payments that wait for a bank, as far as the client knows.
     private var reserved: Set<TransactionID> = []
-    /// When to ask again about each of them. Some have ended since.
+    /// When to query each of them. Some have ended since.
     private var reminders: Deque<(payment: Instruction, at: UInt64)> = []
     /// The present business day, and the milliseconds since midnight.
     private(set) var day = BusinessDay.none
@@ -217,7 +217,7 @@ struct SimulatedWorkload {
             debtor: debtor, instructing: instructing, day: day, sequence: nextSequence << 8 | UInt64(client))
     }
 
-    /// Often asks the debtor's bank, and sometimes the creditor's side.
+    /// Often the debtor's bank authorises, and sometimes the creditor's side.
     mutating func ask(_ payment: inout Instruction) {
         guard parameters.banks > 0, reserved.count < Self.maximumReserved / parameters.clients else { return }
         switch random.below(100) {
@@ -244,14 +244,14 @@ struct SimulatedWorkload {
         return intent
     }
 
-    /// Asks again about an unknown payment: sends it again, or has it voided.
+    /// Follows up on an unknown payment: sends it again, or has it voided.
     private mutating func settle(_ now: UInt64) -> PaymentRequest? {
         guard let instruction = unresolved.popFirst() else { return nil }
         let again = random.oneIn(4) ? Self.void(instruction) : instruction
         return keep(.submit(again), now, 5_000_000)
     }
 
-    /// Asks again about a reserved payment: looks it up, sends it again, or cancels it.
+    /// Follows up on a reserved payment: looks it up, sends it again, or cancels it.
     private mutating func remind(_ now: UInt64) -> PaymentRequest? {
         while let (payment, at) = reminders.first, at <= now {
             reminders.removeFirst()
@@ -274,7 +274,7 @@ struct SimulatedWorkload {
 
     mutating func ended(_ token: UInt64) -> PaymentRequest? { pending.removeValue(forKey: token) }
 
-    /// A submitted instruction has ended. If that was not final, the client asks again.
+    /// A submitted instruction has ended. If that was not final, the client retries.
     mutating func learned(_ result: RecordResult, of instruction: Instruction, at now: UInt64) {
         switch result {
         case .decided(let decision), .conflict(let decision):
@@ -290,6 +290,6 @@ struct SimulatedWorkload {
         }
     }
 
-    /// The client has heard of an outcome that does not change any more.
+    /// The client knows an outcome that does not change any more.
     mutating func settled(_ id: TransactionID) { reserved.remove(id) }
 }

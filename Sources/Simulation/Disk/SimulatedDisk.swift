@@ -5,7 +5,7 @@ import Wire
 /// The data directory of one simulated node, with all faults that a disk may have.
 ///
 /// The process sees every operation at once; `sync` and `syncDirectory` make it durable. A killed process loses nothing
-/// that it wrote. A power cut can lose everything that was not synced, page by page and in any order. It can also undo
+/// that it wrote. A power loss can lose everything that was not synced, page by page and in any order. It can also undo
 /// the latest creations, renames and removals of files.
 final class SimulatedDisk: DiskView {
     private var files: [FileName: SimulatedFile] = [:] {
@@ -93,7 +93,7 @@ final class SimulatedDisk: DiskView {
         return .done
     }
 
-    /// Gives each name another file, or none. A power cut undoes all of this or nothing.
+    /// Gives each name another file, or none. A power loss undoes all of this or nothing.
     private func change(_ names: [(name: FileName, file: SimulatedFile?)]) {
         unsyncedNames.append(names.map { (name: $0.name, before: files[$0.name]) })
         for (name, file) in names { files[name] = file }
@@ -240,7 +240,7 @@ final class SimulatedDisk: DiskView {
     }
 
     /// Damage never hits this many writes at the end of the newest segment, because recovery may take them for a torn
-    /// tail. At most two groups are written at the same time. So if two writes follow a group, that group was durable.
+    /// tail. At most two write batches are in flight. So if two writes follow a batch, that batch was durable.
     private static let tailWrites = 2
 
     /// The device replaces the unreadable sectors. They now read as zeros.

@@ -1,6 +1,7 @@
 import ClearingModel
 
-/// One file of a simulated disk. It has the contents that a process reads now, and those that remain after a power cut.
+/// One file of a simulated disk. It has the contents that a process reads now, and those that remain after a power
+/// loss.
 final class SimulatedFile {
     static let pageSize = 4_096
     static let sectorSize = 512

@@ -1,7 +1,7 @@
 import Audit
 import ClearingModel
 
-/// Compares every answer to a client with the committed log and with the model's decision.
+/// Compares every reply to a client with the committed log and with the model's decision.
 struct AcknowledgedOutcomes: Invariant {
     static let rule =
         "every id has one final outcome for ever, perhaps after it was reserved, and every acknowledged outcome is in "
@@ -9,7 +9,7 @@ struct AcknowledgedOutcomes: Invariant {
     private(set) var tally = Tally()
     private(set) var decided: UInt64 = 0
 
-    /// Checks the answer to a submitted instruction.
+    /// Checks the reply to a submitted instruction.
     mutating func answered(
         _ instruction: Instruction, _ decision: Decision, _ shard: ShardID, committed: LogIndex, _ replay: LiveReplay
     ) -> String? {
@@ -38,7 +38,7 @@ struct AcknowledgedOutcomes: Invariant {
             guard let record else { return fault }
             guard let found = record.outcome else { return "another record had decided the id before" }
             guard found == outcome else { return "the model decides \(found.name)" }
-            // This answer is final. So the id must not have another outcome from the time when its day was open.
+            // This reply is final. So the id must not have another outcome from the time when its day was open.
             if outcome == .dayClosed, let earlier = replay.decision(of: instruction.id, in: shard) {
                 return earlier.text
             }
@@ -56,8 +56,8 @@ struct AcknowledgedOutcomes: Invariant {
         }
     }
 
-    /// Whether two records are equal without their acts, time-outs and reasons, as a payment and the answers to it are.
-    /// Of a signing and the bank's yes, only the yes has an agreement number.
+    /// Whether two records are equal without their acts, timeouts and reasons, as a payment and its authorisation
+    /// responses are. Of a signing and the bank's approval, only the approval has an agreement number.
     private static func haveSameBody(_ one: Instruction, _ other: Instruction) -> Bool {
         var (one, other) = (withoutAct(one), withoutAct(other))
         if one.kind == .sign, one.agreement == 0 || other.agreement == 0 { one.agreement = other.agreement }
@@ -71,7 +71,8 @@ struct AcknowledgedOutcomes: Invariant {
         return body
     }
 
-    /// Finds the record at the place that the answer names. Returns a fault if it is not committed or does not match.
+    /// Finds the record at the position that the reply names. Returns a problem if it is not committed or does not
+    /// match.
     private static func place(
         _ id: TransactionID, _ decision: Decision, _ shard: ShardID, _ committed: LogIndex, _ replay: LiveReplay
     ) -> (record: ReplayedRecord?, fault: String?) {
@@ -87,8 +88,8 @@ struct AcknowledgedOutcomes: Invariant {
         return (record, nil)
     }
 
-    /// Compares the answer with the id's decision in the log, which an earlier record may have caused. A reserved
-    /// payment may have ended since the answer.
+    /// Compares the reply with the id's decision in the log, which an earlier record may have caused. A reserved
+    /// payment may have ended since the reply.
     private static func difference(
         _ id: TransactionID, _ decision: Decision, _ shard: ShardID, _ committed: LogIndex, _ replay: LiveReplay
     ) -> String? {
@@ -103,12 +104,12 @@ struct AcknowledgedOutcomes: Invariant {
         return place(id, decision, shard, committed, replay).fault
     }
 
-    /// `expired` tells nothing about the outcome. But it must not be the answer while the id's day is open.
+    /// `expired` says nothing about the outcome. But it must not be the reply while the id's day is open.
     private static func expired(_ id: TransactionID, _ shard: ShardID, _ replay: LiveReplay) -> String? {
         replay.openDays(of: shard).contains(id.day) ? "its day is open" : nil
     }
 
-    /// Checks the answer to a query that found the id.
+    /// Checks the reply to a query that found the id.
     mutating func queried(
         _ id: TransactionID, _ decision: Decision, _ shard: ShardID, committed: LogIndex, _ replay: LiveReplay
     ) -> String? {
@@ -122,7 +123,7 @@ struct AcknowledgedOutcomes: Invariant {
         return fault.map { "a query of \(id) was answered \(Self.text(decision)), and \($0)" }
     }
 
-    /// Checks an answer that the records of the id's day are deleted.
+    /// Checks a reply that the records of the id's day are deleted.
     mutating func expired(_ id: TransactionID, _ shard: ShardID, _ replay: LiveReplay) -> String? {
         tally.checks += 1
         return Self.expired(id, shard, replay).map { "\(id) was called expired, and \($0)" }

@@ -1,4 +1,4 @@
-/// Copies of the payloads of entries. Each copy stays at its place while the arena exists.
+/// Copies of the payloads of entries. Each copy keeps its address while the arena exists.
 final class Arena {
     private var copies: [UnsafeMutableRawBufferPointer] = []
 

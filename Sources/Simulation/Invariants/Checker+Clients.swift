@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-// Checks requests of clients and their answers.
+// Checks requests of clients and their replies.
 extension Checker {
     /// A client sends an instruction. This includes altered payments and ids of other clients.
     public func sent(_ instruction: Instruction) {
@@ -10,21 +10,21 @@ extension Checker {
         timeoutsRun.sent(instruction.id, at: now)
     }
 
-    /// A client was told that its instruction is refused: it was not decided, and never will be.
+    /// A client has learned that its instruction is refused: it was not decided, and never will be.
     public func refused(_ instruction: Instruction) {
         guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
         report(RefusedForGood.self, refusedForGood.refused(instruction.id, shard, replay))
     }
 
-    /// A client was told that the records of the id's day are deleted.
+    /// A client has learned that the records of the id's day are deleted.
     public func expired(_ instruction: Instruction) {
         guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
         report(AcknowledgedOutcomes.self, acknowledgedOutcomes.expired(instruction.id, shard, replay))
     }
 
-    /// A client got an answer to its instruction.
+    /// A client got a reply to its instruction.
     ///
     /// - Parameter client: its certificate; `nil` = it may see everything.
     public func decided(_ instruction: Instruction, _ decision: Decision, for client: Authority? = nil) {
@@ -62,7 +62,7 @@ extension Checker {
         report(RealTimeOrder.self, realTimeOrder.observed(id, decision, shard, isOwn: false, at: now))
     }
 
-    /// A subscriber was told everything that it wants to hear, from the ordinal `from` up to `next`.
+    /// A subscriber has received every event of its filter, from the ordinal `from` up to `next`.
     ///
     /// - Parameter isExpired: whether payments of forgotten days may be missing.
     public func observed(
@@ -76,7 +76,7 @@ extension Checker {
                 lines, of: shard, to: listener, from: from, next: next, isExpired: isExpired, replay))
     }
 
-    /// The newest entry of a shard that any client has heard of.
+    /// The newest entry of a shard that any client has observed.
     public func observed(of shard: ShardID) -> LogIndex { realTimeOrder.observed(of: shard) }
 
     /// A client got a participant's position.
@@ -88,7 +88,9 @@ extension Checker {
         guard reply.shard == shard, reply.participant == participant else {
             return report(
                 AcknowledgedOutcomes.self,
-                "the position of participant \(participant) was told by shard \(reply.shard) for \(reply.participant)")
+                "the position of participant \(participant) was reported by shard \(reply.shard) for "
+                    + "\(reply.participant)"
+            )
         }
         let committed = references[shard.position].committed
         report(

@@ -2,9 +2,9 @@ import ClearingModel
 import Ledger
 import Raft
 
-// Checks that run after each turn of a node.
+// Checks that run after each iteration of a node.
 extension Checker {
-    /// A turn of the node has ended, including `endIteration`. None of its effects has been carried out yet.
+    /// A loop iteration of the node has ended, including `endIteration`. None of its effects has been carried out yet.
     ///
     /// The cost depends on what has changed. For an unchanged group only a stamp is compared.
     public func turned(_ node: NodeID, engine: any EngineView) {
@@ -30,9 +30,10 @@ extension Checker {
         if let before {
             report(NothingGoesBack.self, nothingGoesBack.turned(iteration, before: before))
         } else {
-            report(KeptOverRestarts.self, keptOverRestarts.started(iteration, held: heldCommitted(of: now.shard, track)))
+            report(
+                KeptOverRestarts.self, keptOverRestarts.started(iteration, held: heldCommitted(of: now.shard, track)))
             report(NothingGoesBack.self, nothingGoesBack.started(iteration, durable: track.durableVotes[shard].term))
-            // After the settlement of its doubt this replica may contradict its forgotten vote. `ElectionSafety` and
+            // After its recovery grant this replica may contradict its forgotten vote. `ElectionSafety` and
             // `LeaderCompleteness` check that the forgotten vote was worthless by then.
             if track.isDamaged, now.raft.fence.contains(.noVote) { track.forgetVote(of: now) }
         }
@@ -50,7 +51,8 @@ extension Checker {
         if before?.raft.membershipIndex != now.raft.membershipIndex { changeMembership(iteration) }
         report(
             CommittedNeverChanges.self,
-            committedNeverChanges.learned(iteration, after: before?.commit ?? now.raft.start, reference: references[shard]))
+            committedNeverChanges.learned(
+                iteration, after: before?.commit ?? now.raft.start, reference: references[shard]))
         if before?.applied != now.applied || before?.runningHash != now.runningHash { applied(iteration) }
     }
 
@@ -60,7 +62,8 @@ extension Checker {
             return report(LeaderAppendOnly.self, leaderAppendOnly.leads(iteration, before: before))
         }
         report(ElectionSafety.self, electionSafety.elected(iteration))
-        report(ElectedByQuorum.self, electedByQuorum.elected(iteration, ballot: { self.ballot(of: $0, for: iteration) }))
+        report(
+            ElectedByQuorum.self, electedByQuorum.elected(iteration, ballot: { self.ballot(of: $0, for: iteration) }))
         let reference = references[iteration.shard.position]
         report(LeaderCompleteness.self, leaderCompleteness.elected(iteration, reference: reference))
     }
@@ -101,11 +104,15 @@ extension Checker {
                 if !shard.isDirectory { checkTime(of: entry.payload, shard, term) }
             }
             references[shard.position].append(
-                ReferenceLog.Entry(term: term, committedIn: iteration.raft.term, modelHash: replay.runningHash(of: shard)))
+                ReferenceLog.Entry(
+                    term: term, committedIn: iteration.raft.term, modelHash: replay.runningHash(of: shard)))
         }
         let term = references[shard.position][index].term
-        let earlier = index < iteration.raft.membershipIndex ? iteration.track.memberships[shard.position]?.membership : nil
-        if iteration.raft.role == .leader { report(CommitsOwnTerm.self, commitsOwnTerm.committed(iteration, index, term)) }
+        let earlier =
+            index < iteration.raft.membershipIndex ? iteration.track.memberships[shard.position]?.membership : nil
+        if iteration.raft.role == .leader {
+            report(CommitsOwnTerm.self, commitsOwnTerm.committed(iteration, index, term))
+        }
         report(
             CommittedOnQuorum.self,
             committedOnQuorum.committed(

@@ -5,9 +5,9 @@ extension Checker {
     /// Whether a node's disk was damaged and is not known to be repaired.
     public func isHarmed(_ node: NodeID) -> Bool { track(node)?.isDamaged ?? false }
 
-    /// Treats a node as undamaged again when nothing is wrong with it any more. Its process must know of no hole and no
-    /// doubt, and no checkpoint may be damaged. Its log, as the audit's decoder reads it, must have every entry and
-    /// every durable vote.
+    /// Treats a node as undamaged again when nothing is wrong with it any more. Its process must know of no hole and
+    /// must not be recovering, and no checkpoint may be damaged. Its log, as the audit's decoder reads it, must have
+    /// every entry and every durable vote.
     func checkRepair(_ track: NodeTrack) {
         let groups = track.last.compactMap { $0 }
         guard track.isDamaged, !track.files.isHarmed, !groups.isEmpty,

@@ -38,7 +38,7 @@ extension Checker {
         return running
     }
 
-    /// Streams of credits that are not finished, for reports. When the cluster is at rest there are none: every debit
+    /// Credit streams that are not finished, for reports. When the cluster is at rest there are none: every debit
     /// was credited, and both shards know it.
     var creditsUnderWay: [String] {
         let clearing = shards.filter { !$0.isDirectory }
@@ -55,7 +55,7 @@ extension Checker {
         }
     }
 
-    /// Payments that wait for an answer, for reports. When the cluster is at rest there are none.
+    /// Payments that await authorisation, for reports. When the cluster is at rest there are none.
     var reservationsLeft: [String] {
         shards.filter { !$0.isDirectory && replay.reservations(of: $0) > 0 }.map {
             "\(replay.reservations(of: $0)) payments are reserved in shard \($0)"
@@ -113,10 +113,10 @@ extension Checker {
             durableRecords.decoded(track.replica, fault: isUnreadable ? "no log can be read" : track.log.problem))
     }
 
-    /// Asks every replica that has applied an acknowledged decision for the id's outcome.
+    /// Queries every replica that has applied an acknowledged decision for the id's outcome.
     private func find(_ id: TransactionID, _ running: [NodeTrack]) {
         guard let known = realTimeOrder[id] else { return }
-        // Perhaps nobody has heard how a reserved payment has ended.
+        // Perhaps no client knows how a reserved payment has ended.
         let end = known.outcome == .reserved ? replay.decision(of: id, in: known.shard) : nil
         var isKnown = false
         for track in running {

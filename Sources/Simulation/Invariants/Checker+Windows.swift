@@ -3,8 +3,8 @@ import Wire
 
 // Checks settlement windows and the money at the central bank.
 extension Checker {
-    /// Looks at the reports of the windows that a replica has closed since its last turn. After a restart, it looks at
-    /// all reports that the replica has kept.
+    /// Looks at the reports of the windows that a replica has closed since its last iteration. After a restart, it
+    /// looks at all reports that the replica has kept.
     func compareReports(_ iteration: GroupIteration) {
         let shard = iteration.shard
         let closed = iteration.engine.closedThrough(in: shard)
@@ -14,7 +14,8 @@ extension Checker {
             window = window.next
             guard let (rows, hash) = iteration.engine.report(of: window, in: shard) else {
                 return report(
-                    EqualReports.self, "shard \(shard): \(iteration.replica) has closed window \(window), and has no report")
+                    EqualReports.self,
+                    "shard \(shard): \(iteration.replica) has closed window \(window), and has no report")
             }
             let found = ClosedReport(rows: rows, hash: hash)
             if let known = reports.find(window, of: shard) {
@@ -39,15 +40,15 @@ extension Checker {
         report(ClosedWindows.self, closedWindows.closed(window, rows))
     }
 
-    /// An operator orders that credits between two shards begin again.
+    /// An operator restarts a credit stream.
     public func restartsCredits() { closedWindows.hasRestarts = true }
 
-    /// Whether the participant's limit was 0 all the time.
+    /// Whether the participant's net debit cap was 0 all the time.
     func mayOweNothing(_ participant: ParticipantID, in shard: ShardID) -> Bool {
         replay.position(of: participant, in: shard)?.netDebitCap == 0 && !replay.wasLowered(participant, in: shard)
     }
 
-    // MARK: What clients are told
+    // MARK: Replies to clients
 
     public func observed(_ reply: WindowReply) {
         guard violation == nil else { return }
@@ -62,7 +63,7 @@ extension Checker {
 
     // MARK: The central bank
 
-    /// The settlement agent hands in a window to the central bank, perhaps again.
+    /// The settlement agent submits a window to the central bank, perhaps again.
     public func settles(_ window: WindowID, digest: UInt64) {
         guard violation == nil else { return }
         report(SettledOnce.self, settledOnce.handedIn(window, digest: digest))
@@ -81,7 +82,7 @@ extension Checker {
             let position = replay.position(of: participant, in: shard)
             return sum + (position.map { $0.prefunded + $0.settled } ?? 0)
         }
-        // The shard may not have heard yet that the last windows are settled.
+        // The shard may not know yet that the last windows are settled.
         var window = replay.settledThrough(of: shard)
         while window < settled {
             window = window.next

@@ -1,8 +1,8 @@
 import Audit
 import ClearingModel
 
-/// Checks every invariant of the simulated world. It checks changes after each turn, and everything in intervals and at
-/// the end.
+/// Checks every invariant of the simulated world. It checks changes after each iteration, and everything in intervals
+/// and at the end.
 ///
 /// ```
 ///  writes, syncs ──▶ LogFollower per node: what is durable ──▶ RecordTable: every entry ever written

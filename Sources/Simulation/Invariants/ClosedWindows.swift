@@ -7,11 +7,11 @@ struct ClosedWindows: Invariant {
     private(set) var tally = Tally()
     /// From window 1 on, over all shards and currencies.
     private var sums: [UInt128] = []
-    /// Whether credits between shards have begun again. They may take money back in a later window and give it again in
+    /// Whether credit streams restart. They may take money back in a later window and give it again in
     /// the same one. That adds as much to the debits as to the credits.
     var hasRestarts = false
 
-    /// A committed record was accepted. It may be a payment, or the bank's yes to one.
+    /// A committed record was accepted. It may be a payment, or the bank's approval to one.
     ///
     /// - Parameter closed: the last window that every shard has closed.
     mutating func accepted(_ payment: Instruction, in window: WindowID, closed: WindowID) -> String? {

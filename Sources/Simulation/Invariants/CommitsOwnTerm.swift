@@ -9,7 +9,8 @@ struct CommitsOwnTerm: Invariant {
     mutating func committed(_ iteration: GroupIteration, _ index: LogIndex, _ term: Term) -> String? {
         tally.checks += 1
         if term == iteration.raft.term { return nil }
-        return "shard \(iteration.shard): \(iteration.replica) leads term \(iteration.raft.term) and takes entry \(index) of term "
-            + "\(term) for committed, with none of its own term behind it"
+        return
+            "shard \(iteration.shard): \(iteration.replica) leads term \(iteration.raft.term) and takes entry "
+            + "\(index) of term \(term) for committed, with none of its own term behind it"
     }
 }

@@ -8,8 +8,8 @@ struct CommittedNeverChanges: Invariant {
     /// A replica regards the entries after `known` as committed.
     mutating func learned(_ iteration: GroupIteration, after known: LogIndex, reference: ReferenceLog) -> String? {
         reference.difference(from: iteration, after: known, through: iteration.now.commit, checks: &tally.checks).map {
-            "shard \(iteration.shard): \(iteration.replica) takes entry \($0.index) of term \($0.term) for committed, which was "
-                + "committed in term \(reference[$0.index].term)"
+            "shard \(iteration.shard): \(iteration.replica) takes entry \($0.index) of term \($0.term) for "
+                + "committed, which was committed in term \(reference[$0.index].term)"
         }
     }
 

@@ -1,10 +1,10 @@
 import ClearingModel
 import Raft
 
-/// Relies on what the disks were told to sync, and not on what a leader believes.
+/// Relies on what the disks have synced, and not on what a leader believes.
 struct CommittedOnQuorum: Invariant {
     static let rule =
-        "an entry is durable on a majority of the voters before anybody learns that it is committed (Raft §5.3, "
+        "an entry is durable on a quorum before anybody learns that it is committed (Raft §5.3, "
         + "thesis §3.8)"
     private(set) var tally = Tally()
 
@@ -18,9 +18,10 @@ struct CommittedOnQuorum: Invariant {
     /// This replica is the first one that regards entries up to here as committed.
     ///
     /// - Parameter earlier: the membership before, if it was changed after the entry. A leader may commit an entry and
-    ///   change the membership in the same turn.
+    ///   change the membership in the same iteration.
     mutating func committed(
-        _ iteration: GroupIteration, _ index: LogIndex, _ term: Term, earlier: Membership?, holding: (ReplicaID) -> Holding
+        _ iteration: GroupIteration, _ index: LogIndex, _ term: Term, earlier: Membership?,
+        holding: (ReplicaID) -> Holding
     ) -> String? {
         tally.checks += 1
         let memberships = [iteration.membership, earlier].compactMap { $0 }
@@ -39,7 +40,9 @@ struct CommittedOnQuorum: Invariant {
             case .absent: "\(voter) has not"
             }
         }
-        return "shard \(iteration.shard): \(iteration.replica) takes entry \(index) of term \(term) for committed; durable: "
+        return
+            "shard \(iteration.shard): \(iteration.replica) takes entry \(index) of term \(term) for committed; "
+            + "durable: "
             + (holders.isEmpty ? "nobody votes" : holders.joined(separator: ", "))
     }
 }

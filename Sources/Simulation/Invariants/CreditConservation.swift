@@ -2,7 +2,7 @@ import Audit
 
 /// Compares the committed logs of all shards. At any moment they are a consistent cut.
 struct CreditConservation: Invariant {
-    static let rule = "for each currency, posted credits plus credits on their way equal posted debits"
+    static let rule = "for each currency, posted credits plus credits in flight equal posted debits"
     private(set) var tally = Tally()
 
     mutating func balance(_ replay: LiveReplay) -> String? {

@@ -14,8 +14,8 @@ struct CreditStreamOrder: Invariant {
         hashes = Array(repeating: [:], count: shards * shards)
     }
 
-    /// A replica of the destination shard ended a turn. `before` is its state after the previous turn of the same
-    /// process.
+    /// A replica of the destination shard ended a loop iteration. `before` is its state after the previous iteration of
+    /// the same process.
     mutating func incoming(
         _ iteration: GroupIteration, from source: ShardID, before: StreamInspection, now: CreditCursor,
         model: (closed: UInt64, applied: UInt64, confirmed: UInt64)
@@ -40,7 +40,8 @@ struct CreditStreamOrder: Invariant {
         return "\(stream): batch \(now.number) hashes to \(now.hash), a replica before it applied \(first)"
     }
 
-    /// A replica of the source shard ended a turn. `before` is its state after the previous turn of the same process.
+    /// A replica of the source shard ended a loop iteration. `before` is its state after the previous iteration of the
+    /// same process.
     mutating func outgoing(
         _ iteration: GroupIteration, to destination: ShardID, before: StreamInspection, now: StreamInspection,
         model: (closed: UInt64, applied: UInt64, confirmed: UInt64)
@@ -55,7 +56,7 @@ struct CreditStreamOrder: Invariant {
         if closed.rawValue > model.closed || confirmed > closed {
             return "\(stream): closed \(closed), confirmed \(confirmed); the committed log closes \(model.closed)"
         }
-        // After a restart, the source counts from a number that the destination has not heard of yet.
+        // After a restart, the source counts from a number that the destination has not received yet.
         if confirmed.count > 0, confirmed.rawValue > min(model.applied, model.confirmed) {
             return "\(stream): forgot batches up to \(confirmed); the destination applied \(model.applied), and "
                 + "\(model.confirmed) are confirmed in the log"

@@ -3,7 +3,7 @@ import ClearingModel
 /// Damage before a synced address is corruption, and never a torn tail (docs/reference/log.md, "Scanning a segment").
 struct DurableRecords: Invariant {
     static let rule =
-        "synced data is never overwritten, and every group is written completely and with correct checksums (LOG.md)"
+        "synced data is never overwritten, and every batch is written completely and with correct checksums"
     private(set) var tally = Tally()
 
     /// Takes what the audit's decoder found wrong with a write, or with the files of a disk that was never damaged.

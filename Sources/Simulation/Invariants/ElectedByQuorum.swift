@@ -1,9 +1,9 @@
 import ClearingModel
 
-/// Relies on votes that the disks were told to sync, and not on what a candidate believes.
+/// Relies on votes that the disks have synced, and not on what a candidate believes.
 struct ElectedByQuorum: Invariant {
     static let rule =
-        "a leader has the votes of a majority of the voters, and each vote was durable before it was sent (Raft "
+        "a leader has the votes of a quorum, and each vote was durable before it was sent (Raft "
         + "§5.2, figure 2)"
     private(set) var tally = Tally()
 
@@ -24,7 +24,8 @@ struct ElectedByQuorum: Invariant {
             tally.unknown += 1
             return nil
         }
-        return "shard \(iteration.shard): \(iteration.replica) leads term \(iteration.raft.term) with \(granted) durable votes of "
-            + "\(ballots.count) voters"
+        return
+            "shard \(iteration.shard): \(iteration.replica) leads term \(iteration.raft.term) with \(granted) "
+            + "durable votes of \(ballots.count) voters"
     }
 }

@@ -25,8 +25,8 @@ public protocol EngineView: AnyObject {
 extension Engine: EngineView {}
 
 extension EngineView {
-    /// The newest entry that the group has applied. This may be more than after its last turn, because a finished read
-    /// can let the engine apply entries.
+    /// The newest entry that the group has applied. This may be more than after its last iteration, because a finished
+    /// read can let the engine apply entries.
     func applied(in shard: ShardID) -> LogIndex? {
         (0..<inspectedGroups).lazy.map { self.inspectGroup($0) }.first { $0.shard == shard }?.applied
     }

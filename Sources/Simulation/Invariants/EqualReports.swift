@@ -12,11 +12,13 @@ struct EqualReports: Invariant {
     ) -> String? {
         tally.checks += 1
         if report == known { return nil }
-        return "shard \(iteration.shard), window \(window): the report of \(iteration.replica) has \(report.rows.count) rows and "
+        return
+            "shard \(iteration.shard), window \(window): the report of \(iteration.replica) has "
+            + "\(report.rows.count) rows and "
             + "the hash \(report.hash), a replica before it had \(known.rows.count) and \(known.hash)"
     }
 
-    /// A client was told a page of a report.
+    /// A client has received a page of a report.
     mutating func observed(_ reply: ReportReply, to request: ReportRequest, known: ClosedReport?) -> String? {
         tally.checks += 1
         var place: String { "shard \(request.shard), window \(request.window)" }
@@ -26,11 +28,11 @@ struct EqualReports: Invariant {
             return request.window > reply.windows.settled ? "\(place): it is not settled, and its report is gone" : nil
         case .found: break
         }
-        guard let known else { return "\(place): a client was told a report, and no replica has closed the window" }
+        guard let known else { return "\(place): a client received a report, and no replica has closed the window" }
         let rest = known.rows.drop { $0.participant <= request.after }
         let isSame = reply.hash == known.hash && reply.rows.elementsEqual(rest.prefix(reply.rows.count))
         if isSame, reply.hasMore == (reply.rows.count < rest.count) { return nil }
-        return "\(place): a client was told \(reply.rows.count) rows after participant \(request.after) and the hash "
+        return "\(place): a client received \(reply.rows.count) rows after participant \(request.after) and the hash "
             + "\(reply.hash), the replicas have \(rest.count) and \(known.hash)"
     }
 }

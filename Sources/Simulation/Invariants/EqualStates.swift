@@ -9,7 +9,7 @@ struct EqualStates: Invariant {
 
     init(shards: Int) { targets = Array(repeating: nil, count: shards) }
 
-    /// A clearing replica ended a turn after it had applied entries.
+    /// A clearing replica ended a loop iteration after it had applied entries.
     mutating func applied(_ iteration: GroupIteration, reference: inout ReferenceLog) -> String? {
         let (index, hash) = (iteration.now.applied, iteration.now.runningHash)
         guard let known = reference[index].replicaHash else {
@@ -18,8 +18,9 @@ struct EqualStates: Invariant {
         }
         tally.checks += 1
         if known == hash { return nil }
-        return "shard \(iteration.shard), entry \(index): \(iteration.replica) has the running hash \(hash), a replica before it "
-            + "\(known)"
+        return
+            "shard \(iteration.shard), entry \(index): \(iteration.replica) has the running hash \(hash), a "
+            + "replica before it \(known)"
     }
 
     /// Whether to compare the whole state at this index of a shard.

@@ -2,12 +2,12 @@ import ClearingModel
 import Engine
 import Raft
 
-/// One replica of a group after a turn of its node.
+/// One replica of a group after a loop iteration of its node.
 struct GroupIteration {
     let track: NodeTrack
     let engine: any EngineView
     let now: GroupInspection
-    /// After the previous turn of this process; `nil` in the first turn.
+    /// After the previous iteration of this process; `nil` in the first iteration.
     let before: GroupInspection?
 
     var replica: ReplicaID { track.replica }

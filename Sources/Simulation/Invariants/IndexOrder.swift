@@ -15,7 +15,8 @@ struct IndexOrder: Invariant {
             isBehindStart && now.applied <= now.commit && now.commit <= committed && raft.applied <= committed
             && raft.commit <= raft.lastIndex && raft.durableIndex <= raft.lastIndex
         if holds { return nil }
-        return "shard \(iteration.shard), \(iteration.replica): log starts after \(raft.start), applied \(now.applied), "
+        return
+            "shard \(iteration.shard), \(iteration.replica): log starts after \(raft.start), applied \(now.applied), "
             + "committed \(now.commit) (Raft: applied \(raft.applied), committed \(raft.commit)), last "
             + "\(raft.lastIndex), durable \(raft.durableIndex)"
     }

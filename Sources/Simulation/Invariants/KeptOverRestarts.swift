@@ -4,21 +4,24 @@ import ClearingModel
 struct KeptOverRestarts: Invariant {
     static let rule =
         "after a restart a replica has every committed entry that is durable on its disk, or knows that it may "
-        + "have lost some (LOG.md, \"Replaying\")"
+        + "have lost some (docs/reference/log.md, \"Replaying\")"
     private(set) var tally = Tally()
 
-    /// The first look at a group after its process started. `held` is the last committed entry on the disk, as the
-    /// audit's decoder reads it.
+    /// The first inspection of a group after its process started. `held` is the last committed entry on the disk, as
+    /// the audit's decoder reads it.
     mutating func started(_ iteration: GroupIteration, held: (index: LogIndex, term: Term)?) -> String? {
         guard let held else { return nil }
         tally.checks += 1
         // A log does not know the terms of entries before its start or in a hole.
-        if iteration.raft.lastIndex >= held.index, (iteration.term(at: held.index) ?? held.term) == held.term { return nil }
+        if iteration.raft.lastIndex >= held.index, (iteration.term(at: held.index) ?? held.term) == held.term {
+            return nil
+        }
         if iteration.track.wasDamaged, iteration.raft.fence.contains(.noVote) {
             tally.unknown += 1
             return nil
         }
-        return "shard \(iteration.shard), \(iteration.replica) starts with a log up to \(iteration.raft.lastIndex), its disk holds "
-            + "entry \(held.index) of term \(held.term), which is committed"
+        return
+            "shard \(iteration.shard), \(iteration.replica) starts with a log up to \(iteration.raft.lastIndex), "
+            + "its disk holds entry \(held.index) of term \(held.term), which is committed"
     }
 }

@@ -8,7 +8,7 @@ struct LeaderAppendOnly: Invariant {
     static let rule = "a leader never overwrites or deletes entries of its log (Raft §5.3)"
     private(set) var tally = Tally()
 
-    /// A replica has led the same term since the previous turn.
+    /// A replica has led the same term since the previous iteration.
     mutating func leads(_ iteration: GroupIteration, before: RaftInspection) -> String? {
         tally.checks += 1
         let (raft, last) = (iteration.raft, before.lastIndex)

@@ -7,14 +7,15 @@ struct LedgerModel: Invariant {
     static let rule = "a ledger decides the same as an independent model that has the same log"
     private(set) var tally = Tally()
 
-    /// A clearing replica ended a turn after it had applied entries.
+    /// A clearing replica ended a loop iteration after it had applied entries.
     mutating func applied(_ iteration: GroupIteration, reference: ReferenceLog) -> String? {
         tally.checks += 1
         let (index, hash) = (iteration.now.applied, iteration.now.runningHash)
         let model = reference[index].modelHash
         if hash == model { return nil }
-        return "shard \(iteration.shard), entry \(index): the running hash of \(iteration.replica) is \(hash), the model's "
-            + "\(model): an outcome or a batch differs"
+        return
+            "shard \(iteration.shard), entry \(index): the running hash of \(iteration.replica) is \(hash), the "
+            + "model's \(model): an outcome or a batch differs"
     }
 
     /// A client got a participant's position after the last entry that the model has applied.
@@ -27,7 +28,7 @@ struct LedgerModel: Invariant {
                 reserved: reply.reserved)
         }
         if observed == model { return nil }
-        return "shard \(reply.shard), entry \(reply.applied), participant \(reply.participant): a client was told "
+        return "shard \(reply.shard), entry \(reply.applied), participant \(reply.participant): a client received "
             + "\(observed.map { "\($0)" } ?? "of nobody"), the model has \(model.map { "\($0)" } ?? "nobody")"
     }
 

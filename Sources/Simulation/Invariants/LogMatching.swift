@@ -22,7 +22,7 @@ struct LogMatching: Invariant {
         return nil
     }
 
-    /// A scan found an entry in a node's files. `wasHarmed` means that they were once damaged on purpose.
+    /// A scan found an entry in a node's files. `wasHarmed` means that they were once damaged by an injected fault.
     mutating func found(
         _ entry: HeldEntry, _ shard: ShardID, _ index: LogIndex, on replica: ReplicaID, known: KnownEntry?,
         wasHarmed: Bool

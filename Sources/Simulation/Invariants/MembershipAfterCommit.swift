@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Without this rule, two leaders could change the membership independently. Their majorities might then not overlap.
+/// Without this rule, two leaders could change the membership independently. Their quorums might then not overlap.
 struct MembershipAfterCommit: Invariant {
     static let rule =
         "a leader changes the membership only after it has committed an entry of its own term (Raft thesis §4.1, "
@@ -9,7 +9,9 @@ struct MembershipAfterCommit: Invariant {
 
     mutating func leads(_ iteration: GroupIteration) -> String? {
         let raft = iteration.raft
-        guard raft.membershipIndex > raft.commit, iteration.term(at: raft.membershipIndex) == raft.term else { return nil }
+        guard raft.membershipIndex > raft.commit, iteration.term(at: raft.membershipIndex) == raft.term else {
+            return nil
+        }
         tally.checks += 1
         if iteration.term(at: raft.commit) == raft.term { return nil }
         return "shard \(iteration.shard): \(iteration.replica) leads term \(raft.term), changed the membership at "

@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// What some participants get from a window, others have to pay.
+/// Multilateral netting: the net credits of a window equal its net debits.
 struct NetPositions: Invariant {
     static let rule = "the net positions of a window that every shard has closed sum to 0 in each currency"
     private(set) var tally = Tally()
@@ -11,7 +11,7 @@ struct NetPositions: Invariant {
         if !rows.isEmpty { tally.checks += 1 }
         for currency in Set(rows.map(\.currency)).sorted() {
             let sum = rows.reduce(Int128(0)) { $0 + ($1.currency == currency ? $1.net : 0) }
-            if sum != 0 { return "window \(window), currency \(currency): they sum to \(sum)" }
+            if sum != 0 { return "window \(window), currency \(currency): they sum to \(sum) minor units" }
         }
         return nil
     }

@@ -11,11 +11,11 @@ final class NodeTrack {
     let log: LogFollower
     /// `nil` while no process runs.
     var engine: (any EngineView)?
-    /// For each group on the node, its stamp after the last turn.
+    /// For each group on the node, its stamp after the last iteration.
     var stamps: [UInt64]
-    /// For each shard, the group after the last turn of this process; `nil` before its first turn.
+    /// For each shard, the group after the last iteration of this process; `nil` before its first iteration.
     var last: [GroupInspection?]
-    /// For each shard, the membership in force after the last turn of this process, and its index.
+    /// For each shard, the membership in force after the last iteration of this process, and its index.
     var memberships: [(index: LogIndex, membership: Membership)?]
     /// For each shard, the term and vote that are durable on the disk.
     var durableVotes: [DurableVote]
@@ -25,7 +25,7 @@ final class NodeTrack {
     var checkpoints: [LogIndex]
     /// Checkpoints that were renamed, while the directory is not synced yet.
     var namedCheckpoints: [(shard: ShardID, index: LogIndex)] = []
-    /// For each shard and each other shard, the state of their streams after the last turn.
+    /// For each shard and each other shard, the state of their streams after the last iteration.
     var streams: [[StreamInspection]]
     /// For each shard, the last settlement window that this process was seen to close.
     var closedWindows: [WindowID]
@@ -35,7 +35,7 @@ final class NodeTrack {
     var heldWhenHarmed: [LogIndex]
     /// The disk was damaged at some time. The effects may appear late.
     var wasDamaged = false
-    /// For each shard, whether the replica has ever been without a doubt since its disk was empty.
+    /// For each shard, whether the replica has ever been a voter since its disk was empty.
     private var hasBegun: [Bool]
 
     init(_ replica: ReplicaID, disk: any DiskView, topology: ClusterTopology) {
@@ -69,8 +69,8 @@ final class NodeTrack {
         log.forgetScan()
     }
 
-    /// Whether a replica has been in doubt since it started on its empty disk. A process that ends before its disk
-    /// knows of the end of the doubt starts with the doubt again.
+    /// Whether a replica has been recovering since it started on its empty disk. A process that ends before its disk
+    /// has recorded the end of the recovery starts recovering again.
     func isNew(_ iteration: GroupIteration) -> Bool {
         let (shard, raft) = (iteration.shard.position, iteration.raft)
         if iteration.before == nil, raft.term == .zero, raft.lastIndex == .zero { hasBegun[shard] = false }

@@ -17,13 +17,14 @@ struct NothingGoesBack: Invariant {
         {
             return nil
         }
-        return "shard \(now.shard), \(iteration.replica): term \(before.raft.term), log start \(before.raft.start), applied "
-            + "\(before.applied), committed \(before.commit) (Raft: \(before.raft.commit)), directory "
+        return
+            "shard \(now.shard), \(iteration.replica): term \(before.raft.term), log start \(before.raft.start), "
+            + "applied \(before.applied), committed \(before.commit) (Raft: \(before.raft.commit)), directory "
             + "\(before.directoryVersion) became \(now.raft.term), \(now.raft.start), \(now.applied), \(now.commit) "
             + "(\(now.raft.commit)), \(now.directoryVersion)"
     }
 
-    /// The first look at a group after its process started. `durable` is the term on the disk.
+    /// The first inspection of a group after its process started. `durable` is the term on the disk.
     mutating func started(_ iteration: GroupIteration, durable: Term) -> String? {
         tally.checks += 1
         if iteration.raft.term >= durable { return nil }
@@ -32,7 +33,8 @@ struct NothingGoesBack: Invariant {
             tally.unknown += 1
             return nil
         }
-        return "shard \(iteration.shard), \(iteration.replica) starts in term \(iteration.raft.term), its disk was synced with term "
-            + "\(durable)"
+        return
+            "shard \(iteration.shard), \(iteration.replica) starts in term \(iteration.raft.term), its disk was "
+            + "synced with term \(durable)"
     }
 }

@@ -2,7 +2,7 @@ import Audit
 import ClearingModel
 import Wire
 
-/// What a subscriber wants to hear.
+/// The filter of a subscription.
 public struct FeedInterest: Sendable, CustomStringConvertible {
     public var filter: FeedFilter
     /// Empty = everybody.
@@ -21,13 +21,13 @@ public struct FeedInterest: Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether the subscriber hears of a record with this outcome.
+    /// Whether the subscriber is notified of a record with this outcome.
     func includes(_ record: Instruction, _ outcome: Outcome) -> Bool {
         let watches = wants(.reservations, record.id.debtor)
         if outcome == .reserved { return watches || wants(.authorisations, record.authoriser) }
         if wants(.instructed, record.id.instructing) { return true }
         if outcome.isAccepted { return wants(.debits, record.id.debtor) || wants(.credits, record.creditor) }
-        // The asked party does not hear of voided payments, because a `queryOrVoid` does not name it.
+        // The authoriser is not notified of voided payments, because a `queryOrVoid` does not name it.
         return record.act?.isEnd == true && (watches || wants(.authorisations, record.authoriser))
     }
 
@@ -37,18 +37,18 @@ public struct FeedInterest: Sendable, CustomStringConvertible {
     }
 }
 
-/// Compares what a subscriber hears with what the model has decided.
+/// Compares a subscriber's notifications with what the model has decided.
 struct NotifiedPayments: Invariant {
     static let rule =
-        "a subscriber hears each payment that concerns it, once and in the order of the log, whatever replica tells "
-        + "it; only a question that is over may be missing (docs/reference/protocol.md, \"Subscriptions\")"
+        "a subscriber gets each payment that concerns it, once and in log order, whatever replica serves "
+        + "it; only an authorisation request that has ended may be missing (docs/reference/protocol.md)"
     private(set) var tally = Tally()
     /// How many closed business days the cluster keeps.
     private let closedDays: Int
 
     init(closedDays: Int) { self.closedDays = closedDays }
 
-    /// A subscriber was told everything from the ordinal `from` up to `next`.
+    /// A subscriber has received every event from the ordinal `from` up to `next`.
     mutating func observed(
         _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool, _ replay: LiveReplay
@@ -70,10 +70,10 @@ struct NotifiedPayments: Invariant {
             } else if !isExpired || replay.keptDays(of: shard, closed: closedDays).contains(payment.id.day) {
                 let isOver =
                     decision.outcome == .reserved && replay.decision(of: payment.id, in: shard)?.outcome != .reserved
-                if !isOver { return "\(place): it was not told of \(payment.id); \(decision.text)" }
+                if !isOver { return "\(place): it was not notified of \(payment.id); \(decision.text)" }
             }
         }
-        return left.first.map { "\(place): it was told of \($0.payment.id), which did not decide anything there" }
+        return left.first.map { "\(place): it was notified of \($0.payment.id), which did not decide anything there" }
     }
 
     private static func isSame(_ observed: Decision, _ decided: ReplayedDecision) -> Bool {

@@ -16,7 +16,7 @@ struct OnlyPartiesLearn: Invariant {
         record.map { client.mayInstruct($0.creditor) } ?? false
     }
 
-    /// A reply names a place in the log. The record there is the client's own, or one that pays it.
+    /// A reply names a position in the log. The record there is the client's own, or one that pays it.
     mutating func answered(
         _ sent: Instruction, _ decision: Decision, to client: Authority, _ replay: LiveReplay
     ) -> String? {

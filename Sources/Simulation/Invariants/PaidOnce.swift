@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// A client pays in the place of a failed payment only if a note has named the new payment.
+/// A client resumes a failed payment only if a note has named the new payment.
 struct PaidOnce: Invariant {
     static let rule = "a purchase is paid once, whoever resumes it at which bank"
     private(set) var tally = Tally()

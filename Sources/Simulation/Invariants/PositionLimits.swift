@@ -1,8 +1,8 @@
 import ClearingModel
 
-/// Only a lower limit may make the available amount of a position negative.
+/// Only a lower net debit cap may make the available amount of a position negative.
 struct PositionLimits: Invariant {
-    static let rule = "no accepted debit takes a position past its limit"
+    static let rule = "no accepted debit takes a position past its net debit cap"
     private(set) var tally = Tally()
 
     /// Checks how much a participant may still pay, according to a replica.
@@ -15,6 +15,6 @@ struct PositionLimits: Invariant {
             tally.unknown += 1
             return nil
         }
-        return "shard \(shard), \(replica): participant \(participant) is \(-available) past its limit"
+        return "shard \(shard), \(replica): participant \(participant) is \(-available) past its net debit cap"
     }
 }

@@ -1,13 +1,13 @@
 import ClearingModel
 import Wire
 
-/// With rules A and B of the ledger (docs/reference/entries.md), a participant that may owe nothing cannot fail its settlement.
-/// Rule A: no credit of a later window counts early. Rule B: a withdrawal leaves enough for each window.
+/// With rules A and B of the ledger (docs/reference/entries.md), a participant that may owe nothing cannot fail its
+/// settlement. Rule A: no credit of a later window counts early. Rule B: a withdrawal leaves enough for each window.
 struct PrefundedOnly: Invariant {
-    static let rule = "a participant whose limit was always 0 never has a due, and never less than 0 available"
+    static let rule = "a participant whose net debit cap was always 0 never has a due, nor a negative position"
     private(set) var tally = Tally()
 
-    /// A window was closed, and this participant always had the limit 0.
+    /// A window was closed, and this participant always had a net debit cap of 0.
     mutating func closed(_ window: WindowID, _ row: SettlementRow) -> String? {
         tally.checks += 1
         return row.due == 0 ? nil : "participant \(row.participant) lacks \(row.due) for window \(window)"

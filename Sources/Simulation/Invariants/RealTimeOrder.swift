@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The place of a record in a shard's log.
+/// The position of a record in a shard's log.
 struct LogSlot: Comparable {
     var index: UInt64
     var slot: Int
@@ -8,14 +8,14 @@ struct LogSlot: Comparable {
     static func < (a: LogSlot, b: LogSlot) -> Bool { (a.index, a.slot) < (b.index, b.slot) }
 }
 
-/// Checks that each shard is linearizable, by the order in which clients send requests and get answers.
+/// Checks that each shard is linearizable, by the order in which clients send requests and get replies.
 struct RealTimeOrder: Invariant {
     static let rule =
         "if a payment was acknowledged before another one was sent, it comes first in the shard's log, and later "
         + "queries and positions include it (Raft thesis §6.4)"
     private(set) var tally = Tally()
 
-    /// What a client was told about an id. A final outcome replaces `reserved`.
+    /// What a client has learned about an id. A final outcome replaces `reserved`.
     struct Acknowledged {
         var shard: ShardID
         var outcome: Outcome
@@ -23,9 +23,9 @@ struct RealTimeOrder: Invariant {
         var at: MonotonicTime
     }
 
-    /// For each shard, the newest place that any client has heard of.
+    /// For each shard, the newest position that any client has observed.
     private var observed: [LogSlot]
-    /// For each id, the newest place in its shard that any client had heard of when the id was first sent.
+    /// For each id, the newest position in its shard that any client had observed when the id was first sent.
     private var sentAfter: [TransactionID: LogSlot] = [:]
     private var acknowledged: [TransactionID: Acknowledged] = [:]
     /// In the order of their first acknowledgement.
@@ -56,12 +56,12 @@ struct RealTimeOrder: Invariant {
         if place > after { return nil }
         return
             "\(id) was decided in entry \(place.index), slot \(place.slot) of shard \(shard); when it was first sent "
-            + "somebody had been told of entry \(after.index), slot \(after.slot)"
+            + "a client had observed entry \(after.index), slot \(after.slot)"
     }
 
     func observed(of shard: ShardID) -> LogIndex { LogIndex(observed[shard.position].index) }
 
-    /// A position was read after entry `applied`. When the client asked for it, some client had already heard of entry
+    /// A position was read after entry `applied`. When the client asked for it, some client had already observed entry
     /// `after`.
     mutating func position(
         _ participant: ParticipantID, _ shard: ShardID, at applied: LogIndex, after: LogIndex, committed: LogIndex
@@ -70,8 +70,8 @@ struct RealTimeOrder: Invariant {
         observed[shard.position] = max(observed[shard.position], LogSlot(index: applied.rawValue, slot: .max))
         if applied >= after, applied <= committed { return nil }
         return
-            "the position of participant \(participant) was told as of entry \(applied) of shard \(shard), which has "
-            + "committed \(committed); when it was asked for somebody had been told of entry \(after)"
+            "the position of participant \(participant) was reported as of entry \(applied) of shard \(shard), "
+            + "which has committed \(committed); when it was requested a client had observed entry \(after)"
     }
 
     /// A query did not find an id, or found that it is reserved.

@@ -1,12 +1,12 @@
 /// Peers repair a replica that takes its undamaged files for damaged. Without this check nobody would notice.
 struct RecoveryHasCause: Invariant {
     static let rule =
-        "a replica with an undamaged disk has all its entries and its state, and is not in doubt after its group "
-        + "has started (LOG.md, \"Replaying\")"
+        "a replica with an undamaged disk has all its entries and its state, and is not recovering after its group "
+        + "has started (docs/reference/log.md, \"Replaying\")"
     private(set) var tally = Tally()
 
-    /// - Parameter isNew: whether the disk was empty when this replica started, and the replica has been in doubt since
-    ///   then.
+    /// - Parameter isNew: whether the disk was empty when this replica started, and the replica has been recovering
+    ///   since then.
     mutating func turned(_ iteration: GroupIteration, isNew: Bool) -> String? {
         if iteration.track.wasDamaged { return nil }
         tally.checks += 1

@@ -9,7 +9,7 @@ struct ReferenceLog {
         var committedIn: Term
         /// The model's running hash after this entry.
         var modelHash: UInt64
-        /// The running hash of the first replica that ended a turn after applying this entry.
+        /// The running hash of the first replica that ended a loop iteration after applying this entry.
         var replicaHash: UInt64?
     }
 

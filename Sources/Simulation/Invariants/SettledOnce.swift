@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// Remembers what the settlement agent has handed in to the central bank.
+/// Remembers what the settlement agent has submitted to the central bank.
 struct SettledOnce: Invariant {
     static let rule =
         "nobody is settled twice: the central bank gets one window after the other, each with one digest, and only "
@@ -10,7 +10,7 @@ struct SettledOnce: Invariant {
     /// From window 1 on.
     private var digests: [UInt64] = []
 
-    /// The agent hands in a window, perhaps again.
+    /// The agent submits a window, perhaps again.
     mutating func handedIn(_ window: WindowID, digest: UInt64) -> String? {
         tally.checks += 1
         let place = Int(window.rawValue) - 1
@@ -22,7 +22,7 @@ struct SettledOnce: Invariant {
             ? nil : "window \(window) has the digest \(digest), and was handed in with \(digests[place])"
     }
 
-    /// The directory has told somebody which window was settled last.
+    /// The directory has reported which window was settled last.
     mutating func observed(_ reply: WindowReply) -> String? {
         tally.checks += 1
         let settled = Int(reply.windows.settled.rawValue)

@@ -9,13 +9,14 @@ struct StateMachineSafety: Invariant {
     mutating func applied(_ iteration: GroupIteration, reference: ReferenceLog) -> String? {
         let applied = iteration.now.applied
         guard applied <= reference.committed else {
-            return "shard \(iteration.shard): \(iteration.replica) applied entry \(applied), only \(reference.committed) are "
-                + "committed"
+            return
+                "shard \(iteration.shard): \(iteration.replica) applied entry \(applied), only "
+                + "\(reference.committed) are committed"
         }
         let after = iteration.before?.applied ?? iteration.raft.start
         return reference.difference(from: iteration, after: after, through: applied, checks: &tally.checks).map {
-            "shard \(iteration.shard): \(iteration.replica) applied entry \($0.index) of term \($0.term), committed is that of "
-                + "term \(reference[$0.index].term)"
+            "shard \(iteration.shard): \(iteration.replica) applied entry \($0.index) of term \($0.term), "
+                + "committed is that of term \(reference[$0.index].term)"
         }
     }
 }

@@ -6,7 +6,8 @@ import Ledger
 /// Nobody outside sees when an entry was stamped. But that was after its records were sent, and before its commit.
 struct TimeoutsRun: Invariant {
     static let rule =
-        "under one leader, timeouts run as fast as time elapses, whatever the wall clocks do (docs/internals/decisions/0019)"
+        "under one leader, timeouts run as fast as time elapses, whatever the wall clocks do "
+        + "(docs/internals/decisions/0019)"
     private(set) var tally = Tally()
 
     /// A monotonic clock may be a tenth too slow or too fast.

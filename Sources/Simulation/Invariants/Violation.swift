@@ -4,7 +4,7 @@ public struct Violation: Hashable, Sendable, CustomStringConvertible {
     public var invariant: String
     /// The rule in one sentence, with its source.
     public var rule: String
-    /// The nodes, places and values.
+    /// The nodes, positions and values.
     public var details: String
 
     public var description: String { "\(invariant): \(details). The rule: \(rule)" }

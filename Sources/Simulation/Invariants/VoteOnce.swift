@@ -1,7 +1,7 @@
 import Audit
 import ClearingModel
 
-/// Compares the votes after each turn, and the votes that are durable on the disk.
+/// Compares the votes after each iteration, and the votes that are durable on the disk.
 struct VoteOnce: Invariant {
     static let rule = "a replica votes at most once in a term, also after a restart (Raft §5.2)"
     private(set) var tally = Tally()
@@ -21,7 +21,9 @@ struct VoteOnce: Invariant {
             // The replica is back in an older term, which `NothingGoesBack` reports. A vote there may be its second
             // one.
             guard vote != nil else { return nil }
-            return "shard \(iteration.shard), \(iteration.replica) votes in term \(term) after it was in term \(known.term)"
+            return
+                "shard \(iteration.shard), \(iteration.replica) votes in term \(term) after it was in term "
+                + "\(known.term)"
         }
         if vote == before { return nil }
         // The replica of a damaged disk may forget its vote, as long as it does not vote.

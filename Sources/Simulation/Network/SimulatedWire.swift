@@ -48,7 +48,7 @@ final class SimulatedWire {
     /// When more bytes than this wait for a client, its node stops reading from it. `Node` has 16 MiB
     /// (`SecureConnection.queueLimit`). The limit is small here, so that simulated clients can reach it.
     static let queueLimit = 512
-    /// No answer to one request is longer than this. A position has a row for each window that is not settled.
+    /// No reply to one request is longer than this. A position has a row for each window that is not settled.
     static func answerBytes(windows: Int) -> Int { max(256, 120 + windows * 36) }
 
     init(number: Int, sides: [Side]) {

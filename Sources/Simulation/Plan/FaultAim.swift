@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// What a fault of a scenario hits. Faults without an aim draw this from their seed.
+/// What a fault of a scenario targets. Faults without an aim draw this from their seed.
 public struct FaultAim: Sendable, CustomStringConvertible {
     /// The world finds the leaders when the fault begins.
     public enum Nodes: Sendable, CustomStringConvertible {

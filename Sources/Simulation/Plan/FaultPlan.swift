@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// All kinds of faults that the simulator causes on purpose (see docs/internals/simulation.md). A kind that means the same as one
+/// All kinds of faults that the simulator injects (see docs/internals/simulation.md). A kind that means the same as one
 /// in scenarios has its name (`Fault.Kind`).
 ///
 /// The order of the cases decides what a seed draws.
@@ -29,7 +29,7 @@ public struct PlannedFault: Sendable, CustomStringConvertible {
     public var node: Int
     /// For all other random choices of this fault.
     public var seed: UInt64
-    /// What the fault of a scenario hits. Then `node` and `seed` mean nothing.
+    /// What the fault of a scenario targets. Then `node` and `seed` mean nothing.
     public var aim: FaultAim?
     /// This fault waits until the fault with this number has ended, and its nodes have caught up.
     public var after: Int?

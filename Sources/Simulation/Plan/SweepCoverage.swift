@@ -36,7 +36,7 @@ public struct SweepCoverage: Sendable {
 
     /// A line for each list with the names that were never reached.
     public var missed: [String] {
-        let lists = [("checked", checks), ("reached", rareEvents), ("struck", faults)]
+        let lists = [("checked", checks), ("reached", rareEvents), ("injected", faults)]
         return lists.compactMap { verb, rows in
             let names = rows.filter { $0.count == 0 }.map(\.name)
             return names.isEmpty ? nil : "never \(verb)        " + names.joined(separator: ", ")

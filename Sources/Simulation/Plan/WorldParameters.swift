@@ -14,7 +14,7 @@ public struct WorldParameters: Sendable {
     public var rate = 200
     /// Length of the phase with faults, in simulated seconds. The liveness phase follows it.
     public var seconds = 60
-    /// Whether damage and wipes may hit a majority. Then the cluster may stop, but must never be wrong.
+    /// Whether damage and wipes may hit a quorum. Then the cluster may stop, but must never be wrong.
     public var isBeyondBudget = false
     /// Whether some nodes may stay dead for good when the other faults have ended.
     public var mayLoseNodes = true
@@ -41,9 +41,9 @@ public struct WorldParameters: Sendable {
     var refundDays = Limits.refundDays
     /// With a small number, entries have to wait for the pipeline, and shards can be overloaded.
     var entryRecords = Limits.maximumRecords
-    /// Whether somebody hears of the payments.
+    /// Whether somebody subscribes to the payments.
     public var hasSubscriber = false
-    /// Number of programs that answer questions. Without them, no payment asks a bank.
+    /// Number of simulated banks. Without them, no payment needs authorisation.
     public var banks = 0
     /// Whether a participant tries to freeze the money of banks, and to learn the outcomes of others.
     public var hasHostile = false
@@ -60,11 +60,11 @@ public struct WorldParameters: Sendable {
     /// Seconds between two cut-offs; 0 = operators cut off by hand, about every `cutOffPace` × 0.2 s.
     public var schedule: UInt32 = 0
     var cutOffPace: UInt64 = 10
-    /// Whether participants have the limit 0, so that they pay only what they have prefunded.
+    /// Whether participants have a net debit cap of 0, so that they pay only what they have prefunded.
     public var isPrefunded = false
     /// Whether some participants have euros. All others have yuan.
     public var hasTwoCurrencies = false
-    /// Whether operators let credits between shards begin again, although nothing is lost. Nobody may notice it.
+    /// Whether operators restart credit streams, although nothing is lost. Nobody may notice it.
     public var restartsCredits = false
 
     /// The kinds of faults in this world, and the number of faults.
@@ -72,7 +72,7 @@ public struct WorldParameters: Sendable {
     public var faults = 12
     /// The faults of a scenario, in any order. `nil` = the seed draws them.
     public var scenario: [PlannedFault]?
-    /// Percentage of participants whose limits are so small that payments reach them.
+    /// Percentage of participants whose net debit caps are so small that payments reach them.
     var poorParticipants: UInt64 = 20
 
     /// The standard world: three nodes and four shards.

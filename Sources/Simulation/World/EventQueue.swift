@@ -1,6 +1,6 @@
 /// An event at one moment of simulated time.
 enum Event {
-    /// A node's event loop ends its turn.
+    /// A node's event loop ends its iteration.
     case iteration(node: Int, life: Int)
     case tick(node: Int, life: Int)
     /// The first operation of a disk lane ends.
@@ -14,7 +14,7 @@ enum Event {
     case clientTick(client: Int)
     case clientIteration(client: Int)
     case operatorTick
-    /// The fault at this place of the plan begins.
+    /// The fault at this index of the plan begins.
     case fault(Int)
     case heal(Int)
     case start(node: Int, life: Int)

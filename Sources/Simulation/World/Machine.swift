@@ -24,7 +24,7 @@ final class Machine {
     /// By how many thousandths the monotonic clock runs fast; negative if it is slow.
     private var drift: Int64 = 0
     var wallOffset: Int64 = 0
-    /// By how many microseconds a time server has moved the wall clock of the present process.
+    /// By how many microseconds an NTP server has moved the wall clock of the present process.
     var leap: Int64 = 0
     /// Whether the present process may have started with a clock that is days ahead of its log. It then takes any jump
     /// back for the repair.
@@ -51,7 +51,7 @@ final class Machine {
     var isDeadForEver = false
     /// Until this time the process may stop by itself, because of a fault.
     var excusedUntil: UInt64 = 0
-    /// The disk was damaged on purpose and may not be repaired yet.
+    /// The disk was damaged by an injected fault and may not be repaired yet.
     var isDamaged = false
     /// The disk was emptied, the node has kept its name, and it may not have all its data again.
     var isEmptied = false

@@ -3,7 +3,8 @@ import Text
 import Wire
 
 enum TraceKind: UInt8, Sendable {
-    case iteration, tick, diskWrite, diskSync, diskOther, received, opened, closed, sent, clientReceived, decided, refused
+    case iteration, tick, diskWrite, diskSync, diskOther, received, opened, closed, sent, clientReceived, decided,
+        refused
     case unknown, submitted, started, stopped, powerLost, fault, healed, failure, notice, phase
 }
 
@@ -130,6 +131,7 @@ extension OutputQueue.Part {
 
 extension Trace.Entry {
     var line: String {
-        "\(time / 1_000_000).\((time % 1_000_000).zeroPadded(6)) node \(node + 1) \(kind) \(text ?? (value == 0 ? "" : String(value, radix: 16)))"
+        "\(time / 1_000_000).\((time % 1_000_000).zeroPadded(6)) node \(node + 1) \(kind) "
+            + "\(text ?? (value == 0 ? "" : String(value, radix: 16)))"
     }
 }

@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// Causes the planned faults and ends them.
+/// Injects the planned faults and ends them.
 extension World {
     func begin(_ fault: PlannedFault) {
         // A fault that has waited too long for another one.
@@ -25,8 +25,8 @@ extension World {
         }
     }
 
-    /// Whether this fault always has an effect if its process runs. For the other kinds, the code that finds something
-    /// to break counts the effect.
+    /// Whether this fault always has an effect if its process runs. For the other kinds, the code that finds a target
+    /// counts the effect.
     func strikesAnyhow(_ fault: PlannedFault, _ machine: Machine) -> Bool {
         switch fault.kind {
         case .kill, .powerOff, .slowNode, .clock, .clockDrift, .slowDisk, .garbage: machine.isUp
@@ -65,7 +65,7 @@ extension World {
         case .slow:
             let (other, delay) = (Int(random.below(UInt64(network.ends))), random.pick([20_000, 400_000, 3_000_000]))
             if other != fault.node, isUp(fault.node), isUp(other) { strikes(.slow) }
-            // Both directions, so that requests and answers can both be late.
+            // Both directions, so that requests and replies can both be late.
             let ways = [(fault.node, other), (other, fault.node)]
             for (from, to) in ways { network.slow(from, to, by: UInt64(delay)) }
             heal(fault) { for (from, to) in ways { self.network.slow(from, to, by: 0) } }
@@ -78,7 +78,7 @@ extension World {
             machine.setDrift(random.pick([-100, -10, 10, 100]), at: now)
             heal(fault) { machine.setDrift(0, at: self.now) }
         case .clocksLeap:
-            // A time server sets all running clocks wrong. A machine that starts meanwhile has the right time.
+            // An NTP server sets all running clocks wrong. A machine that starts meanwhile has the right time.
             let hours = random.pick([-30, 1, 25, 1_000])
             for one in machines where one.isUp && !one.mayDistrustClock { one.leap = Int64(hours) * 3_600_000_000 }
             heal(fault) { for one in self.machines { one.leap = 0 } }
@@ -180,7 +180,7 @@ extension World {
             let side = (0..<nodes).map { _ in random.oneIn(2) }
             for a in 0..<nodes { for b in 0..<a where side[a] != side[b] { cut(a, b) } }
         case .ring:
-            // Each node reaches only its neighbours, so every node sees a different majority.
+            // Each node reaches only its neighbours, so every node sees a different quorum.
             for a in 0..<nodes { for b in 0..<a where min(a - b, nodes - (a - b)) > 1 { cut(a, b) } }
         case .oneWay:
             for other in 0..<nodes where other != fault.node && random.oneIn(2) { ways.append((fault.node, other)) }
@@ -196,7 +196,7 @@ extension World {
         }
         if ways.contains(where: { isUp($0) && isUp($1) }) { strikes(fault.kind) }
         for (from, to) in ways { network.block(from, to, by: 1) }
-        // Sometimes the connections over a cut link break, and do not just stall.
+        // Sometimes the connections over a partitioned link break, and do not just stall.
         if random.oneIn(3) {
             for case let wire? in wires {
                 let way = (wire.sides[0].place, wire.sides[1].place)
@@ -209,8 +209,8 @@ extension World {
         }
     }
 
-    /// Cuts off the leader of one group, again and again. Each leader is lost while requests are open. It is reachable
-    /// again before the next leader but one is elected.
+    /// Partitions the leader of one group, again and again. Each leader is lost while requests are open. It is
+    /// reachable again before the next leader but one is elected.
     private func hunt(_ fault: PlannedFault, cutOff last: Int?, _ random: SeededRandom) {
         var random = random
         func cut(_ node: Int, by count: Int) {
@@ -309,7 +309,7 @@ extension World {
         guard let engine = machine.engine else { return }
         let id = engine.opened(
             authority: Authority(roles: [.participant(ParticipantID(1))]), dialled: nil, now: monotonic(machine))
-        // No client is at the other end, so answers are lost.
+        // No client is at the other end, so replies are lost.
         var bytes: [UInt8] = []
         if random.oneIn(2) {
             var writer = WireWriter()

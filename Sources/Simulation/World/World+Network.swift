@@ -98,7 +98,7 @@ extension World {
         if case .client = wire.sides[1 - side].end { machine.engine?.unsent(wire.sides[1 - side].bytes, on: id) }
     }
 
-    /// Tells a node how many bytes still wait for its slow subscribers, as `ClearingNode` does in each tick.
+    /// Reports to a node how many bytes still wait for its slow subscribers, as `ClearingNode` does in each tick.
     func noteSlowReaders(of machine: Machine) {
         guard let engine = machine.engine else { return }
         for id in engine.slowReaders { engine.unsent(wire(of: machine, id)?.0.sides[1].bytes ?? 0, on: id) }
@@ -146,7 +146,7 @@ extension World {
         } else if client.bytes > SimulatedWire.queueLimit {
             wire.isLimited = true
             let resources = engine.inspectResources()
-            // The additional answer leaves room for a goodbye.
+            // The additional reply leaves room for a closing frame.
             let answer = SimulatedWire.answerBytes(windows: parameters.hasSettlement ? Limits.unsettledWindows : 1)
             wire.owedBytes = (resources.connectionRequests + resources.postponedRefusals + 1) * answer
             strikes(.slowReader)
@@ -179,7 +179,7 @@ extension World {
         queue.push(.arrival(wire: wire.number, side: side), at: max(now, first.time))
     }
 
-    /// One side closes its end. The other side hears of it if the network allows that.
+    /// One side closes its end. The other side learns of it if the network allows that.
     func endSide(_ side: Int, of wire: SimulatedWire, silently: Bool = false) {
         guard wire.sides[side].isOpen else { return }
         wire.sides[side].isOpen = false

@@ -2,9 +2,9 @@ import ClearingModel
 import Engine
 import LogStore
 
-/// The processes of the nodes: their turns, their disks and how they end.
+/// The processes of the nodes: their loop iterations, their disks and how they end.
 extension World {
-    // MARK: Life
+    // MARK: Start and exit
 
     func start(_ machine: Machine) {
         precondition(machine.engine == nil, "one process a node")
@@ -55,7 +55,7 @@ extension World {
         machine.lanes = [DiskLane(), DiskLane(), DiskLane()]
         if power { losePower(machine) }
         for case let wire? in wires {
-            // The other side hears of the end only if the kernel still runs.
+            // The other side learns of the end only if the kernel still runs.
             for side in 0...1 where wire.sides[side].place == machine.position {
                 endSide(side, of: wire, silently: power)
             }
@@ -73,7 +73,7 @@ extension World {
         checker.powerLost(machine.node)
     }
 
-    /// The process is asked to stop. It first hands over its leaderships.
+    /// The process is asked to stop. It first transfers its leaderships.
     func drain(_ machine: Machine, downFor: UInt64) {
         guard let engine = machine.engine, engine.isRunning, machine.drain == nil else {
             return crash(machine, power: false, downFor: downFor)
@@ -95,7 +95,7 @@ extension World {
         crash(machine, power: false, downFor: drain.downFor)
     }
 
-    // MARK: Turns
+    // MARK: Loop iterations
 
     func scheduleIteration(_ machine: Machine) {
         guard !machine.isIterationScheduled, machine.isUp else { return }
@@ -107,7 +107,7 @@ extension World {
     func tick(_ machine: Machine, _ life: Int) {
         guard machine.life == life, let engine = machine.engine else { return }
         if now < machine.pausedUntil {
-            // A real process reads its sockets before it checks time-outs. So the tick comes just after the packets
+            // A real process reads its sockets before it checks timeouts. So the tick comes just after the packets
             // that have waited for the end of the pause.
             return queue.push(.tick(node: machine.position, life: life), at: machine.pausedUntil + 1)
         }
@@ -213,7 +213,7 @@ extension World {
         if now < machine.diskStalledUntil {
             return queue.push(.disk(node: machine.position, life: life, lane: lane), at: machine.diskStalledUntil)
         }
-        // The disk continues while the process is stopped, but the process hears of it later.
+        // The disk continues while the process is stopped, but the process learns of it later.
         if now < machine.pausedUntil {
             return queue.push(.disk(node: machine.position, life: life, lane: lane), at: machine.pausedUntil)
         }

@@ -21,7 +21,7 @@ public struct SimulationResult: Sendable {
     public var latencies: [UInt64]
 }
 
-/// The phases of a run: start the cluster, cause faults, and let everything recover.
+/// The phases of a run: start the cluster, inject faults, and let everything recover.
 extension World {
     /// Maximum time until everything works again after the last fault, in simulated microseconds.
     static let healingTime: UInt64 = 60_000_000

@@ -57,7 +57,7 @@ extension World {
         return unhealed(machine.node, engine).isEmpty
     }
 
-    /// The problems of a node's replicas that still wait for a repair or for the end of a doubt.
+    /// The problems of a node's replicas that still wait for a repair or for a recovery grant.
     private func unhealed(_ node: NodeID, _ engine: Engine) -> [String] {
         (0..<engine.inspectedGroups).compactMap { place in
             let group = engine.inspectGroup(place)

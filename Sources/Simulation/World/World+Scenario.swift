@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// Causes the faults of a scenario. They say what they hit, so nothing is drawn here.
+/// Injects the faults of a scenario. They name their targets, so nothing is drawn here.
 extension World {
     func carryOut(_ fault: PlannedFault, at aim: FaultAim) {
         let nodes = positions(aim.nodes)
@@ -40,7 +40,7 @@ extension World {
         }
     }
 
-    /// Slows, breaks or cuts the links in these directions.
+    /// Slows, resets or partitions the links in these directions.
     private func disturb(_ ways: [(Int, Int)], _ aim: FaultAim, _ fault: PlannedFault) {
         begun[fault.number]?.nodes = machines.indices.filter { node in
             ways.contains { $0.0 == node || $0.1 == node }
@@ -67,7 +67,7 @@ extension World {
         }
     }
 
-    // MARK: What a fault hits
+    // MARK: What a fault targets
 
     /// What every node knows about every group, in the order of the placements. Empty for nodes that do not run.
     private var statuses: [[GroupStatus]] { machines.map { $0.engine?.groupStatuses() ?? [] } }
@@ -83,7 +83,7 @@ extension World {
         }
     }
 
-    /// The leader of each group. A node that is frozen or cut off may believe that it still leads. The one with the
+    /// The leader of each group. A node that is paused or partitioned may believe that it still leads. The one with the
     /// latest term does.
     private var leaders: [Int?] {
         let all = statuses

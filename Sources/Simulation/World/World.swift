@@ -9,8 +9,8 @@ import Engine
 ///                    ▼
 ///   events by time ──▶ World ──▶ Engine of each node ──▶ effects ──▶ simulated disks, wires ──▶ events
 ///                        │            │
-///                        │            └──▶ Checker: every invariant after every turn
-///                        └──▶ ClientCore of each client ──▶ what it was told ──▶ Checker: the client's view
+///                        │            └──▶ Checker: every invariant after every iteration
+///                        └──▶ ClientCore of each client ──▶ its replies ───────▶ Checker: the client's view
 /// ```
 /// Nothing here reads the real time, iterates over a set or a dictionary, or uses randomness that does not come from
 /// the seed. So the same seed always gives the same run, byte for byte.
@@ -54,11 +54,11 @@ public final class World {
     var injected: [FaultKind: UInt64] = [:]
     /// The functions that end the present faults, by number.
     var healing: [Int: () -> Void] = [:]
-    /// The faults that have begun, by number: when each one ends, and the nodes that a scenario's fault hits.
+    /// The faults that have begun, by number: when each one ends, and the nodes that a scenario's fault targets.
     var begun: [Int: (until: UInt64, nodes: [Int])] = [:]
-    /// Places in the plan of faults that wait for the end of another one.
+    /// Indexes in the plan of faults that wait for the end of another one.
     var waiting: [Int] = []
-    /// Numbers of a scenario's faults that found nothing to break.
+    /// Numbers of a scenario's faults that had no target.
     var idle: [Int] = []
     /// The nodes that a scenario restarts one after the other. The first one restarts now.
     var restarting: [Int] = []
@@ -68,7 +68,7 @@ public final class World {
     var healingStart = UInt64.max
     var newWork: NewWork
     var found: Violation?
-    /// Called with every answer to a client.
+    /// Called with every reply to a client.
     public var heard: ((ObservedReply) -> Void)?
 
     /// - Parameter omitted: numbers of the faults to leave out.

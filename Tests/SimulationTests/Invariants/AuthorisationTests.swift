@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-@Suite("The checker, told of payments that ask a bank")
+@Suite("The checker, given payments that a bank authorises")
 struct AuthorisationTests {
     private func authorisation(_ payments: CheckedPayments, _ number: UInt64) -> Instruction {
         var payment = payments.payment(number, from: 1, to: 7)
@@ -51,7 +51,7 @@ struct AuthorisationTests {
         history.expect("RealTimeOrder", "found reserved")
     }
 
-    @Test("finds a question that its bank does not hear, unless it is over", arguments: [false, true])
+    @Test("finds an authorisation request that its bank does not hear, unless it is over", arguments: [false, true])
     func missingQuestion(isOver: Bool) throws {
         let payments = try CheckedPayments(shards: 1)
         let payment = authorisation(payments, 1)

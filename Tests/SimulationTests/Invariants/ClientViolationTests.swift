@@ -102,11 +102,11 @@ struct ClientViolationTests {
         #expect(history.checker.violation == nil)
     }
 
-    @Test("a position from before what was told, from after what is committed, or of other money")
+    @Test("a position from before what received, from after what is committed, or of other money")
     func wrongPosition() throws {
         for (invariant, text, distance, debits) in [
             ("RealTimeOrder", "told as of entry", -1, 110), ("RealTimeOrder", "which has committed", 1_000, 110),
-            ("LedgerModel", "a client was told", 0, 109),
+            ("LedgerModel", "a client received", 0, 109),
         ] {
             let (history, payment, _) = try paid()
             let shard = history.payments.cluster.topology.slots.route(payment.id)

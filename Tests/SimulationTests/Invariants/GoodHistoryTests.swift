@@ -5,9 +5,10 @@ import TestKit
 import Testing
 
 /// Whatever a correct cluster goes through, the checker stays silent, and has looked at everything.
-@Suite("The checker, told of a correct cluster")
+@Suite("The checker, given a correct cluster")
 struct GoodHistoryTests {
-    /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, and no stranger answers.
+    /// Nobody subscribes here, no window is cut off, no money is given back, no payment resumed, and no stranger
+    /// answers.
     private static let unused = [
         "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
         "MoneyAtCentralBank", "RefundsWithinPayment", "PaidOnce", "OnlyPartiesLearn",
@@ -23,7 +24,7 @@ struct GoodHistoryTests {
         #expect(checker.coverage.idle == idle + Self.unused, "\(checker.coverage)")
     }
 
-    @Test("finds nothing in payments, repeats, conflicts, queries, lowered limits and quiet", arguments: [1, 4])
+    @Test("finds nothing in payments, repeats, conflicts, queries, lowered caps and quiet", arguments: [1, 4])
     func payments(shards: Int) throws {
         let payments = try CheckedPayments(shards: shards, netDebitCap: 2_000)
         for number in UInt64(1)...60 {

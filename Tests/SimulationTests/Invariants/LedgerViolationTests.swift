@@ -81,15 +81,15 @@ struct LedgerViolationTests {
         commit(sequence.seal(&builder, wall: history.payments.cluster.wall, flush: false), in: history)
         #expect(history.checker.violation == nil, "\(history.checker.violation!)")
         history.checker.interval()
-        history.expect("CreditConservation", "currency 156")
+        history.expect("CreditConservation", "CNY")
     }
 
-    @Test("a position past its limit, unless the limit was lowered")
+    @Test("a position past its net debit cap, unless the cap was lowered")
     func positionLimits() throws {
         let history = try ForgedHistory()
         history.show(history.leader, restarted: true) { $0.overdraft = 2_000_000 }
         for _ in 0..<3 { history.checker.interval() }
-        history.expect("PositionLimits", "past its limit")
+        history.expect("PositionLimits", "past its net debit cap")
     }
 
     @Test("a cursor ahead of the logs, one that goes back, and batches forgotten too early")

@@ -3,7 +3,7 @@ import Simulation
 import TestKit
 import Testing
 
-@Suite("The checker, told of refunds and of payments that take the place of others")
+@Suite("The checker, given refunds and of resumed payments")
 struct ProductTests {
     /// A refund of a payment that number 5 has got from number 0.
     private func refund(

@@ -259,7 +259,7 @@ struct RaftViolationTests {
         second.expect("StateMachineSafety", "nobody was seen to commit")
     }
 
-    @Test("an entry that is committed before a majority has synced it")
+    @Test("an entry that is committed before a quorum has synced it")
     func committedOnQuorum() throws {
         let history = try ForgedHistory()
         for machine in history.payments.cluster.machines.dropFirst() {
@@ -378,7 +378,7 @@ struct RaftViolationTests {
         second.expect("NothingGoesBack", "its disk was synced with term")
     }
 
-    @Test("a log that a restart has cut below what is committed, unless the replica says that it is in doubt")
+    @Test("a log that a restart has cut below what is committed, unless the replica says that it is recovering")
     func keptOverRestarts() throws {
         for isRecovering in [false, true] {
             let history = try ForgedHistory()

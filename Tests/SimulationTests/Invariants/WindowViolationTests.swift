@@ -5,7 +5,7 @@ import TestKit
 import Testing
 import Wire
 
-@Suite("The checker, told of windows and of their settlement")
+@Suite("The checker, given windows and of their settlement")
 struct WindowViolationTests {
     private func row(
         _ participant: ParticipantID, _ debits: UInt128, _ credits: UInt128, due: UInt128 = 0
@@ -18,7 +18,7 @@ struct WindowViolationTests {
         history.show(machine, restarted: true) { $0.reports = [ShardID(1): rows, ShardID(2): []] }
     }
 
-    @Test("finds another report of the same window, and one that a client was told before the window was closed")
+    @Test("finds another report of the same window, and one that a client received before the window was closed")
     func equalReports() throws {
         let history = try ForgedHistory()
         let (first, second) = (history.payments.participants[0], history.payments.participants[1])
