@@ -1,4 +1,4 @@
-# The image for Docker Compose and Kubernetes. docs/operating/runbook.md, "Docker Compose", says how to make it.
+# The image for Docker Compose and Kubernetes. docs/operating/deployment.md, "Docker Compose", says how to make it.
 FROM debian:12-slim
 RUN apt-get update && apt-get install -y --no-install-recommends curl libssl3 && rm -rf /var/lib/apt/lists/*
 COPY bin/suanpan /usr/local/bin/

@@ -8,4 +8,4 @@ nodes:
   - {id: 2, city: Shanghai, dataCentre: Shanghai-A}
   - {id: 3, city: Shenzhen, dataCentre: Shenzhen-A}
 # What is left out is filled in by the launcher: cluster id, addresses (127.77.s.n for node n of site s), ports (the first
-# free block from 7400), placement (cities first, then data centres), slots and pins. See docs/operating/runbook.md.
+# free block from 7400), placement (cities first, then data centres), slots and pins. See docs/reference/files.md.

@@ -49,7 +49,7 @@ cp "$toolchain/share/swift/LICENSE.txt" "$manual/licences/swift.txt"
     && find . -type f \( -name 'LICENSE*' -o -name 'NOTICE*' \) -exec cp --parents {} "$manual/licences" \;)
 
 cp -r docs/. cluster/Dockerfile "$manual"
-cat >"$manual/README.md" <<END
+cat >"$manual/INSTALL.md" <<END
 # Suanpan $version
 
 Install it as root, on Debian 12 or newer:
@@ -58,7 +58,7 @@ Install it as root, on Debian 12 or newer:
     tar -xzf $name.tar.gz -C /usr/local --strip-components=1
 
 \`suanpan cluster up\` starts a cluster on this machine. \`suanpan --help\` lists all commands.
-[OPERATIONS.md](OPERATIONS.md) explains how to run nodes on several machines.
+[Deployment](operating/deployment.md) explains how to run nodes on several machines.
 The licences of all parts are in \`licences\`.
 END
 

@@ -18,8 +18,8 @@ struct Shares {
     let limit: Int
     /// By the number of the account.
     private var held: [Int] = []
-    /// What all accounts hold. Nobody counts with more than half of the limit: some work is known only after it was
-    /// accepted, and such an excess must not take the room of others.
+    /// What all accounts hold. No account is charged with more than half of the limit: some work is known only after it
+    /// was accepted, and such an excess must not take the room of others.
     private(set) var used = 0
 
     init(limit: Int) { self.limit = limit }
@@ -41,8 +41,8 @@ struct Shares {
 }
 
 extension Engine {
-    /// How full each shared limit of the engine is, from 0 to 1. The names are those of docs/operating/runbook.md.
-    /// O(shards × accounts), so too slow for every turn.
+    /// How full each shared limit of the engine is, from 0 to 1. The names are those of docs/reference/files.md.
+    /// O(shards × accounts), so too slow for every loop iteration.
     public var limitFills: [(name: String, fill: Double)] {
         [
             ("shard_queue", groups.clearing.map(\.queue.fill).max() ?? 0),

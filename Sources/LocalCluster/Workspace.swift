@@ -2,7 +2,7 @@ import ClearingModel
 import Glibc
 import Text
 
-/// The directory of one local cluster, with the names of its files.
+/// The workspace of one local cluster: its folder, with the names of its files.
 ///
 /// ```
 /// DIR/cluster.json                 processes, addresses, ports (ClusterState)
@@ -11,9 +11,9 @@ import Text
 /// DIR/node-N/node.yaml, data/, node.log
 /// DIR/banks.log                    what the simulated banks print
 /// DIR/agreements.csv               the agreements that they keep
-/// DIR/codes/                       the codes that the simulated wallets have issued to payers
+/// DIR/codes/                       the QR codes that the simulated wallets have issued to payers
 /// DIR/console.log                  the address of the console that 'cluster up' has started, and what it prints
-/// DIR/faults.json                  what is broken on purpose; node-N/faults.json has the part of one node
+/// DIR/faults.json                  the injected faults; node-N/faults.json has the part of one node
 /// DIR/central-bank.json            the books of the simulated central bank
 /// DIR/settlement-refused.txt       why 'settle' has last failed to settle a window
 /// DIR/prometheus-targets.json      where Prometheus finds the metrics of the nodes
@@ -50,10 +50,10 @@ public struct Workspace: Hashable, Sendable {
     var targetFile: String { "\(root)/prometheus-targets.json" }
     var lockFile: String { "\(root)/cluster.lock" }
     var requestDirectory: String { "\(root)/requests" }
-    /// This file asks the launcher in the foreground to start a program.
+    /// With this file, a command requests the launcher in the foreground to start a program.
     func request(_ program: ClusterProgram) -> String { "\(requestDirectory)/start-\(program.name)" }
 
-    /// What a command needs in order to find this directory; empty if it is the default.
+    /// What a command needs in order to find this workspace; empty if it is the default.
     public var flag: String { self == Workspace() ? "" : flagForOthers }
     /// The same for people who may have another default.
     public var flagForOthers: String { " --dir \(root.shellWord)" }
@@ -77,8 +77,8 @@ public struct Workspace: Hashable, Sendable {
         }
     }
 
-    /// Whether the nodes run on other machines. Then this machine knows them only through their answers
-    /// (docs/operating/runbook.md, "Not on one machine").
+    /// Whether the nodes run on other machines. Then this machine knows them only through their replies
+    /// (docs/operating/deployment.md, "Several machines").
     public func isElsewhere() throws(LaunchError) -> Bool {
         let isOneMachine = try topology().isOneMachine
         return try state().running.isEmpty && !isOneMachine
@@ -102,7 +102,7 @@ public struct Workspace: Hashable, Sendable {
         if try state().running.isEmpty, try !isElsewhere() { throw .notRunning(directory: root) }
     }
 
-    /// Reads, changes and writes the state in one step. Other commands on the same directory wait until the step is
+    /// Reads, changes and writes the state in one step. Other commands on the same workspace wait until the step is
     /// complete.
     public func update(_ change: (inout ClusterState) throws(LaunchError) -> Void) throws(LaunchError) {
         guard hasCluster else { throw .noCluster(directory: root) }

@@ -27,7 +27,7 @@ extension Alert {
         static let blocked = "operating/runbook.md#money-cannot-move"
         static let clock = "operating/runbook.md#a-clock-is-wrong"
         static let certificates = "operating/runbook.md#certificates"
-        static let limits = "operating/runbook.md#what-clients-may-use"
+        static let limits = "reference/files.md#client-limits"
     }
 
     private static let money = [

@@ -37,9 +37,9 @@ extension RealProcesses {
         let unit = Self.settings(cluster.text("../systemd/suanpan-node@.service"))
         let start = try #require(unit["ExecStart"]).split(separator: " ").map(String.init)
         #expect(start[0] == "/usr/local/bin/suanpan")
-        // The node file stands where docs/operating/runbook.md puts it.
+        // The node file is where docs/operating/deployment.md puts it.
         let config = try #require(start.last)
-        let manual = try String(contentsOfFile: "\(Self.repository)/docs/operating/runbook.md", encoding: .utf8)
+        let manual = try String(contentsOfFile: "\(Self.repository)/docs/operating/deployment.md", encoding: .utf8)
         #expect(manual.contains(config.replacingOccurrences(of: "%i", with: "3")))
         #expect(unit["ReadWritePaths"] == "/var/lib/suanpan")
 
@@ -204,7 +204,9 @@ extension RealProcesses {
         #expect(cluster.text("../systemd/node-3/node.yaml").contains("\nmetrics: \"198.51.100.3:7421\"\n"))
         // Whoever reads the alarm does not have this variable.
         let program = ["env", "SUANPAN_DIR=\(cluster.directory)", try LocalCluster.binary()]
-        let alerts = try cluster.launch(program + ["cluster", "generate", "alerts", "--output", "\(cluster.root)/alerts"]).wait()
+        let alerts = try cluster.launch(
+            program + ["cluster", "generate", "alerts", "--output", "\(cluster.root)/alerts"]
+        ).wait()
         #expect(alerts.code == 0, "\(alerts)")
         #expect(cluster.text("../alerts/alerts.yml").contains("suanpan settle --dir \(cluster.directory)\""))
         #expect(cluster.text("../alerts/alerts.yml").contains("systemctl restart suanpan-node@"))

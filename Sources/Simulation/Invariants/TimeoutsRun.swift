@@ -7,7 +7,7 @@ import Ledger
 struct TimeoutsRun: Invariant {
     static let rule =
         "under one leader, timeouts run as fast as time elapses, whatever the wall clocks do "
-        + "(docs/internals/decisions/0019)"
+        + "(docs/internals/decisions/0019-timeouts-and-clocks.md)"
     private(set) var tally = Tally()
 
     /// A monotonic clock may be a tenth too slow or too fast.

@@ -2,7 +2,7 @@ import ClearingModel
 import LocalCluster
 import Text
 
-/// The texts of the files for Kubernetes.
+/// The Kubernetes manifests.
 ///
 /// A pod of a StatefulSet keeps its name and its disk, also on another machine. Only its IP address changes. So the
 /// nodes find each other by the names of their pods, and a pod learns from its own name which node it is.
@@ -12,7 +12,7 @@ struct KubernetesFiles {
         let node: TopologyNode
         let name: String
 
-        /// Where others find the pod. Behind its name stands the service, and perhaps the namespace.
+        /// Where others find the pod. The service follows its name, and perhaps the namespace.
         var address: String {
             let short = "\(name).suanpan"
             return node.address.hasPrefix("\(short).") ? node.address : short
@@ -155,7 +155,7 @@ struct KubernetesFiles {
                   containers:
                     - name: node
                       image: \(image.json)
-                      # A new disk waits for an operator, who prepares it (docs/operating/runbook.md). Nothing does this by
+                      # A new disk waits for an operator, who prepares it (docs/operating/deployment.md). Nothing does this by
                       # itself: a node that has lost its disk must not come back as the same replica.
                       command: \(["sh", "-c", start].json)
                       env:
@@ -179,7 +179,7 @@ struct KubernetesFiles {
                     name: disk
                   spec:
                     accessModes: [ReadWriteOnce]
-                    # docs/operating/runbook.md, "How long payments are kept", says how much your payments need.
+                    # docs/operating/deployment.md, "Retention", says how much your payments need.
                     resources:
                       requests: {storage: 100Gi}
 
