@@ -30,8 +30,7 @@ extension Launcher {
         if !elsewhere.isEmpty {
             errors.append(
                 "not IP addresses of this machine: \(elsewhere.joined(separator: ", ")). 'suanpan cluster create' "
-                    + "makes the files for other machines. docs/operating/deployment.md, \"Several machines\", says how to "
-                    + "start their nodes")
+                    + "makes the files for other machines. docs/operating/deployment.md says how to start their nodes")
         }
         if !errors.isEmpty { throw .configuration(errors.joined(separator: "\n")) }
     }

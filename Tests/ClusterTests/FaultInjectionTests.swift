@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import Wire
 
-/// What is fault injection, and that nothing of it stays behind.
+/// Injected faults, and that nothing of them stays behind.
 extension RealProcesses {
     @Test func aPartitionedNodeLosesItsShardsAlsoAfterARestart() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, "--allow-faults")
@@ -31,6 +31,24 @@ extension RealProcesses {
         let heal = try cluster.mustRun(["cluster", "heal"])
         #expect(heal.out.contains("ended: partition between"), "\(heal)")
         try cluster.awaitCaughtUp()
+        #expect(try cluster.mustRun(["cluster", "faults", "--json"]).out == "[]\n")
+    }
+
+    @Test func killedAndPausedNodesComeBackByThemselves() throws {
+        let cluster = try LocalCluster.up(nodes: 3, shards: 1, banksAuthorise: true)
+        defer { cluster.end() }
+        for (fault, state) in [("kill", "stopped"), ("pause", "paused")] {
+            let before = try cluster.node(2).pid
+            let command = try cluster.start("cluster", fault, "2", "--for", "1h")
+            try command.awaitWhileRunning("the \(fault)") { command.error.contains("lasts 1h") }
+            #expect(try cluster.node(2).state == state)
+            command.signal(SIGINT)
+            #expect(try command.wait().code == 130)
+            try cluster.awaitCaughtUp()
+            #expect(try (cluster.node(2).pid == before) == (fault == "pause"))
+        }
+        let banks = try cluster.mustRun(["cluster", "kill", "banks", "--for", "100ms"])
+        #expect(banks.out.hasSuffix("restarted: the simulated banks\n"), "\(banks)")
         #expect(try cluster.mustRun(["cluster", "faults", "--json"]).out == "[]\n")
     }
 

@@ -155,8 +155,8 @@ struct KubernetesFiles {
                   containers:
                     - name: node
                       image: \(image.json)
-                      # A new disk waits for an operator, who prepares it (docs/operating/deployment.md). Nothing does this by
-                      # itself: a node that has lost its disk must not come back as the same replica.
+                      # A new disk waits for an operator, who formats it (docs/operating/deployment.md). This is not
+                      # automatic: a node that has lost its disk must not come back as the same replica.
                       command: \(["sh", "-c", start].json)
                       env:
                         - name: POD
