@@ -1,4 +1,4 @@
-/// A list that can receive new elements while its previous elements are being handled. Two arrays take turns, so their
+/// A list that can receive new elements while its previous elements are being handled. Two arrays alternate, so their
 /// memory is used again.
 struct DoubleBuffer<Element> {
     var waiting: [Element] = []

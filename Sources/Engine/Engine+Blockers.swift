@@ -2,7 +2,7 @@ import ClearingModel
 import Ledger
 import Wire
 
-/// Reports what keeps money from moving in the groups that this node leads. Credits that have halted are in
+/// Reports what blocks payments or settlement in the groups that this node leads. Credits that have halted are in
 /// `windowStatus`.
 extension Engine {
     /// From this fill on, a table counts as full. Shares refuse single participants before the table has no row left.
@@ -67,17 +67,17 @@ extension Engine {
 }
 
 extension Blocker {
-    fileprivate static let newCluster = "go on in a new cluster with more shards"
+    fileprivate static let newCluster = "continue in a new cluster with more shards"
 
     fileprivate init(_ fill: TableFill) {
         let (kind, refused, advice): (Kind, String, String) =
             switch fill.table {
             case .days: (.daysUnsettled, "", "suanpan window cut-off; suanpan settle")
-            case .reservations: (.reservationsFull, "payments that ask a bank", "find the banks that do not answer")
+            case .reservations: (.reservationsFull, "payments with authorisation", "find the banks that do not respond")
             case .refunds: (.refundsFull, "refunds", "give money back with payouts, until old days leave the table")
             case .ordinals: (.ordinalsFull, "all payments", Self.newCluster)
             case .windows: (.windowsFull, "cut-offs", "suanpan settle")
-            case .participants: (.participantsFull, "new participants", "plan a new cluster with fewer shards a node")
+            case .participants: (.participantsFull, "new participants", "plan a new cluster with fewer shards per node")
             case .permissions: (.permissionsFull, "new permissions", "use permissions for all debtors of a kind")
             case .merchants: (.merchantsFull, "new merchants", "plan a second cluster")
             }

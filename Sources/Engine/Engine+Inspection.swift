@@ -3,8 +3,8 @@ import Ledger
 import Raft
 import Wire
 
-/// The state of one group after a turn, for checks from outside the engine. Contains only plain values, so that copying
-/// is fast.
+/// The state of one group after a loop iteration, for checks from outside the engine. Contains only plain values, so
+/// that copying is fast.
 public struct GroupInspection: Equatable, Sendable {
     public var shard: ShardID
     public var raft: RaftInspection
@@ -42,8 +42,8 @@ extension Engine {
     /// Number of groups on this node. During recovery the groups appear one after the other.
     public var inspectedGroups: Int { groups.all.count }
 
-    /// 64 bits that change when the group changes. `position` is the group's position in shard order. O(1), so fast enough
-    /// for every turn.
+    /// 64 bits that change when the group changes. `position` is the group's position in shard order. O(1), so fast
+    /// enough for every loop iteration.
     public func inspectionStamp(_ position: Int) -> UInt64 {
         let group = groups.all[position]
         let indexes = group.applied.rawValue << 32 ^ group.commit.rawValue ^ UInt64(group.shard.rawValue) << 48
@@ -93,7 +93,7 @@ extension Engine {
         groups[shard]?.clearing?.ledger.isExpired(id.day) ?? false
     }
 
-    /// Calls `body` for every participant of the shard, with the amount that the participant may still pay.
+    /// Calls `body` for every participant of the shard, with the participant's available liquidity.
     /// O(participants).
     public func forEachAvailable(in shard: ShardID, _ body: (ParticipantID, Int128) -> Void) {
         groups[shard]?.clearing?.ledger.forEachAvailable(body)
@@ -107,7 +107,7 @@ extension Engine {
         groups[shard]?.clearing?.ledger.report(of: window)
     }
 
-    /// Measures what the node keeps in memory. O(groups × shards + connections), so too slow for every turn.
+    /// Measures what the node keeps in memory. O(groups × shards + connections), so too slow for every loop iteration.
     public func inspectResources() -> ResourceInspection {
         var found = ResourceInspection(
             unsyncedBytes: log.unsyncedBytes, recordInquiries: duplicateCheck.inquiries.count,

@@ -4,7 +4,7 @@ import Raft
 
 /// Handles the events of the log: recovery, durability, reads, damage.
 extension Engine {
-    /// Handles events until no event is left. Handling an event may create new events: for example, the log answers at
+    /// Handles events until no event is left. Handling an event may create new events: for example, the log responds at
     /// once if the requested entries are in memory.
     func drainLogEvents() {
         while !logEvents.isEmpty {
@@ -54,7 +54,7 @@ extension Engine {
         }
     }
 
-    /// Asks the log for entries. `logRead` receives them.
+    /// Requests entries from the log. `logRead` receives them.
     func readLog(_ shard: ShardID, from: LogIndex, maxBytes: Int, for purpose: LogRead) {
         let token = token()
         logReads[token] = purpose

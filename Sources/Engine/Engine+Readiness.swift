@@ -2,14 +2,14 @@ import ClearingModel
 
 extension Engine {
     /// Why no other node may stop yet, one line for each reason, with what to do. Empty = this node is ready: it has
-    /// all its replicas, and each of them counts, has heard a leader in this process, and has caught up.
+    /// all its replicas, and each of them votes, has heard from a leader in this process, and has caught up.
     public var unreadiness: [String] {
         guard isRunning else { return ["recovering or stopping"] }
         let replicas = groups.all.compactMap { group -> String? in
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"
             if let notVoting = notVoting(group.shard) { return "\(name): \(notVoting.why); do: \(notVoting.advice)" }
             if group.catchUp.isLevel(now: now) { return nil }
-            return "\(name): \(group.raft.leaderIsLive ? "it still catches up" : "it hears no leader yet"); do: wait"
+            return "\(name): \(group.raft.leaderIsLive ? "it is catching up" : "it has no leader yet"); do: wait"
         }
         return replicas
             + unmetMembers.map {

@@ -3,7 +3,8 @@ import Wire
 
 /// Reports the state of this node and of every group.
 extension Engine {
-    /// How long a replica may hear no leader before it counts as cut off. An election takes a second or two.
+    /// How long a replica may be without a leader before it is reported as partitioned. An election takes a second or
+    /// two.
     private static let electionWait = MonotonicTime.Span.seconds(4)
 
     /// The commands for a node whose data is of no use to its shards any more.
@@ -11,8 +12,8 @@ extension Engine {
         "suanpan cluster kill \(node); then suanpan cluster rejoin \(node) --wipe"
     }
 
-    /// Why this node's replica of a shard does not count: the others cannot rely on it for their majority. `nil` = it
-    /// counts, or this node has no replica of the shard.
+    /// Why this node's replica of a shard is not voting: the others cannot rely on it for their quorum. `nil` = it
+    /// votes, or this node has no replica of the shard.
     public func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
         guard let group = groups[shard] else { return nil }
         let fence = group.raft.fence
@@ -21,7 +22,7 @@ extension Engine {
             return NodeStatus.NotVoting(NodeStatus.NotVoting.contradiction, do: "suanpan audit; then \(anew)")
         }
         if fence.contains(.quarantined) {
-            return NodeStatus.NotVoting("its disk has lost entries that it had confirmed", do: anew)
+            return NodeStatus.NotVoting("its disk has lost entries that it had acknowledged", do: anew)
         }
         if peers.count(where: \.hasOtherTopology) * 2 > peers.count {
             return NodeStatus.NotVoting(
@@ -31,16 +32,16 @@ extension Engine {
         if !awaited.isEmpty {
             let nodes = Set(awaited.map(\.node)).sorted().map(\.description).joined(separator: ", ")
             return NodeStatus.NotVoting(
-                "its disk is new, and the shard begins only with node \(nodes)",
+                "its disk is new, and the shard needs node \(nodes) to bootstrap",
                 do: "start it; if there was data, and its disks are lost: suanpan cluster recover")
         }
         if !group.raft.membership.contains(me) {
             return NodeStatus.NotVoting(
-                "its disk is new, and no leader has taken it in",
+                "its disk is new, and no leader has added it to the shard",
                 do: "suanpan cluster rejoin \(me.node) --incarnation \(me.incarnation)")
         }
         if group.lacksState {
-            return NodeStatus.NotVoting("its checkpoints are damaged", do: "wait until the leader has sent its state")
+            return NodeStatus.NotVoting("its checkpoints are damaged", do: "wait until the leader has sent a snapshot")
         }
         let damaged = damagedEntries(group)
         if damaged > 0 {
@@ -48,24 +49,27 @@ extension Engine {
                 "\(damaged) entries of its log are damaged", do: "wait until other nodes have sent them")
         }
         if group.part == .learner {
-            return NodeStatus.NotVoting("it is new, and still copies the log", do: "wait until it has all entries")
+            return NodeStatus.NotVoting("it is a learner, and is catching up", do: "wait until it has all entries")
         }
-        if isDiskFull { return NodeStatus.NotVoting("its disk is full", do: "free space on node \(me.node)", stores: true) }
+        if isDiskFull {
+            return NodeStatus.NotVoting("its disk is full", do: "free space on node \(me.node)", stores: true)
+        }
         if group.stuckSince != nil {
-            return NodeStatus.NotVoting("it cannot read its log back", do: "check the disk of node \(me.node)", stores: true)
+            return NodeStatus.NotVoting(
+                "it cannot read its log back", do: "check the disk of node \(me.node)", stores: true)
         }
         // `leaderlessSince` is up to a second old: the shard may have a leader since then.
         if !group.raft.leaderIsLive, let since = group.leaderlessSince, now - since >= Self.electionWait {
-            return NodeStatus.NotVoting("it hears no leader", do: "start the other nodes, or mend the network")
+            return NodeStatus.NotVoting("it has no leader", do: "start the other nodes, or repair the network")
         }
         if fence.contains(.noVote) {
-            return NodeStatus.NotVoting("the end of its log may be lost", do: "wait until a leader has compared it")
+            return NodeStatus.NotVoting("the end of its log may be lost", do: "wait until a leader has recovered it")
         }
         return nil
     }
 
-    /// How long a shard stood still when this node became its leader: from the last message of the leader before, until
-    /// this node was ready. `nil` = there was no leader before, or this node does not lead.
+    /// The failover time of a shard that this node has taken over: from the previous leader's last message, until
+    /// this node was ready. `nil` = there was no previous leader, or this node does not lead.
     public func failoverTime(of shard: ShardID) -> MonotonicTime.Span? {
         groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
     }
@@ -77,13 +81,13 @@ extension Engine {
         groups.all.compactMap { $0.raft.clockSkewMicros }.max { $0.magnitude < $1.magnitude }
     }
 
-    /// How long a message takes to each connected node and back, as far as this is known.
+    /// The round-trip time to each connected node, as far as it is known.
     public var roundTrips: [(node: NodeID, span: MonotonicTime.Span)] {
         peers.filter(\.isConnected).compactMap { peer in peer.roundTrip.span.map { (node: peer.node, span: $0) } }
     }
 
-    /// Answers with the description of the cluster. All who ask in the same turn get the same bytes, because it takes
-    /// long to write them.
+    /// Replies with the description of the cluster. All requests in the same loop iteration get the same bytes, because
+    /// it takes long to write them.
     func describeCluster(to reply: ReplyAddress) {
         guard let connection = connections[reply.connection] else { return }
         if clusterDescription.iteration != iteration {

@@ -1,6 +1,6 @@
-/// Stops a node in an orderly way: other nodes take over its leadership first.
+/// Stops a node gracefully: other nodes take over its leadership first.
 extension Engine {
-    /// Stops accepting work and hands the leadership of all groups to other nodes. `isDrained` tells when this is
+    /// Stops accepting work and transfers the leadership of all groups to other nodes. `isDrained` shows when this is
     /// complete.
     public func stop() {
         guard phase == .running else { return }
@@ -15,12 +15,12 @@ extension Engine {
             || groups.all.allSatisfy { !$0.isLeader || $0.raft.membership.voters.count == 1 } && log.unsyncedBytes == 0
     }
 
-    /// Tells every connection that this node closes it on purpose.
+    /// Announces on every connection that this node closes it gracefully.
     public func sayGoodbye() {
         for connection in connections.all where !connection.isClosing { sayGoodbye(to: connection) }
     }
 
-    /// Closes a connection on purpose. The other side does not take its end for a failure of this node.
+    /// Closes a connection gracefully. The other side does not take its end for a failure of this node.
     func sayGoodbye(to connection: Connection) {
         connection.output.write { $0.frame(.goodbye, request: 0) { _ in } }
         markDirty(connection)

@@ -21,9 +21,9 @@ import Wire
 ///                            ▼                           ▼
 ///                 output of each connection     log thread, read thread
 /// ```
-/// The event loop works in turns. In each turn, the node passes on everything that has arrived, calls `endIteration`, and
+/// In each iteration of the event loop, the node passes on everything that has arrived, calls `endIteration`, and
 /// then carries out the `effects`. Nothing here waits. Each payment costs only a check, one copy, its decision and its
-/// answer.
+/// reply.
 public final class Engine {
     public let configuration: EngineConfiguration
     public let me: ReplicaID
@@ -33,11 +33,11 @@ public final class Engine {
     private(set) var now: MonotonicTime
     /// The time according to `clock`, which may differ from the node's wall clock.
     private(set) var wall: WallTime
-    /// When `wall` was read. During a turn, `now` moves on.
+    /// When `wall` was read. During a loop iteration, `now` moves on.
     private(set) var wallReadAt: MonotonicTime
     private(set) var clock: SteadyClock
     var phase = Phase.starting
-    /// The number of this turn.
+    /// The number of this loop iteration.
     private(set) var iteration: UInt64 = 1
     var random: SeededRandom
     private var nextToken: UInt64 = 1
@@ -48,7 +48,7 @@ public final class Engine {
     var log: NodeLog
     var logEvents = DoubleBuffer<LogEvent>()
     var logReads: [UInt64: LogRead] = [:]
-    /// The end of the log, and since when it has not moved. Tells `closeIdleLog` that the log is idle.
+    /// The end of the log, and since when it has not moved. Shows `closeIdleLog` that the log is idle.
     var logEnd = (position: LogSequence.zero, since: MonotonicTime(0))
     var isDiskFull = false
     /// Free bytes in the file system of the data directory, as last measured.
@@ -65,11 +65,11 @@ public final class Engine {
     /// Effects that the last called Raft replica has returned.
     var raftEffects = DoubleBuffer<RaftEffect>()
     var persists = PendingPersists()
-    /// Credit messages to shards that this node leads itself. They are delivered at the end of the turn.
+    /// Credit messages to shards that this node leads itself. They are delivered at the end of the loop iteration.
     var loopback = DoubleBuffer<CreditMessage>()
     /// How long each entry of this node took from closing to applying, since the last `takeCommitTimes`.
     var commitTimes: [MonotonicTime.Span] = []
-    /// How long shards stood still before this node led them (`failoverTime`), since the last `takeFailoverTimes`.
+    /// The failover times of the shards that this node has taken over, since the last `takeFailoverTimes`.
     var failoverTimes: [MonotonicTime.Span] = []
 
     // Other nodes and clients.
@@ -80,7 +80,7 @@ public final class Engine {
     var leaders: LeaderTable
     var linkWatch = LinkWatch()
     var clientReach: ClientReach
-    /// The last answer to the question `cluster`, and the turn in which it was written.
+    /// The last reply to a `cluster` request, and the loop iteration in which it was written.
     var clusterDescription: (iteration: UInt64, body: [UInt8]) = (0, [])
 
     // Each of these objects has one task, and keeps its own state.
@@ -95,7 +95,7 @@ public final class Engine {
 
     enum Phase { case starting, running, stopping, failed }
 
-    /// Why the engine has asked the log for entries.
+    /// Why the engine has requested entries from the log.
     enum LogRead {
         case apply(Group)
         case follower(Group, ReplicaID)
@@ -139,17 +139,18 @@ public final class Engine {
     /// A disk operation has finished.
     public func completed(_ completion: DiskCompletion, now: MonotonicTime) {
         advance(to: now)
-        // After an internal error, the process ends at the end of this turn. Until then the engine does nothing more.
+        // After an internal error, the process ends at the end of this loop iteration. Until then the engine does
+        // nothing more.
         guard phase != .failed else { return }
         log.complete(completion, ops: &effects.disk, events: &logEvents.waiting)
         drainLogEvents()
     }
 
-    /// Handles time-outs. Call this function every few milliseconds, after the sockets of the turn have been read. The
-    /// engine judges peers by the messages that it has read. So if the event loop was blocked, healthy peers do not
-    /// look silent.
+    /// Handles timeouts. Call this function every few milliseconds, after the sockets of the loop iteration have been
+    /// read. The engine detects failed peers from the messages that it has read. So if the event loop was blocked,
+    /// healthy peers do not look silent.
     ///
-    /// - Parameter hasReadSockets: if false, the engine judges nobody. It only does what is due.
+    /// - Parameter hasReadSockets: if false, the engine suspects no peer. It only does what is due.
     public func tick(now: MonotonicTime, wall: WallTime, hasReadSockets: Bool = true) {
         observe(now, wall)
         if !hasReadSockets { linkWatch.holdFailureDetection(now) }
@@ -187,7 +188,7 @@ public final class Engine {
         backfill.goOn(in: self)
     }
 
-    /// Ends a turn of the event loop. Afterwards the node carries out the effects.
+    /// Ends an iteration of the event loop. Afterwards the node carries out the effects.
     public func endIteration(now: MonotonicTime, wall: WallTime) {
         observe(now, wall)
         iteration += 1

@@ -6,7 +6,7 @@ import LogStore
 public struct EngineConfiguration: Sendable {
     public var replica: ReplicaID
     public var topology: ClusterTopology
-    /// Seed for all random choices, such as election time-outs.
+    /// Seed for all random choices, such as election timeouts.
     public var seed: UInt64
     /// New random bits for this start. If this node is the first leader of a new cluster's directory, they become the
     /// cluster's secret. The node also uses them for its own hash tables.
@@ -24,7 +24,7 @@ public struct EngineConfiguration: Sendable {
     public var repairReplyBytes = 512 << 10
     /// While this many bytes wait for a subscriber, it gets nothing more. Tests use small values.
     public var feedWindowBytes = Limits.feedWindowBytes
-    /// Number of old records that the node looks at for subscribers in a tick. Tests use small values.
+    /// Number of old records that the node scans for subscribers in a tick. Tests use small values.
     public var feedRecords = Limits.feedRecords
     /// If a group's newest checkpoint is this many segments old, the group takes a new checkpoint early. Otherwise the
     /// log could not delete its old segments.

@@ -10,8 +10,8 @@ public struct ConnectionID: Identifier {
     var slot: Int { Int(rawValue & 0xFFFF_FFFF) }
 }
 
-/// The work that the engine has collected during a turn of the event loop. The node carries it out after the turn, in
-/// the order of these properties.
+/// The work that the engine has collected during an iteration of the event loop. The node carries it out after the loop
+/// iteration, in the order of these properties.
 public struct EngineEffects: Sendable {
     /// In order. The log thread receives write operations in exactly this order.
     public var disk: [DiskOperation] = []
@@ -19,7 +19,7 @@ public struct EngineEffects: Sendable {
     public var dirty: [ConnectionID] = []
     /// Connections to close after their output is sent.
     public var close: [ConnectionID] = []
-    /// Connections to end at once, because the other side does not answer.
+    /// Connections to end at once, because the other side does not respond.
     public var abort: [ConnectionID] = []
     public var events: [EngineEvent] = []
     /// An internal error or an unusable data directory. The process prints this text and ends.

@@ -24,7 +24,7 @@ public struct GroupGauges: Sendable {
     public var missingEntries = 0
     /// Number of entries in this node's log that cannot be read. The node fetches them from a peer.
     public var damagedEntries = 0
-    /// True if this replica does not count (`Engine.notVoting`).
+    /// True if this replica is not voting (`Engine.notVoting`).
     public var isNotVoting = false
     /// See `Engine.blockers`.
     public var blockers: [Blocker] = []
@@ -59,7 +59,7 @@ extension Engine {
 
     func damagedEntries(_ group: Group) -> Int { log.holes(of: group.shard).reduce(0) { $0 + $1.count } }
 
-    /// The current values of every group on this node. O(participants + shards²), so too slow for every turn.
+    /// The current values of every group on this node. O(participants + shards²), so too slow for every loop iteration.
     public func groupGauges() -> [GroupGauges] {
         groups.all.map { group in
             var gauges = GroupGauges(

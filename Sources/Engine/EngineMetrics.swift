@@ -26,7 +26,7 @@ public struct EngineMetrics: Sendable {
     public internal(set) var creditBatchesSent: UInt64 = 0
     public internal(set) var notifications: UInt64 = 0
     public internal(set) var expiredFrames: UInt64 = 0
-    /// Answers by outcome code, and by answer code. Each decision is counted in both lists.
+    /// Decisions by outcome code, and by status code. Each decision is counted in both lists.
     public var outcomes = [UInt64](repeating: 0, count: 256)
     public var statuses = [UInt64](repeating: 0, count: 256)
     /// Refused requests, by `RefusalCode`.

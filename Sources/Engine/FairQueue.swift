@@ -1,6 +1,7 @@
 import DequeModule
 
-/// Items that wait, each for an account. The accounts take turns, so a long line of one does not delay another.
+/// Items that wait, each for an account. The accounts are served round-robin, so a long queue of one does not delay
+/// another.
 public struct FairQueue<Account: Hashable, Item> {
     @usableFromInline var waiting: [Account: Deque<Item>] = [:]
     /// The accounts that have waiting items.
@@ -16,11 +17,11 @@ public struct FairQueue<Account: Hashable, Item> {
         waiting[account, default: []].append(item)
     }
 
-    /// The next item of the next account. The account then goes to the end of the line.
+    /// The next item of the next account. The account then goes to the end of the queue.
     @inlinable
     public mutating func next() -> Item? { next { _ in true } }
 
-    /// The same, but without the items that nobody needs any more. They leave the line.
+    /// The same, but without the items that nobody needs any more. They leave the queue.
     @inlinable
     public mutating func next(where isNeeded: (Item) -> Bool) -> Item? {
         while let account = order.popFirst() {

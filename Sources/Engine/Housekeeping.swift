@@ -49,8 +49,8 @@ final class Housekeeping {
         engine.watchConnections()
     }
 
-    /// Hands every group that this node leads to a replica that is up to date and may lead. If there is no such
-    /// replica, this node continues to lead.
+    /// Transfers the leadership of every group that this node leads to a replica that is up to date and may lead. If
+    /// there is no such replica, this node continues to lead.
     func transferAllLeaderships(in engine: Engine) {
         // Clients certainly reach a node that keeps sending them here.
         func rank(_ follower: FollowerStatus) -> (Int, LogIndex) {
@@ -66,8 +66,9 @@ final class Housekeeping {
         }
     }
 
-    /// Reports once why groups on new disks do not start. Either no leader has accepted this replica, or other nodes
-    /// are still missing: such a group starts only when all its replicas have started (RaftReplica+Bootstrap.swift).
+    /// Reports once why groups on new disks do not bootstrap. Either no leader has accepted this replica, or other
+    /// nodes are still missing: such a group starts only when all its replicas have started
+    /// (RaftReplica+Bootstrap.swift).
     private func reportBootstrapWait(in engine: Engine) {
         guard !hasReportedBootstrapWait, engine.now - startedAt >= .seconds(5) else { return }
         let strange = engine.groups.all.filter { !$0.raft.membership.contains(engine.me) && $0.raft.lastIndex == .zero }
@@ -104,7 +105,7 @@ final class Housekeeping {
     /// these shards or nodes change, and every minute.
     private func reportLeaderless(in engine: Engine) {
         // Shards lose their leaders at slightly different times, and one report names them all. Replicas that have
-        // halted or are no members hear no leader either, and have their own events.
+        // halted or are no members have no leader either, and have their own events.
         let groups = engine.groups.all.filter { group in
             guard let since = group.leaderlessSince, engine.now - since >= .seconds(2) else { return false }
             return group.raft.halted == nil && group.raft.membership.contains(engine.me)
@@ -118,7 +119,9 @@ final class Housekeeping {
         let members = Set(groups.flatMap(\.memberNodes))
         let away = engine.peers.filter { !$0.isConnected && members.contains($0.node) }
         let (shards, nodes) = (groups.map(\.shard), away.map(\.node))
-        if let reportedLeaderless, reportedLeaderless.shards == shards, reportedLeaderless.nodes == nodes, engine.now - reportedLeaderless.at < .seconds(60) {
+        if let reportedLeaderless, reportedLeaderless.shards == shards, reportedLeaderless.nodes == nodes,
+            engine.now - reportedLeaderless.at < .seconds(60)
+        {
             return
         }
         reportedLeaderless = (shards, nodes, engine.now)

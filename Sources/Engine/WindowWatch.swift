@@ -3,7 +3,7 @@ import Wire
 
 /// Reports why settlement windows do not close on the shards that this node leads, and why there are no more cut-offs.
 ///
-/// A window closes when the credits of all shards have arrived. So one shard without a leader holds up all others, and
+/// A window closes when the credits of all shards have arrived. So one shard without a leader blocks all others, and
 /// so do credits that have stopped between two shards. If nobody settles the windows, the cut-offs end. Payments go on.
 final class WindowWatch {
     /// How long credits may be missing before this node reports them. A shard finds a new leader sooner.
@@ -108,8 +108,12 @@ final class WindowWatch {
             if engine.now - since >= Self.timeout { late.append(shard) }
         }
         let missing: [ShardID] = Set(late.flatMap(\.ledger.awaitedShards)).sorted()
-        guard let window = late.map(\.ledger.closedThrough.next).min(), !missing.isEmpty else { return reportedMissing = nil }
-        if let reportedMissing, reportedMissing.missing == missing, engine.now - reportedMissing.at < .seconds(60) { return }
+        guard let window = late.map(\.ledger.closedThrough.next).min(), !missing.isEmpty else {
+            return reportedMissing = nil
+        }
+        if let reportedMissing, reportedMissing.missing == missing, engine.now - reportedMissing.at < .seconds(60) {
+            return
+        }
         reportedMissing = (missing, engine.now)
         engine.emit(
             .windowBlocked,

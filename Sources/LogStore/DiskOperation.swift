@@ -46,7 +46,7 @@ public struct DiskOperation: Sendable {
         case rename(from: FileName, to: FileName)
         /// Makes the creation, renaming and removal of files durable. → `done`
         case syncDirectory
-        /// Tells how many bytes of the file system are free. → `number`
+        /// Reports how many bytes of the file system are free. → `number`
         case freeSpace
         /// The log does not use the file for a while, so its descriptor may be closed. → `done`
         case close(FileName)

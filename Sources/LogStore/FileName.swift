@@ -2,7 +2,7 @@ import ClearingModel
 
 /// The name of a file in the log's directory.
 public enum FileName: Hashable, Sendable, CustomStringConvertible {
-    /// Which node the directory belongs to, and the number of this node's generation.
+    /// Which node the directory belongs to, and the log's generation.
     case identity
     case identityTemporary
     /// A segment of the log. The first segment has the number 1. The segment with the highest number is the active one.

@@ -6,7 +6,7 @@ enum Layout {
     static let alignment = Limits.batchAlignment
     /// A device loses at least this many bytes at a time.
     static let sector = 512
-    /// The largest size of a batch. It is limited because a reader may hold a whole batch in memory.
+    /// The largest size of a write batch. It is limited because a reader may hold a whole batch in memory.
     static let maximumBatchBytes = 8 << 20
     /// The largest number of payloads in a batch. One vectored write can take them together with the slab of headers.
     static let maximumBatchPayloads = 1_000

@@ -2,7 +2,7 @@ import ClearingModel
 import Raft
 import Wire
 
-/// A place in the node's log. The high 32 bits are the number of the segment, and the low 32 bits are the offset in
+/// A position in the node's log. The high 32 bits are the number of the segment, and the low 32 bits are the offset in
 /// this segment.
 public struct LogAddress: Identifier {
     public let rawValue: UInt64
@@ -68,7 +68,7 @@ public struct RecoveredShard: Sendable {
     public var holes: [IndexRange]
 }
 
-/// A payment as it is in the log. A repeated payment is compared with it.
+/// A payment as it is in the log. The duplicate check compares a resubmitted payment with it.
 public struct StoredRecord: Hashable, Sendable {
     public var index: LogIndex
     /// The position of the payment in its entry, from 0.
@@ -112,7 +112,7 @@ public enum ReadFailure: Hashable, Sendable {
     case disk(DiskError)
 }
 
-/// What the log tells its owner.
+/// What the log reports to its owner.
 public enum LogEvent: Sendable {
     /// Recovery is finished, and everything that it found is durable. From now on the log takes appends. The array has
     /// one element for each shard, in the order of `init`.
@@ -121,9 +121,9 @@ public enum LogEvent: Sendable {
     case recoveryFailed(RecoveryError)
     /// Every record up to this number is durable.
     case durable(through: LogSequence)
-    /// The entries that the owner asked for, in ascending order. There is at least one entry.
+    /// The entries that the owner requested, in ascending order. There is at least one entry.
     case entries(token: UInt64, [RaftEntry])
-    /// The payments that the owner asked for, as many of the first ones as are in the same entry. At least one.
+    /// The payments that the owner requested, as many of the first ones as are in the same entry. At least one.
     case records(token: UInt64, [StoredRecord])
     case readFailed(token: UInt64, ReadFailure)
     case checkpointDurable(ShardID, LogIndex)
@@ -145,7 +145,7 @@ public enum LogEvent: Sendable {
     /// know which.
     case damaged(ShardID, from: LogIndex, through: LogIndex, file: FileName, offset: Int)
     /// The shard has no holes any more, and this is durable. Repairs have filled the holes, or the missing entries are
-    /// void.
+    /// truncated.
     case holesFilled(ShardID)
     /// From now on the shard's log starts after this entry. Older entries are removed together with their segments.
     case logStartMoved(ShardID, index: LogIndex, term: Term)
@@ -171,7 +171,7 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     case segmentsMissing(Incarnation)
     case disk(DiskError, doing: String)
 
-    /// Whether another start may succeed although nobody has repaired anything. For example, the device may answer
+    /// Whether another start may succeed although nobody has repaired anything. For example, the device may respond
     /// again, or the disk may have space again.
     public var mayPass: Bool {
         guard case .disk(let error, _) = self else { return false }

@@ -21,7 +21,7 @@ public struct NodeIdentity: Hashable, Sendable {
         self = file.owner
     }
 
-    /// The bytes of the identity file: two copies of the same block, with the number of the last generation.
+    /// The bytes of the identity file: two copies of the same block, with the last generation.
     func identityFile(generation: UInt64) -> [UInt8] {
         let block = FileHeader(magic: Layout.identityMagic, owner: self, number: generation).encoded()
         return block + block
@@ -60,7 +60,7 @@ struct FileHeader {
     var magic: UInt64
     var version = NodeLog.formatVersion
     var owner: NodeIdentity
-    /// The number of the segment, or the number of the last generation.
+    /// The number of the segment, or the last generation.
     var number: UInt64
     /// The size of the segment in bytes. 0 in the identity file.
     var size = 0

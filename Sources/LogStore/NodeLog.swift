@@ -1,8 +1,9 @@
 import ClearingModel
 import Raft
 
-/// The log of one node, for all its shards. The log never touches the disk itself. It emits disk operations and takes
-/// their results.
+/// The write-ahead log of one node, for all its shards. Records reach the disk in write batches: one write and one sync
+/// for each batch (group commit). The log never touches the disk itself. It emits disk operations and takes their
+/// results.
 ///
 /// ```
 ///  directory   identity   segment-0000000001.log … segment-0000000042.log (active)   segment.spare
@@ -24,16 +25,16 @@ import Raft
 /// docs/reference/log.md describes every byte. The log is not thread-safe, so only one thread may use it at a time.
 public struct NodeLog {
     /// The version in the headers of all files. It changes with every format in the directory, also with
-    /// `EntryHeader.schema`. Batches have their own version.
+    /// `EntryHeader.schema`. Write batches have their own version.
     public static let formatVersion: UInt32 = 6
 
     /// Limits and sizes. Tests use smaller ones.
     public struct Options: Hashable, Sendable {
         public var segmentBytes = Limits.segmentBytes
-        /// The largest size of a batch. Only a batch with a single new record may be larger.
+        /// The largest size of a write batch. Only a batch with a single new record may be larger.
         public var batchBytes = 4 << 20
         public var diskReserveBytes = Limits.diskReserveBytes
-        /// The log asks for the free space each time it has written this many bytes.
+        /// The log queries the free space each time it has written this many bytes.
         public var freeSpaceIntervalBytes = 16 << 20
         /// How many tables stay in memory: those of the newest sealed segments, and those of older segments that were
         /// read.
@@ -115,10 +116,10 @@ public struct NodeLog {
     /// The entries above the log's start that cannot be read, in ascending order.
     public func holes(of shard: ShardID) -> [IndexRange] { logs[slot(shard)].holes }
 
-    /// The last entry that no staged truncation makes void. The written log may have holes above this entry. They do
-    /// not matter, because the missing entries are void.
+    /// The last entry that no staged truncation removes. The written log may have holes above this entry. They do
+    /// not matter, because the missing entries are truncated.
     private func lastKept(of shard: ShardID) -> LogIndex {
-        min(lastIndex(of: shard), staged.firstVoid(of: shard)?.previous ?? LogIndex(.max))
+        min(lastIndex(of: shard), staged.firstTruncated(of: shard)?.previous ?? LogIndex(.max))
     }
 
     /// Returns those of a peer's entries that fill holes.

@@ -1,7 +1,7 @@
 import ClearingModel
 import DequeModule
 
-/// Tells which of a replica's writes are durable. Writes complete in the order in which the replica requested them.
+/// Tracks which of a replica's writes are durable. Writes complete in the order in which the replica requested them.
 struct Durability: Sendable {
     private(set) var requested = PersistSequence.zero
     private(set) var completed = PersistSequence.zero

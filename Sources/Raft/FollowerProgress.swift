@@ -47,22 +47,23 @@ struct FollowerProgress: Sendable {
     var loadFailedAt: MonotonicTime?
     var snapshotRequestedAt: MonotonicTime?
     var lastHeard: MonotonicTime
-    /// Highest sequence that the follower has answered.
+    /// Highest sequence that the follower has replied to.
     var repliedSequence: UInt64 = 0
-    /// Heartbeats whose answers will tell the follower's clock, oldest first. Several may be on their way.
+    /// Heartbeats whose replies will carry the follower's clock, oldest first. Several may be in flight.
     private var clockProbes = Deque<(sequence: UInt64, at: MonotonicTime)>()
     /// By how much the follower's wall clock was ahead of the leader's.
     var clock: (aheadMicros: Int64, at: MonotonicTime)?
-    /// The follower may have forgotten votes and acknowledgements. The leader does not count it until that is settled.
+    /// The follower may have forgotten votes and acknowledgements. The leader leaves it out of every quorum until it
+    /// has recovered.
     var isRecovering = false
     /// When the follower last said that its state is lost.
     var stateWantedAt: MonotonicTime?
-    /// The newest doubt that the follower reported, and the end of this leader's log at that time.
-    var nonce: (name: RaftMessage.RecoveryNonce, since: LogIndex)?
+    /// The newest recovery nonce that the follower reported, and the end of this leader's log at that time.
+    var recovery: (nonce: RaftMessage.RecoveryNonce, since: LogIndex)?
     /// The entry that removed the follower. The leader sends to the follower until the follower knows of its removal.
     var departing: LogIndex?
     var departBy: MonotonicTime
-    /// Sequence of the first heartbeat that told the follower that its removal is committed.
+    /// Sequence of the first heartbeat that notified the follower that its removal is committed.
     var departSequence: UInt64?
 
     /// Enough for round trips of up to about a second.
@@ -84,7 +85,7 @@ struct FollowerProgress: Sendable {
         clockProbes.append((sequence, now))
     }
 
-    /// When the leader sent the heartbeat that this reply answers; `nil` if it was not remembered.
+    /// When the leader sent the heartbeat that this reply belongs to; `nil` if it was not remembered.
     mutating func takeClockProbe(_ sequence: UInt64) -> MonotonicTime? {
         var sentAt: MonotonicTime?
         while let first = clockProbes.first, first.sequence <= sequence {
@@ -94,7 +95,7 @@ struct FollowerProgress: Sendable {
         return sentAt
     }
 
-    /// Also forgets the open questions, so that their answers are ignored.
+    /// Also forgets the open probes, so that their replies are ignored.
     mutating func forgetClock() {
         clock = nil
         clockProbes.removeAll()

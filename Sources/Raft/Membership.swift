@@ -24,7 +24,7 @@ public struct Membership: WireValue, Hashable, CustomStringConvertible {
         voters.first { $0.node == node } ?? learners.first { $0.node == node }
     }
 
-    /// The number of votes or acknowledgements that form a majority.
+    /// The number of votes or acknowledgements that form a quorum.
     public var quorum: Int { voters.count / 2 + 1 }
 
     public var description: String {
@@ -72,9 +72,9 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
     case nodeIsMember(ReplicaID)
     case notMember
     case notLearner
-    /// The leader has no contact with a majority of the voters that the group would have after the change.
+    /// The leader has no contact with a quorum of the voters that the group would have after the change.
     case lacksQuorum
-    /// The learner still lacks this many entries, or it is still in doubt about what it forgot.
+    /// The learner still lacks this many entries, or it is still recovering.
     case behind(Int)
     /// A group without voters could never decide anything again.
     case lastVoter

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Finds majorities. Groups are small, so counting is faster than sorting and needs no memory.
+/// Finds quorums. Groups are small, so counting is faster than sorting and needs no memory.
 public enum Quorum {
     public enum Outcome: Hashable, Sendable {
         case won
@@ -8,7 +8,7 @@ public enum Quorum {
         case undecided
     }
 
-    /// The highest value that a majority of the voters has reached; `nil` if there are no voters.
+    /// The highest value that a quorum of the voters has reached; `nil` if there are no voters.
     public static func reached<Value: Comparable>(by members: Membership, _ value: (ReplicaID) -> Value) -> Value? {
         var best: Value?
         for voter in members.voters {
@@ -21,7 +21,7 @@ public enum Quorum {
         return best
     }
 
-    /// The state of a vote. `vote` returns `nil` for a voter that has not answered. Without voters nobody is elected.
+    /// The state of a vote. `vote` returns `nil` for a voter that has not replied. Without voters nobody is elected.
     public static func outcome(of members: Membership, _ vote: (ReplicaID) -> Bool?) -> Outcome {
         let granted = members.voters.count(where: { vote($0) == true })
         let open = members.voters.count(where: { vote($0) == nil })

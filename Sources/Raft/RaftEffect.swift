@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// What a replica asks its caller to do, in this order.
+/// What the caller of a replica must do, in this order.
 ///
 /// The caller appends the `persist…` effects of one replica to the node's log in exactly the order in which they come.
 /// It calls `RaftReplica.persisted(through:)` when all of them up to a sequence are durable. No other effect has to
@@ -20,9 +20,9 @@ public enum RaftEffect: Hashable, Sendable {
     case becameLeader(Term)
     /// This replica does not lead. Also comes when only the term or the known leader has changed.
     case becameFollower(Term, leader: ReplicaID?)
-    /// The read with this token may be answered when the applied index is at least `index` (Raft thesis §6.4).
+    /// The read with this token may be served when the applied index is at least `index` (Raft thesis §6.4).
     case readReady(token: UInt64, index: LogIndex)
-    /// The read cannot be answered here, because this replica does not lead or has lost its leadership.
+    /// The read cannot be served here, because this replica does not lead or has lost its leadership.
     case readFailed(token: UInt64)
     /// A follower needs entries that are no longer in memory. Read them from disk and call `RaftReplica.entriesLoaded`,
     /// with an empty array if they cannot be read. There is at most one open request for each follower.
@@ -31,10 +31,10 @@ public enum RaftEffect: Hashable, Sendable {
     case needsSnapshot(for: ReplicaID)
     /// The newest membership entry is committed.
     case membershipCommitted(Membership)
-    /// This follower's log ends before entries that it had acknowledged. The leader ignores it. Raise an alarm.
+    /// This follower's log ends before entries that it had acknowledged. The leader ignores it. Raise an alert.
     case quarantined(ReplicaID)
     /// Another replica of this group started on a new disk, although the group has existed for some time: it lost its
-    /// data. It does not count until a leader has settled that.
+    /// data. It does not vote until a leader has sent it a recovery grant.
     case cameBackEmpty(ReplicaID)
     /// This replica found a contradiction that must never happen, and stops. The other groups of the node continue.
     case halted(HaltReason)
@@ -54,19 +54,19 @@ public enum HaltReason: Hashable, Sendable {
 public enum Proposal: Hashable, Sendable {
     /// The leader's log has the entry at this index. It is committed if the entry committed there has this term.
     case accepted(LogIndex, Term)
-    /// This replica does not lead. Ask the named one, if one is known.
+    /// This replica does not lead. Try the named one, if one is known.
     case notLeader(ReplicaID?)
     /// `Limits.maximumUncommittedEntries` proposals are undecided. Try again after a commit.
     case backpressure
-    /// The leader is handing over its leadership. Try again in a moment.
+    /// The leader is transferring its leadership. Try again in a moment.
     case transferring
-    /// The leader cannot give entries a time: its clock is not compared yet, or too far from its voters' median.
+    /// The leader cannot timestamp entries: its clock is not compared yet, or too far from its voters' median.
     case clockUnverified
 }
 
 public enum RaftRole: Hashable, Sendable {
     case follower
-    /// Asks the others whether it could win an election.
+    /// Runs a pre-vote, to learn whether it could win an election.
     case preCandidate
     case candidate
     case leader

@@ -69,7 +69,7 @@ public struct PersistSequence: Identifier {
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// What a replica must not do because its disk or its history is in doubt.
+/// What a replica must not do because its disk or its history cannot be trusted.
 public struct Fence: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     public init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -77,8 +77,8 @@ public struct Fence: OptionSet, Hashable, Sendable {
     /// The log has a hole. Until `RaftReplica.holeRepaired` the replica does not campaign, and does not acknowledge the
     /// hole or anything after it.
     public static let noCampaign = Fence(rawValue: 1)
-    /// The hard state or the end of the log may be lost. The replica does not vote, campaign or acknowledge until a
-    /// leader has settled this doubt (see RaftReplica+Recovering.swift).
+    /// The hard state or the end of the log may be lost. The replica is *recovering*: it does not vote, campaign or
+    /// acknowledge until it has a leader's recovery grant (see RaftReplica+Recovering.swift).
     public static let noVote = Fence(rawValue: 2)
     /// The log ends before entries that this replica had acknowledged, for example because an older disk image was
     /// restored. The replica takes no part any more. The node has to come back with a new incarnation.
@@ -100,7 +100,7 @@ extension Fence: CustomStringConvertible {
     }
 }
 
-/// What the node's log tells about one replica when the process starts, and after repairs. Everything is exact except
+/// What the node's log knows about one replica when the process starts, and after repairs. Everything is exact except
 /// in holes.
 public struct RecoveredState: Sendable {
     /// Its commit index may come from a checkpoint: whatever a checkpoint covers was applied, so it was committed.

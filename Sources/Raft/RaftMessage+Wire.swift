@@ -6,13 +6,13 @@ import Wire
 //     0   4  length of the whole message, payloads included
 //     4   2  group
 //     6   1  kind
-//     7   1  flags (bit 0: granted, transfer, probe, in doubt or quarantined, by kind; bit 1: a heartbeat settles)
+//     7   1  flags (bit 0: granted, transfer, probe, recovering or quarantined, by kind; bit 1: recovery grant)
 //     8  16  from, to: node and incarnation of each
 //     24  8  term
 //     32  .. fields of the kind; of an append: sequence, previous index and term, commit (8 each), number of entries
 //            (4), per entry term (8), kind (1), zero (3), length (4) and CRC-32C (4) of its payload, then the payloads;
-//            of a reply in doubt at the end: the doubt (8); of a heartbeat with a settlement: doubt and index (8 each);
-//            of the two about new disks: the doubt (8), and of the first the sum (8)
+//            of a recovering replica's reply, last: the nonce (8); of a recovery grant: nonce and index (8 each);
+//            of the two bootstrap messages: the nonce (8), and of the first the sum (8)
 extension RaftMessage {
     static let headerSize = 32
     static let entryHeaderSize = 20
@@ -189,7 +189,8 @@ extension RaftMessage {
             let sequence = try number(&reader, "raft sequence")
             let (commit, match) = (try index(&reader), try index(&reader))
             let grant =
-                hasGrant ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
+                hasGrant
+                ? RecoveryGrant(nonce: RecoveryNonce(rawValue: try reader.u64()), index: try index(&reader)) : nil
             return .heartbeat(
                 Heartbeat(sequence: sequence, commit: commit, match: match, quarantined: flag, grant: grant))
         case .heartbeatReply:

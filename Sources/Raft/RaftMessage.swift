@@ -18,7 +18,7 @@ public struct RaftMessage: Hashable, Sendable {
     }
 
     public enum Body: Hashable, Sendable {
-        /// Asks whether the sender could win an election. Changes nothing at the receiver (Raft thesis §9.6).
+        /// Pre-vote: could the sender win an election? Changes nothing at the receiver (Raft thesis §9.6).
         case preVote(Candidacy)
         case preVoteReply(granted: Bool)
         case vote(Candidacy)
@@ -33,19 +33,20 @@ public struct RaftMessage: Hashable, Sendable {
         /// `match` as in `appendReply`, or zero while the sender may not acknowledge anything. `wall` is the sender's
         /// clock.
         case heartbeatReply(match: LogIndex, wall: WallTime, FollowerReport)
-        /// The leader hands over its leadership: the receiver must campaign at once (Raft thesis §3.10).
+        /// The leader transfers its leadership: the receiver must campaign at once (Raft thesis §3.10).
         case timeoutNow
-        /// The sender's disk is new; the name is that of this start of the sender. `all` is the sum of the names of all
-        /// voters, or 0 while the sender does not know them all (see RaftReplica+Bootstrap.swift).
+        /// Bootstrap: the sender's disk is new. The nonce is that of its present run. `all` is the sum of the nonces of
+        /// all voters, or 0 while the sender does not know them all (see RaftReplica+Bootstrap.swift).
         case newDisk(RecoveryNonce, all: UInt64)
-        /// All voters had new disks at the same moment. The name is that of the receiver's start to which this applies.
+        /// Bootstrap: all voters had new disks at the same moment. The nonce is that of the receiver's run to which
+        /// this applies.
         case allDisksNew(RecoveryNonce)
     }
 
     public struct Candidacy: Hashable, Sendable {
         public var lastIndex: LogIndex
         public var lastTerm: Term
-        /// True if a leader hands over to the candidate. Then a live leader is no reason to refuse the vote.
+        /// True if the election is part of a leadership transfer. Then a live leader is no reason to refuse the vote.
         public var transfer: Bool
 
         public init(lastIndex: LogIndex, lastTerm: Term, transfer: Bool) {
@@ -56,12 +57,12 @@ public struct RaftMessage: Hashable, Sendable {
     }
 
     public struct Append: Hashable, Sendable {
-        /// Counts the leader's messages in its term. Replies contain the highest one that the follower has received.
+        /// Numbers the leader's messages in its term. Replies contain the highest one that the follower has received.
         public var sequence: UInt64
         public var previousIndex: LogIndex
         public var previousTerm: Term
         public var commit: LogIndex
-        /// The leader does not know yet where the logs agree. So the receiver answers before the entries are durable.
+        /// The leader does not know yet where the logs agree. So the receiver replies before the entries are durable.
         public var probe: Bool
         /// Consecutive entries, starting at `previousIndex + 1`.
         public var entries: [RaftEntry]
@@ -101,7 +102,7 @@ public struct RaftMessage: Hashable, Sendable {
         public var match: LogIndex
         /// The receiver's log is shorter than what it had acknowledged.
         public var quarantined: Bool
-        /// Ends the receiver's doubt, as soon as its log agrees with the leader's up to an index.
+        /// Ends the receiver's recovery, as soon as its log agrees with the leader's up to an index.
         public var grant: RecoveryGrant?
 
         public init(
@@ -115,8 +116,8 @@ public struct RaftMessage: Hashable, Sendable {
         }
     }
 
-    /// Tells a replica that its doubt is over: the promises that it forgot can no longer decide anything (see
-    /// RaftReplica+Recovering.swift).
+    /// Lets a recovering replica vote again: the votes and acknowledgements that it forgot can no longer decide
+    /// anything (see RaftReplica+Recovering.swift).
     public struct RecoveryGrant: Hashable, Sendable {
         public var nonce: RecoveryNonce
         /// When the replica's log agrees with the leader's up to here, it has everything that it may have acknowledged.
@@ -128,13 +129,13 @@ public struct RaftMessage: Hashable, Sendable {
         }
     }
 
-    /// The name of one start of a replica with `Fence.noVote`. Every start has another name.
+    /// Identifies one run of a recovering replica (`Fence.noVote`). Every run has another nonce.
     public struct RecoveryNonce: Hashable, Sendable {
         public var rawValue: UInt64
         public init(rawValue: UInt64) { self.rawValue = rawValue }
     }
 
-    /// What every reply to a leader tells about its sender.
+    /// The follower's state, which every reply to a leader carries.
     public struct FollowerReport: Hashable, Sendable {
         /// The highest sequence that the sender had received from the leader when it replied.
         public var sequence: UInt64
@@ -142,7 +143,7 @@ public struct RaftMessage: Hashable, Sendable {
         public var matched: LogIndex
         /// The last entry of the sender's log, durable or not.
         public var lastIndex: LogIndex
-        /// Set while the sender may have forgotten promises. It promises nothing until a leader has settled that.
+        /// Set while the sender is recovering. It neither votes nor acknowledges until it has a recovery grant.
         public var nonce: RecoveryNonce?
 
         public init(sequence: UInt64, matched: LogIndex, lastIndex: LogIndex, nonce: RecoveryNonce? = nil) {

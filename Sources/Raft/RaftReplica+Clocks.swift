@@ -1,19 +1,19 @@
 import ClearingModel
 
 // The leader's wall clock becomes ledger time, which never goes back, closes business days and lets requests expire. So
-// a leader gives no entry a time before it has compared its clock with a majority, and after its clock has jumped.
+// a leader timestamps no entry before it has compared its clock with a quorum, and after its clock has jumped.
 //
 //     becomeLeader -> unknown --- near the median ---> agreed --- own wall and monotonic clock part ---> unknown
 //                        |                               |
-//                        +---- far from the median ------+----> skewed: hands over to a voter that is near
+//                        +---- far from the median ------+----> skewed: transfers leadership to a voter that is near
 //
-// The answers to heartbeats contain the voters' clocks. The first heartbeats leave together with the first entry of the
+// The replies to heartbeats contain the voters' clocks. The first heartbeats leave together with the first entry of the
 // term. So the comparison delays nothing: a new leader has to wait for the commit of that entry anyway.
 //
-// Example: voters 1, 2 and 3. Voter 1 leads, and its clock is 3 days ahead. Voter 2 answers. Nobody can tell which of
-// two clocks is wrong, so 1 waits. Voter 3 answers. The median is now 3 days behind, so 1 hands over. If 3 is down, 1
-// hands over to 2 after a while. With two clocks the earlier one should lead: it does no lasting harm, but a business
-// day that was closed too early never opens again.
+// Example: voters 1, 2 and 3. Voter 1 leads, and its clock is 3 days ahead. Voter 2 replies. Nobody can tell which of
+// two clocks is wrong, so 1 waits. Voter 3 replies. The median is now 3 days behind, so 1 transfers leadership. If 3 is
+// down, 1 transfers leadership to 2 after a while. With two clocks the earlier one should lead: it does no lasting
+// harm, but a business day that was closed too early never opens again.
 
 /// What a leader knows about its own wall clock in this term.
 enum LeaderClock: Sendable {
@@ -40,7 +40,7 @@ extension RaftReplica {
     }
 
     /// The two middle values of all voters' clocks, relative to this leader's clock, which itself counts as 0. Both are
-    /// the same if the number of clocks is odd. `nil` while fewer than a majority are known.
+    /// the same if the number of clocks is odd. `nil` while fewer than a quorum are known.
     private var middleClocks: (low: Int64, high: Int64)? {
         guard role == .leader else { return nil }
         var ahead: [Int64] = []
@@ -59,7 +59,7 @@ extension RaftReplica {
     }
 
     /// By how many microseconds this leader's wall clock is ahead of the median of all voters' clocks. `nil` on other
-    /// replicas, and while fewer than a majority of the clocks are known.
+    /// replicas, and while fewer than a quorum of the clocks are known.
     ///
     /// With an even number of clocks, the nearer one of the two middle clocks counts: one of them may be wrong.
     public var clockSkewMicros: Int64? {
@@ -73,12 +73,13 @@ extension RaftReplica {
         return low < -Int64(Limits.clockTolerance) ? .split : .near(aheadMicros: skew)
     }
 
-    /// This leader's clock is too far from its voters' clocks. It answers proposals with `.clockUnverified`.
+    /// This leader's clock is too far from its voters' clocks. It refuses proposals with `.clockUnverified`.
     public var isClockSkewed: Bool { if case .skewed = clock { true } else { false } }
 
     /// Whether this replica may propose an entry with this wall clock now.
     ///
-    /// O(1). The function is `mutating` only to avoid a copy of the replica: the engine calls it after every turn.
+    /// O(1). The function is `mutating` only to avoid a copy of the replica: the engine calls it after every loop
+    /// iteration.
     public mutating func mayPropose(now: MonotonicTime, wall: WallTime) -> Bool {
         role == .leader && transfer == nil && !isFull && clock.stands(now: now, wall: wall)
     }
@@ -88,7 +89,7 @@ extension RaftReplica {
         role == .leader && clock.stands(now: now, wall: wall)
     }
 
-    /// Takes over the result of the comparison. Nothing changes if the voters' clocks give no result.
+    /// Adopts the result of the comparison. Nothing changes if the voters' clocks give no result.
     mutating func checkClock() {
         switch compareClocks() {
         case .near(let ahead): clock = .agreed(aheadMicros: ahead, at: now, wall: wall)
@@ -99,7 +100,7 @@ extension RaftReplica {
         }
     }
 
-    /// If the wall clock jumped, or drifted too far from the monotonic clock, the leader asks for all clocks again.
+    /// If the wall clock jumped, or drifted too far from the monotonic clock, the leader probes all clocks again.
     mutating func watchOwnClock() {
         guard role == .leader else { return }
         let jumped = Self.drift(from: clockSeen, to: (now, wall)).magnitude > Limits.clockTolerance
@@ -110,10 +111,10 @@ extension RaftReplica {
         heartbeatDue = now
     }
 
-    // MARK: - Handing over
+    // MARK: - Leadership transfer
 
     /// Whether another voter's clock is better. If the clocks are split, the leader first waits until every live voter
-    /// must have answered.
+    /// must have replied.
     var clockUnfit: Bool {
         switch clock {
         case .agreed: false
@@ -123,7 +124,8 @@ extension RaftReplica {
         }
     }
 
-    /// Whether this follower's clock allows it to lead. This matters only if the leader hands over because of its own.
+    /// Whether this follower's clock allows it to lead. This matters only if the leader transfers leadership because of
+    /// its own.
     func hasFitClock(_ follower: FollowerProgress) -> Bool {
         guard clockUnfit else { return true }
         guard let (low, high) = middleClocks, let sample = follower.clock else { return false }
@@ -133,7 +135,7 @@ extension RaftReplica {
 
     // MARK: - Samples
 
-    /// Reads a follower's clock from the answer to a heartbeat. The way back takes half of the round trip.
+    /// Reads a follower's clock from the reply to a heartbeat. The way back takes half of the round trip.
     mutating func sampleClock(_ position: Int, _ theirs: WallTime, _ report: RaftMessage.FollowerReport) {
         let sentAt = followers[position].takeClockProbe(report.sequence)
         guard let sentAt, wall > .zero, theirs > .zero else { return }

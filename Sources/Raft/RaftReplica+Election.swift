@@ -1,21 +1,22 @@
 import ClearingModel
 
-// Elections follow Raft §5.2 and §5.4.1, with pre-votes (thesis §9.6). They leave a live leader alone (thesis §4.2.3).
+// Elections follow Raft §5.2 and §5.4.1, with pre-votes (thesis §9.6). They do not disrupt a live leader (thesis
+// §4.2.3).
 //
 // When a process dies, its connections end. Its peers see this at slightly different times. The replica after the dead
-// leader in the list of voters asks for pre-votes at once, and the others 15 to 30 ms later. A peer that has not seen
+// leader in the list of voters requests pre-votes at once, and the others 15 to 30 ms later. A peer that has not seen
 // the end yet refuses, and grants the pre-vote as soon as it sees it. A peer that grants a pre-vote campaigns later. A
 // peer that refuses because its own log is newer campaigns earlier.
 //
-// A leader may only have been held up, and wake while a candidate already has a later term. That term ends its
+// A leader may only have been stalled, and wake while a candidate already has a later term. That term ends its
 // leadership. If the leader's log is newer than the candidate's, it campaigns and leads again within some milliseconds.
 extension RaftReplica {
     private static let quickRoundCount = 6
 
     // MARK: - Time
 
-    /// The preferred leader always has a shorter time-out than the others. So it usually wins when a group starts or
-    /// its leader is silent, and no transfer is needed later. Time-outs do not affect safety (Raft §5.6).
+    /// The preferred leader always has a shorter timeout than the others. So it usually wins when a group starts or
+    /// its leader is silent, and no transfer is needed later. Timeouts do not affect safety (Raft §5.6).
     mutating func resetElectionDeadline() {
         let width = Limits.electionTimeoutMaximum.nanoseconds - Limits.electionTimeoutMinimum.nanoseconds
         let split = preferred == nil ? 0 : width / 4
@@ -36,7 +37,7 @@ extension RaftReplica {
         startPreVote(&effects)
     }
 
-    /// Whether this replica may campaign: it is a voter, nothing about it is in doubt, and its disk responds.
+    /// Whether this replica may campaign: it is a voter, it has no fence, and its disk responds.
     ///
     /// A leader that removes itself remains a voter until this change is committed (thesis §4.2.2). Only its log may
     /// have the change, and then the others cannot elect anybody else.
@@ -47,7 +48,7 @@ extension RaftReplica {
 
     private var mayVote: Bool { fence.isDisjoint(with: [.noVote, .quarantined]) }
 
-    /// Whether this replica leads, or has heard from the leader within the shortest election time-out.
+    /// Whether this replica leads, or has heard from the leader within the shortest election timeout.
     public var leaderIsLive: Bool {
         if role == .leader { return true }
         guard leader != nil, let leaderHeardAt else { return false }
@@ -76,7 +77,7 @@ extension RaftReplica {
         switch message.body {
         case .preVoteReply(granted: true): return true
         case .preVote:
-            // A leader that asks for votes does not lead any more.
+            // A leader that requests votes does not lead any more.
             if leader == message.from { leader = nil }
             return true
         case .vote(let candidacy):
@@ -96,7 +97,8 @@ extension RaftReplica {
         case .append, .heartbeat:
             let report = RaftMessage.FollowerReport(sequence: 0, matched: .zero, lastIndex: log.lastIndex)
             send(.heartbeatReply(match: .zero, wall: wall, report), to: message.from, &effects)
-            // The reply ends that leadership. While it lasted, the old leader ignored this candidate: ask it again.
+            // The reply ends that leadership. While it lasted, the old leader ignored this candidate: repeat the
+            // request.
             if role == .candidate, hasRequestedVotes { requestVote(of: message.from, &effects) }
         default: break
         }
@@ -167,7 +169,7 @@ extension RaftReplica {
         announce(&effects)
     }
 
-    /// The candidate's own vote and its log are durable, so it may ask the others now.
+    /// The candidate's own vote and its log are durable, so it may request votes now.
     mutating func requestVotes(_ effects: inout [RaftEffect]) {
         hasRequestedVotes = true
         granted.append(me)
@@ -209,7 +211,8 @@ extension RaftReplica {
             send(.preVoteReply(granted: false), to: message.from, &effects)
             if leaderIsLive, role == .follower { refusedPreVote = (message, candidacy, now) }
             overtake(candidacy)
-            // The rival may have refused before, because it still heard the leader. Now it would agree: ask it again.
+            // The rival may have refused before, because it still heard the leader. Now it would agree: repeat the
+            // request.
             if isRival(message, candidacy) {
                 electionDeadline = min(electionDeadline, now + Limits.disconnectElectionDelayMaximum)
             }
@@ -223,13 +226,13 @@ extension RaftReplica {
         }
     }
 
-    /// Another replica asks for votes, but lacks entries of this log. So this replica should lead, and campaigns soon.
+    /// Another replica requests votes, but lacks entries of this log. So this replica should lead, and campaigns soon.
     private mutating func overtake(_ candidacy: RaftMessage.Candidacy) {
         guard !isUpToDate(candidacy), !leaderIsLive, role != .candidate, mayCampaign else { return }
         electionDeadline = min(electionDeadline, now + randomSpan(upTo: Limits.disconnectElectionDelayMaximum))
     }
 
-    /// The leader is lost. A replica may have noticed that earlier, and asked in vain: it gets its answer now.
+    /// The leader is lost. A replica may have noticed that earlier, and was refused a pre-vote: it gets it now.
     private mutating func reconsiderPreVote(_ effects: inout [RaftEffect]) {
         guard let (message, candidacy, at) = refusedPreVote else { return }
         refusedPreVote = nil
@@ -238,7 +241,7 @@ extension RaftReplica {
         }
     }
 
-    /// Two replicas with equal logs ask at the same time. Only the one with the lower id continues.
+    /// Two replicas with equal logs start a pre-vote at the same time. Only the one with the lower id continues.
     private func isRival(_ message: RaftMessage, _ candidacy: RaftMessage.Candidacy) -> Bool {
         role == .preCandidate && me < message.from && message.term == term.next
             && candidacy.lastIndex == log.lastIndex && candidacy.lastTerm == log.lastTerm

@@ -3,12 +3,12 @@ import ClearingModel
 // A hole is a part of the log that cannot be read. Recovery finds it from the entries around it:
 //
 //     term      3   3   3   .   .   .   5   5   5
-//     index     2   3   4   5   6   7   8   9  10         the group that held 5 to 7 is lost
+//     index     2   3   4   5   6   7   8   9  10         the write batch that held 5 to 7 is lost
 //                           └ guessed ┘ └ exact
 //
 // Of entries 5 to 7 only their existence is known. Their terms are guesses, so they neither match nor contradict the
 // leader's entries. Entry 8 decides, by log matching. If the leader has the same entry 8, both logs agree up to there.
-// Otherwise this replica removes everything from 5 on. It may have acknowledged some of it, so it is then in doubt.
+// Otherwise this replica removes everything from 5 on. It may have acknowledged some of it, so it is then recovering.
 extension RaftReplica {
     func guesses(around index: LogIndex) -> Range<LogIndex>? { guessed.first { $0.contains(index) } }
 
@@ -29,8 +29,8 @@ extension RaftReplica {
     }
 
     mutating func discardGuesses(_ range: Range<LogIndex>, _ effects: inout [RaftEffect]) {
-        var names = SeededRandom(seed: ~random.next())
-        nonce = RaftMessage.RecoveryNonce(rawValue: names.next())
+        var nonces = SeededRandom(seed: ~random.next())
+        nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())
         fence.insert(.noVote)
         let first = max(range.lowerBound, commit.next)
         matched = min(matched, first.previous)

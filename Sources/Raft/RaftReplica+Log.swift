@@ -2,7 +2,7 @@ import ClearingModel
 
 // Used in both roles: adding entries to the log, commits, and a follower's acknowledgements.
 extension RaftReplica {
-    // MARK: - Growing and cutting the log
+    // MARK: - Appending and truncating
 
     /// Appends entries to the log and requests the write. Halts and returns false if an entry cannot be read.
     mutating func append(_ entries: [RaftEntry], _ effects: inout [RaftEffect]) -> Bool {
@@ -72,8 +72,8 @@ extension RaftReplica {
         }
         if previousIndex > commit, !matches(previousIndex, previousTerm) { return reject(from, message, &effects) }
         while let first = entries.first, let known = log.term(at: first.index) {
-            if let void = guesses(contradictedBy: first.index, first.term) {
-                discardGuesses(void, &effects)
+            if let obsolete = guesses(contradictedBy: first.index, first.term) {
+                discardGuesses(obsolete, &effects)
                 return reject(from, message, &effects)
             }
             guard known == first.term || guesses(around: first.index) != nil else { break }
@@ -119,7 +119,8 @@ extension RaftReplica {
         leaderSequence = max(leaderSequence, message.sequence)
         if message.quarantined { fence.insert(.quarantined) }
         // What this replica acknowledged in this term is durable and agrees with the leader's log, also after a
-        // restart, unless the log is now shorter. A replica in doubt may have lost a truncation: compare its log again.
+        // restart, unless the log is now shorter. A recovering replica may have lost a truncation: compare its log
+        // again.
         if !fence.contains(.noVote), message.match <= durability.index { matched = max(matched, message.match) }
         commit(through: min(message.commit, matched), &effects)
         if let grant = message.grant { acceptGrant(grant, from) }

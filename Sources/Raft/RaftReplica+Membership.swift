@@ -13,10 +13,10 @@ extension RaftReplica {
         if let refusal = refusal(of: change) { return .refused(refusal) }
         let after: Membership
         do throws(MembershipRefusal) { after = try membership.applying(change) } catch { return .refused(error) }
-        // The change would take effect at once. Without a majority it could be neither committed nor taken back.
+        // The change would take effect at once. Without a quorum it could be neither committed nor taken back.
         guard hasContact(withQuorumOf: after) else { return .refused(.lacksQuorum) }
         let index = appendOwn(.configuration, after.encoded(), &effects)
-        // A smaller majority may be reached already.
+        // A smaller quorum may be reached already.
         advanceCommit(&effects)
         return .accepted(index, term)
     }
@@ -54,7 +54,7 @@ extension RaftReplica {
         for position in followers.indices where !membership.contains(followers[position].replica) { depart(position) }
     }
 
-    /// Continues to send to a removed replica until it knows about its removal. After that it no longer asks for votes.
+    /// Continues to send to a removed replica until it knows about its removal. After that it no longer requests votes.
     private mutating func depart(_ position: Int) {
         guard followers[position].departing == nil else { return }
         followers[position].departing = memberships.currentIndex
@@ -62,7 +62,8 @@ extension RaftReplica {
         followers[position].departBy = now + Limits.preferredLeaderStable
     }
 
-    /// A replica outside the membership asks for votes, so it does not know that it was removed. The leader tells it.
+    /// A replica outside the membership requests votes, so it does not know that it was removed. The leader notifies
+    /// it.
     mutating func notifyRemoved(_ replica: ReplicaID, _ candidacy: RaftMessage.Candidacy, _ effects: inout [RaftEffect])
     {
         guard !membership.contains(replica), follower(replica) == nil, followers.count < Limits.maximumReplicas * 2

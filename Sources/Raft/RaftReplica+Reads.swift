@@ -1,6 +1,6 @@
 import ClearingModel
 
-// Linearizable reads without a write to the log, by read index (Raft thesis §6.4). One round of heartbeats confirms the
+// Linearizable reads without a write to the log, by ReadIndex (Raft thesis §6.4). One round of heartbeats confirms the
 // leadership for all reads that arrived before the round. Later reads wait for the next one. No clock is needed.
 
 /// Reads that wait until the leadership is confirmed.
@@ -19,9 +19,10 @@ struct ReadRounds: Sendable {
 }
 
 extension RaftReplica {
-    /// Asks up to which log index a replica must apply, so that a read shows everything that was acknowledged before.
+    /// Requests the read index: how far a replica must apply, so that a read shows everything that was acknowledged
+    /// before.
     ///
-    /// The answer is `readReady` or, if this replica does not lead, `readFailed`. It has the same token.
+    /// The result is `readReady` or, if this replica does not lead, `readFailed`. It has the same token.
     public mutating func read(token: UInt64, now: MonotonicTime, _ effects: inout [RaftEffect]) {
         guard role == .leader, halted == nil else {
             effects.append(.readFailed(token: token))
@@ -45,7 +46,7 @@ extension RaftReplica {
         confirmReads(&effects)
     }
 
-    /// Ends the round when a majority has answered one of its heartbeats or a later message.
+    /// Ends the round when a quorum has replied to one of its heartbeats or a later message.
     mutating func confirmReads(_ effects: inout [RaftEffect]) {
         guard role == .leader, !reads.running.isEmpty else { return }
         let repliedSequence = Quorum.reached(by: memberships.current) { voter in

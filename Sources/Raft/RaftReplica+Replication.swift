@@ -21,7 +21,7 @@ extension RaftReplica {
         announce(&effects)
         firstIndexOfTerm = log.lastIndex.next
         appendOwn(.noop, .empty, &effects)
-        // The answers contain the voters' clocks. They arrive before the answers that commit the term's first entry.
+        // The replies contain the voters' clocks. They arrive before the replies that commit the term's first entry.
         sendHeartbeats(&effects)
         checkClock()
     }
@@ -62,8 +62,9 @@ extension RaftReplica {
         heartbeatDue = MonotonicTime((now.rawValue / interval + 1) * interval)
     }
 
-    /// A leader that does not hear from a majority may have been replaced long ago. Even a replica in doubt may have
-    /// helped: it may have forgotten its vote for the new leader. So replicas in doubt do not count here.
+    /// CheckQuorum: a leader that does not hear from a quorum may have been replaced long ago. Even a recovering
+    /// replica may have helped: it may have forgotten its vote for the new leader. So recovering replicas do not count
+    /// here.
     private var hasQuorumContact: Bool { hasContact(withQuorumOf: memberships.current) }
 
     func hasContact(withQuorumOf members: Membership) -> Bool {
@@ -95,7 +96,8 @@ extension RaftReplica {
 
     /// Appends an empty entry to the log. With it the checkpoints of an idle group can move on. Otherwise they would
     /// hold back the start of the log, which all groups of a node share.
-    /// - Returns: false if this leader has not committed in its term, hands over, or has too many uncommitted entries.
+    /// - Returns: false if this leader has not committed in its term, transfers leadership, or has too many uncommitted
+    ///   entries.
     @discardableResult
     public mutating func proposeEmptyEntry(_ effects: inout [RaftEffect]) -> Bool {
         guard hasCommittedInTerm, halted == nil, transfer == nil, !isFull else { return false }
@@ -168,7 +170,7 @@ extension RaftReplica {
         send(.append(append), to: followers[position].replica, &effects)
     }
 
-    /// The answer to `RaftEffect.loadEntries`: consecutive entries from the requested index, or none after an error.
+    /// The result of `RaftEffect.loadEntries`: consecutive entries from the requested index, or none after an error.
     public mutating func entriesLoaded(
         for replica: ReplicaID, _ entries: [RaftEntry], now: MonotonicTime, _ effects: inout [RaftEffect]
     ) {
@@ -201,7 +203,7 @@ extension RaftReplica {
         return true
     }
 
-    /// Tells the followers what is committed, if no later entry will tell them. Without this they, and their
+    /// Sends the commit index to the followers, if no later entry will carry it. Without this they, and their
     /// subscribers, would have to wait for the next heartbeat. Call this after `tick`.
     public mutating func broadcastCommit(_ effects: inout [RaftEffect]) {
         if role == .leader, commit > broadcastCommitIndex, commit == log.lastIndex { sendHeartbeats(&effects) }

@@ -54,7 +54,7 @@ extension RaftReplica {
             followers[position].acknowledged(through: match)
         }
         let (next, agreed) = (followers[position].next, max(followers[position].match, report.matched))
-        // A follower in doubt may not acknowledge these entries, but it has them. So further entries can be sent.
+        // A recovering follower may not acknowledge these entries, but it has them. So further entries can be sent.
         if report.nonce != nil { followers[position].acknowledged(through: agreed) }
         let isReplyToNewest = report.sequence >= followers[position].appendSequence
         switch followers[position].state {
@@ -96,16 +96,16 @@ extension RaftReplica {
         sendAppends(position, &effects)
     }
 
-    /// A connection ended, so the messages on their way are lost.
+    /// A connection ended, so the messages in flight are lost.
     mutating func connectionLost(to node: NodeID) {
         for position in followers.indices where followers[position].replica.node == node {
-            // The next reply tells where to continue. Until then the leader sends nothing.
+            // The next reply shows where to continue. Until then the leader sends nothing.
             followers[position].waitsForReply = true
             followers[position].appendSequence = sequence
         }
     }
 
-    /// Commits the entries that are durable on a majority of voters, if the last one is of this term (Raft §5.4.2).
+    /// Commits the entries that are durable on a quorum of voters, if the last one is of this term (Raft §5.4.2).
     mutating func advanceCommit(_ effects: inout [RaftEffect]) {
         guard role == .leader else { return }
         let reached = Quorum.reached(by: memberships.current) { voter in
@@ -114,7 +114,7 @@ extension RaftReplica {
         guard let reached, reached > commit, log.term(at: reached) == term else { return }
         commit(through: reached, &effects)
         startReadRound(&effects)
-        // The group has removed this leader. The next leader tells the others about the commit.
+        // The group has removed this leader. The next leader sends the commit index to the others.
         if memberships.currentIndex <= commit, !memberships.current.isVoter(me) { stepDown(&effects) }
     }
 }

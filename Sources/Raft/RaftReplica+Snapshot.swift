@@ -2,7 +2,7 @@ import ClearingModel
 
 // The start of the log moves forward (`compact`). A follower that needs older entries gets a snapshot.
 extension RaftReplica {
-    /// Asks again for missing snapshots, once a second for each follower.
+    /// Repeats the requests for missing snapshots, once a second for each follower.
     mutating func requestSnapshots(_ effects: inout [RaftEffect]) {
         for position in followers.indices where followers[position].state == .snapshot {
             let follower = followers[position]
@@ -39,13 +39,13 @@ extension RaftReplica {
         finish(&effects)
     }
 
-    /// A follower said that it has lost its state. For some seconds the leader does not hand over to it.
+    /// A follower said that it has lost its state. For some seconds the leader does not transfer leadership to it.
     public mutating func noteLostState(at replica: ReplicaID) {
         guard let position = followers.firstIndex(where: { $0.replica == replica }) else { return }
         followers[position].stateWantedAt = now
     }
 
-    /// The snapshot of a leader is durable here. The log store was told before to start its log after `index`.
+    /// The snapshot of a leader is durable here. The log store has already staged a log start after `index`.
     ///
     /// If the log had other entries after `index`, an effect removes them. If the log ended before `index`, the next
     /// entry leaves a gap in the log, which the snapshot covers.

@@ -12,7 +12,7 @@ extension RaftReplica {
     public var durableIndex: LogIndex { durability.index }
     /// Term, vote and commit index. Every new log segment starts with them.
     public var hardState: HardState { HardState(term: term, vote: vote, commit: commit) }
-    /// Whether this leader has committed an entry of its term. Only then it may answer reads and change the membership.
+    /// Whether this leader has committed an entry of its term. Only then it may serve reads and change the membership.
     public var hasCommittedInTerm: Bool { role == .leader && commit >= firstIndexOfTerm }
     /// Thesis §4.1, as corrected in 2015: an earlier change could conflict with the change of a previous leader.
     public var mayChangeMembership: Bool {

@@ -1,6 +1,6 @@
 import ClearingModel
 
-// A leader can hand over its leadership (Raft thesis §3.10). It does so by itself if its log thread has not synced for
+// A leader can transfer its leadership (Raft thesis §3.10). It does so by itself if its log thread has not synced for
 // too long, or if its clock does not agree with its voters' clocks (see RaftReplica+Clocks.swift).
 
 /// A running transfer of leadership. The leader accepts no proposals until the target leads or the deadline passes.
@@ -20,7 +20,7 @@ public enum TransferStart: Hashable, Sendable {
 }
 
 extension RaftReplica {
-    /// Hands over the leadership to `target`, or to the voter that has most of the log if `target` is `nil`.
+    /// Transfers the leadership to `target`, or to the voter that has most of the log if `target` is `nil`.
     @discardableResult
     public mutating func transferLeadership(
         to target: ReplicaID?, now: MonotonicTime, _ effects: inout [RaftEffect]
@@ -49,7 +49,8 @@ extension RaftReplica {
         return memberships.current.voters.first { $0.node == preferred }
     }
 
-    /// The voter with most of the log, among those that answer and have no doubt, a state and a suitable clock.
+    /// The voter with most of the log, among those that reply, are not recovering, and have a state and a suitable
+    /// clock.
     private func transferTarget(_ wanted: ReplicaID?) -> ReplicaID? {
         let suitable = followers.filter { follower in
             guard memberships.current.isVoter(follower.replica), wanted == nil || wanted == follower.replica,
@@ -61,9 +62,10 @@ extension RaftReplica {
         return suitable.max { $0.match < $1.match }?.replica
     }
 
-    /// Asks the target to campaign, as soon as it has the whole log.
+    /// Sends TimeoutNow, so that the target campaigns, as soon as it has the whole log.
     mutating func continueTransfer(_ effects: inout [RaftEffect]) {
-        guard role == .leader, let running = transfer, !running.hasSentTimeoutNow, let position = follower(running.target),
+        guard role == .leader, let running = transfer, !running.hasSentTimeoutNow,
+            let position = follower(running.target),
             followers[position].match == log.lastIndex
         else { return }
         transfer?.hasSentTimeoutNow = true
@@ -91,7 +93,7 @@ extension RaftReplica {
         if !isStable { preferredStableSince = nil } else if preferredStableSince == nil { preferredStableSince = now }
     }
 
-    /// The leader hands over to this replica, so this replica campaigns at once, although a leader is live.
+    /// The leader transfers leadership to this replica, so this replica campaigns at once, although a leader is live.
     mutating func handleTimeoutNow(_ effects: inout [RaftEffect]) {
         guard role != .leader, mayCampaign else { return }
         leaderHeardAt = now
@@ -103,7 +105,7 @@ extension RaftReplica {
 
     /// Reports the age of the node's oldest write that is not durable yet. Call it about as often as `tick`.
     ///
-    /// Above 500 ms a leader hands over, and other replicas do not campaign. At 1 s a leader steps down.
+    /// Above 500 ms a leader transfers leadership, and other replicas do not campaign. At 1 s a leader steps down.
     public mutating func logSyncAge(_ age: MonotonicTime.Span, now: MonotonicTime, _ effects: inout [RaftEffect]) {
         guard halted == nil else { return }
         observe(now, wall)
@@ -119,7 +121,7 @@ extension RaftReplica {
         stepDown(&effects)
     }
 
-    /// Gives up the leadership at once and wakes the best follower, so that nobody waits for a time-out.
+    /// Gives up the leadership at once and wakes the best follower, so that nobody waits for a timeout.
     mutating func stepDown(_ effects: inout [RaftEffect]) {
         if let target = transferTarget(nil) { send(.timeoutNow, to: target, &effects) }
         becomeFollower(term: term, leader: nil, &effects)

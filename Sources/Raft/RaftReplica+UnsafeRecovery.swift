@@ -1,6 +1,6 @@
 import ClearingModel
 
-// Lets a group continue when a majority of its replicas is lost for ever. This breaks a promise of Raft: entries that
+// Unsafe recovery lets a group continue when its quorum is lost for ever. This breaks a guarantee of Raft: entries that
 // only the lost replicas had are gone, although they may have been acknowledged. Only an operator can decide that.
 extension RaftReplica {
     public enum RecoveryRefusal: String, Error, Sendable {
@@ -11,16 +11,17 @@ extension RaftReplica {
         case notMember = "this replica does not belong to the shard"
     }
 
-    /// Makes this replica the only voter and the leader, without asking anybody. `learners` are the new replicas of the
+    /// Makes this replica the only voter and the leader, without any other vote. `learners` are the new replicas of the
     /// lost nodes: each node has to come back with exactly this incarnation. Older ones are ignored for ever.
     ///
     /// The new membership is an ordinary log entry in a new term, so it is still in force after a restart.
     public mutating func recoverUnsafely(learners: [ReplicaID], _ effects: inout [RaftEffect]) -> RecoveryRefusal? {
         if halted != nil { return .halted }
         if leaderIsLive { return .hasLeader }
-        // A doubt concerns only promises to replicas that are lost now.
+        // `.noVote` protects only promises to replicas that are lost now.
         if !fence.subtracting(.noVote).isEmpty { return .damaged }
-        // An empty log is complete if the group never decided anything. With a doubt, the disk may replace a lost one.
+        // An empty log is complete if the group never decided anything. With `.noVote`, the disk may replace a lost
+        // one.
         if log.lastIndex == .zero, fence.contains(.noVote) { return .empty }
         // A learner is enough: it may be the only replica left, and may have the whole log.
         guard memberships.current.contains(me) else { return .notMember }

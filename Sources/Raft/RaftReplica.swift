@@ -13,16 +13,16 @@ import ClearingModel
 ///     |   Durability   requested and completed writes; votes that wait for the disk                 |
 ///     |   Membership   the newest one in the log is in force                                        |
 ///     |   Reads        one round of heartbeats at a time                                            |
-///     |   Doubt        what a damaged disk may have forgotten                                       |
+///     |   Recovering   no votes while a disk may have lost promises                                  |
 ///     |   Clocks       the leader's clock compared with its voters' clocks                          |
 ///     +---------------------------------------------------------------------------------------------+
 ///          |                    |                   |                  |                 ^
 ///          v                    v                   v                  v                 |
 ///     persist...            send(message)      committed(index)   readReady ...     persisted(through:)
-///     to the log, in order  at once            to apply           to the asker      from the log
+///     to the log, in order  at once            to apply           to the reader     from the log
 ///
 /// Who waits for the disk:
-/// - A granted vote leaves when it is durable. A candidate asks for votes when its own vote is durable.
+/// - A granted vote leaves when it is durable. A candidate requests votes when its own vote is durable.
 /// - A follower acknowledges entries when the entries and the term in which it received them are durable.
 /// - A leader sends entries at once. It counts itself for a commit when the entries are durable on its own disk.
 /// - Heartbeats never wait.
@@ -62,7 +62,7 @@ public struct RaftReplica: Sendable {
     var now: MonotonicTime
     var wall = WallTime.zero
     /// After the caller was blocked for a while, this replica first reads the messages that arrived meanwhile. Until
-    /// this time it does not judge which peers are live.
+    /// this time it suspects no peer of failure.
     var suspectAfter: MonotonicTime
     var electionDeadline: MonotonicTime
     /// When this replica last heard from a leader, or last led itself. It stays when the leader is lost.
@@ -79,7 +79,7 @@ public struct RaftReplica: Sendable {
     public internal(set) var holeIndex: LogIndex?
     /// Entries in holes. Recovery guessed their terms, so nothing may depend on them (see RaftReplica+Holes.swift).
     var guessed: [Range<LogIndex>]
-    /// The name of this start's doubt, used while `fence` contains `.noVote`.
+    /// The recovery nonce of this run, used while `fence` contains `.noVote`.
     var nonce: RaftMessage.RecoveryNonce
     /// Whether the disk was new at this start; see RaftReplica+Bootstrap.swift.
     let isOnNewDisk: Bool
@@ -97,7 +97,7 @@ public struct RaftReplica: Sendable {
     // Candidate
     var granted: [ReplicaID] = []
     var refused: [ReplicaID] = []
-    /// The candidate's own vote is durable, and it has asked the others.
+    /// The candidate's own vote is durable, and it has requested the other votes.
     var hasRequestedVotes = false
     var candidacyIsTransfer = false
 
@@ -120,7 +120,7 @@ public struct RaftReplica: Sendable {
     private var announced: (leads: Bool, term: Term, leader: ReplicaID?)
 
     /// Starts a replica with the state that its node's log recovered.
-    /// - Parameter seed: for the election time-outs. Use another seed for every replica and every start.
+    /// - Parameter seed: for the election timeouts. Use another seed for every replica and every start.
     public init(
         group: ShardID, me: ReplicaID, recovered: RecoveredState, preferred: NodeID?, seed: UInt64, now: MonotonicTime
     ) {
@@ -156,9 +156,9 @@ public struct RaftReplica: Sendable {
             vote = nil
             fence.insert(.noVote)
         }
-        // These names must not depend on the random numbers for time-outs.
-        var names = SeededRandom(seed: ~seed)
-        nonce = RaftMessage.RecoveryNonce(rawValue: names.next())
+        // Nonces must not depend on the random numbers for timeouts.
+        var nonces = SeededRandom(seed: ~seed)
+        nonce = RaftMessage.RecoveryNonce(rawValue: nonces.next())
         isOnNewDisk = fence.contains(.noVote) && recovered.hardState.term == .zero && log.lastIndex == .zero
         bootstrap = Bootstrap(now: now)
         let readable = min(log.lastIndex, holeIndex?.previous ?? log.lastIndex)
@@ -204,7 +204,7 @@ public struct RaftReplica: Sendable {
         saveCommit(&effects)
     }
 
-    /// Judges no other replica at this moment, because their messages may still be unread.
+    /// Suspects no other replica of failure at this moment, because their messages may still be unread.
     public mutating func holdFailureDetection(_ now: MonotonicTime) {
         suspectAfter = max(suspectAfter, now + MonotonicTime.Span(nanoseconds: 1))
     }
@@ -232,7 +232,8 @@ public struct RaftReplica: Sendable {
             // A refusal decides nothing: the replica may grant the pre-vote as soon as it misses the leader too.
             if role == .preCandidate, granted, message.term == term.next { count(message.from, true, &effects) }
         case .vote(let candidacy): handleVote(message, candidacy, &effects)
-        case .voteReply(let granted): if role == .candidate, hasRequestedVotes { count(message.from, granted, &effects) }
+        case .voteReply(let granted):
+            if role == .candidate, hasRequestedVotes { count(message.from, granted, &effects) }
         case .append(let append): handleAppend(message.from, append, &effects)
         case .heartbeat(let heartbeat): handleHeartbeat(message.from, heartbeat, &effects)
         case .appendReply(let match, let report):

@@ -35,11 +35,11 @@ extension RealProcesses {
         for node in [1, 2] { try cluster.cut(3, node) }
         let degraded = """
             degraded: node 3 is not voting in the directory and shards 1 2
-              it hears no leader: start the other nodes, or mend the network
+              it has no leader: start the other nodes, or repair the network
 
             """
         try cluster.awaitHealth(degraded, code: 4)
-        try cluster.expectOut(3, of: ["directory", "1", "2"], why: "it hears no leader")
+        try cluster.expectOut(3, of: ["directory", "1", "2"], why: "it has no leader")
         try eventually("node 3 says what it misses") { cluster.log(of: 3).contains("event=no_leader") }
         let log = cluster.log(of: 3)
         #expect(log.contains("shards=\"directory 1 2\" unreachable=\"node 1: ") && log.contains("; node 2: "), "\(log)")
@@ -86,7 +86,7 @@ extension RealProcesses {
         let end = try cluster.logOffset(of: payment, on: 3)
         try cluster.endLog(of: 3, at: end)
         try cluster.restart(.node(3))
-        let lost = "its disk has lost entries that it had confirmed"
+        let lost = "its disk has lost entries that it had acknowledged"
         try cluster.awaitHealth("degraded: node 3 is not voting in shard 1\n  \(lost):", code: 4)
         try cluster.expectOut(3, of: ["1"], why: lost)
         #expect(cluster.log(of: 1).contains("event=replica_quarantined"))

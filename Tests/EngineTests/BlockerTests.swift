@@ -10,7 +10,8 @@ struct BlockerTests {
     func timeouts() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
-        #expect(scenario.decide(scenario.payment(1, from: 0, to: 1).withAuthorisation(timeout: 20))?.outcome == .reserved)
+        #expect(
+            scenario.decide(scenario.payment(1, from: 0, to: 1).withAuthorisation(timeout: 20))?.outcome == .reserved)
         for machine in cluster.machines { machine.disk.freeBytes = 1 << 20 }
         cluster.run(milliseconds: 6_000)
         #expect(cluster.blockers.isEmpty)

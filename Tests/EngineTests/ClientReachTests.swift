@@ -28,7 +28,7 @@ struct ClientReachTests {
         }
     }
 
-    /// Each client asks its node five times a second. Returns how often the shard got another leader.
+    /// Each client sends a request to its node five times a second. Returns how often the shard got another leader.
     @discardableResult
     private func ask(_ clients: [TestClient], seconds: Int) -> Int {
         var moves = 0
@@ -45,7 +45,7 @@ struct ClientReachTests {
         return moves
     }
 
-    @Test("hands over to a node that they reach, and leads again only when they are back")
+    @Test("transfers leadership to a node that they reach, and leads again only when they are back")
     func transfersLeadership() {
         let stuck = clients(1, 2, 3, at: follower)
         // One that gets through cannot keep the others out.
@@ -63,7 +63,7 @@ struct ClientReachTests {
         #expect(ask(clients(1, 1, 1, 1, at: follower) + clients(2, at: leader), seconds: 5) == 0)
     }
 
-    @Test("is not one whose clients ask a follower first, and leave after the answer")
+    @Test("is not one whose clients try a follower first, and leave after the reply")
     func shortVisits() {
         for _ in 0..<25 {
             for node in [follower, leader] {

@@ -51,7 +51,7 @@ struct ClockTests {
         }
     }
 
-    @Test("the next day is opened early by an operator's order, on every shard, and payments of it are taken")
+    @Test("the next day is opened early by an operator's command, on every shard, and payments of it are taken")
     func openNext() throws {
         let scenario = try Scenario(shards: 2)
         let cluster = scenario.cluster
@@ -71,8 +71,8 @@ struct ClockTests {
         cluster.expect(cluster.allGroupsAreLed && cluster.daysAre { $0 == today...next })
     }
 
-    /// The new leader would close the day first, and hear of the order then.
-    @Test("a day that operators hold open stays open, also in a shard that had no leader when they ordered it")
+    /// The new leader would close the day first, and get the command afterwards.
+    @Test("a day that operators hold open stays open, also in a shard that had no leader when they requested it")
     func holdWithoutLeader() throws {
         // The directory is on the nodes 1 to 3, and the shard on the others.
         let scenario = try Scenario(nodes: 6, shards: 1)
@@ -88,7 +88,7 @@ struct ClockTests {
         cluster.expect(cluster.allGroupsAreLed && cluster.daysAre { $0 == today...today.next }, within: 10_000)
     }
 
-    /// TCP would send the next packet as long after a cut as the cut was.
+    /// TCP would send the next packet as long after a partition as the partition lasted.
     @Test("a link on which nothing comes is opened anew")
     func silentLink() throws {
         let scenario = try Scenario(shards: 1)
@@ -122,7 +122,7 @@ struct ClockTests {
         #expect(!machine.has(.connectionRefused) && client.frames.map(\.0.type) == [.hello])
     }
 
-    @Test("an order for a replica that is not there, or for no shard at all, changes nothing and says why")
+    @Test("a command for a replica that is not there, or for no shard at all, changes nothing and says why")
     func impossibleCommands() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster

@@ -5,7 +5,7 @@ import Wire
 
 @Suite("Three engines on memory disks")
 struct ClusterTests {
-    @Test("decide a payment once: the same id gets the original answer, another body a conflict")
+    @Test("decide a payment once: the same id gets the original result, another body a conflict")
     func decideOnce() throws {
         let scenario = try Scenario()
         let payment = scenario.payment(1, from: 0, to: 1)
@@ -19,7 +19,7 @@ struct ClusterTests {
         #expect(scenario.decide(altered)?.status == .idConflict)
     }
 
-    @Test("keep every decision when the leader is killed, and answer duplicates on the next one")
+    @Test("keep every decision when the leader is killed, and detect duplicates on the next one")
     func leaderKilled() throws {
         let scenario = try Scenario()
         let decided = try scenario.pay(1...20)
@@ -194,7 +194,7 @@ struct ClusterTests {
         var paid: UInt64 = 1
         var requests: [UInt64] = []
         for _ in 0..<20 {
-            // As many full entries as a connection may have under way: some always wait for the pipeline.
+            // As many full entries as a connection may have in flight: some always wait for the pipeline.
             while requests.count < 7 {
                 let payments = (1...UInt64(Limits.maximumRecords)).map {
                     scenario.payment(paid + $0, from: 0, to: creditor, amount: 1)

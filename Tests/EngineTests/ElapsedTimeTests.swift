@@ -42,7 +42,7 @@ struct ElapsedTimeTests {
         #expect(cluster.hashesAgree)
     }
 
-    @Test("a late yes is not accepted")
+    @Test("a late approval is not accepted")
     func lateApproval() throws {
         try jumpAndReturn()
         let request = reserve(1, seconds: 1)
@@ -72,9 +72,9 @@ struct ElapsedTimeTests {
         #expect(scenario.decide(request.accepting)?.outcome == .debtorTimeout)
     }
 
-    @Test("a bank that was silent is asked again after a second")
+    @Test("a bank that was silent gets authorisation requests again after a second")
     func silentBank() throws {
-        // The ordinal 0 stands for "no answer yet", so the question needs another one.
+        // The ordinal 0 stands for "no response yet", so the request needs another one.
         _ = try scenario.pay(900...900)
         cluster.run(milliseconds: 1_000)
         let request = reserve(1, seconds: 1)

@@ -3,7 +3,7 @@ import Testing
 
 @Suite("A fair line")
 struct FairQueueTests {
-    @Test("gives each account its turn, and forgets what nobody needs any more")
+    @Test("serves the accounts round-robin, and forgets what nobody needs any more")
     func roundRobin() {
         var line = FairQueue<String, Int>()
         for item in 1...5 { line.join(item, of: "many") }

@@ -64,7 +64,7 @@ struct FaultTests {
         for (payment, decision) in decided { #expect(scenario.decide(payment)?.index == decision.index) }
     }
 
-    @Test("answer an id of a closed day with what was decided while it was open")
+    @Test("reply to an id of a closed day with what was decided while it was open")
     func closedDay() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
@@ -139,12 +139,12 @@ struct FaultTests {
         cluster.run(milliseconds: 4_000)
         #expect(told().isEmpty)
         cluster.run(milliseconds: 20_000)
-        let report = ["directory 1 2", "node 2: the connection broke off; node 3: no process listens there"]
+        let report = ["directory 1 2", "node 2: connection lost; node 3: no process listens there"]
         #expect(told() == [report])
         cluster.run(milliseconds: 60_000)
         #expect(told() == [report, report])
         #expect(!machine.has(.leadersRestored))
-        #expect(machine.engine?.notVoting(ShardID(1))?.why == "it hears no leader")
+        #expect(machine.engine?.notVoting(ShardID(1))?.why == "it has no leader")
         cluster.start(NodeID(2))
         try cluster.require(cluster.leader(of: ShardID(1)) != nil, within: 10_000)
         let leader = try #require(cluster.leader(of: ShardID(1)))
@@ -167,7 +167,7 @@ struct FaultTests {
         cluster.send(writer.bytes, from: scenario.client)
         try cluster.require(scenario.client.refusals[900] != nil, within: 3_000)
         #expect(scenario.client.refusals[900]?.code == .notLeader && scenario.client.refusals[900]?.inDoubt == true)
-        // Asked again while it follows: it takes nothing.
+        // Submitted again while it follows: it takes nothing.
         writer = WireWriter()
         Submit.encode(request: 901, shard: ShardID(1), payment, into: &writer)
         cluster.send(writer.bytes, from: scenario.client)
@@ -177,14 +177,14 @@ struct FaultTests {
         #expect(scenario.decide(payment)?.outcome == .accepted)
     }
 
-    @Test("hand leadership over while their own disk stands still, and lose nothing")
+    @Test("transfer leadership while their own disk is stalled, and lose nothing")
     func stalledDisk() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         var decided = try scenario.pay(1...10)
         let stalled = try #require(cluster.leader(of: ShardID(1)))
         cluster.machine(stalled).holdsDisk = true
-        // Two other disks are a majority.
+        // Two other disks are a quorum.
         let during = scenario.payment(11, from: 0, to: 1)
         decided.append((during, try #require(scenario.decide(during))))
         cluster.expect(
@@ -209,7 +209,7 @@ struct FaultTests {
         cluster.run(milliseconds: 3_000)
         cluster.expect(cluster.allGroupsAreLed)
         #expect(scenario.refusal(scenario.payment(11, from: 0, to: 1)) == .diskFull)
-        // Nor does anything that no client asked for fill them: a new day waits.
+        // Nor does anything that no client requested fill them: a new day waits.
         func commits() -> [LogIndex] { cluster.running.flatMap { $0.engine!.groupStatuses().map(\.commit) } }
         let committed = commits()
         let today = scenario.day
@@ -224,12 +224,12 @@ struct FaultTests {
     }
 
     /// Found in the first sweep: the peer's entries were appended to a log that had failed, which is a trap.
-    @Test("end with their reason when a write failed, whatever a peer sends in the same turn")
+    @Test("end with their reason when a write failed, whatever a peer sends in the same loop iteration")
     func messageAfterFailedWrite() throws {
         let scenario = try Scenario(shards: 2)
         let cluster = scenario.cluster
         let last = try #require(cluster.machines.last)
-        // A leader ends its turn before the last node does, and so its entries come to that in time.
+        // A leader ends its loop iteration before the last node does, and so its entries come to that in time.
         let (debtor, shard) = try #require(
             scenario.participants.indices.map { ($0, cluster.topology.slots.home(of: scenario.participants[$0])) }
                 .first { cluster.leader(of: $0.1) != last.node })
@@ -238,7 +238,7 @@ struct FaultTests {
         last.disk.fault = { if case .write(.segment, _, _) = $0 { .unreadable } else { nil } }
         last.holdsDisk = false
         cluster.releaseDisk(last)
-        #expect(last.fatal == nil && cluster.leader(of: shard) != nil, "its turn has not ended yet")
+        #expect(last.fatal == nil && cluster.leader(of: shard) != nil, "its loop iteration has not ended yet")
         _ = scenario.refusal(scenario.payment(2, from: debtor, to: 1))
         #expect(last.fatal?.text.contains("the log cannot be written") == true)
         last.disk.fault = nil
@@ -330,7 +330,7 @@ struct FaultTests {
         cluster.start(victim)
         cluster.expect(cluster.machine(victim).has(.fence))
         cluster.run(milliseconds: 500)
-        // A new leader that knows nothing of it: with the third replica gone the victim's word would make a majority.
+        // A new leader that knows nothing of it: with the third replica gone the victim's word would make a quorum.
         cluster.kill(victim, power: true)
         cluster.start(victim)
         cluster.kill(leader)

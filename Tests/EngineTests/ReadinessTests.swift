@@ -31,13 +31,13 @@ struct ReadinessTests {
         cluster.cut = Set(cluster.running.map { [$0.node, node].sorted() })
         cluster.start(node)
         cluster.run(milliseconds: 1_000)
-        #expect(reasons(node, cluster) == ["directory", "shard 1"].map { "\($0): it hears no leader yet; do: wait" })
+        #expect(reasons(node, cluster) == ["directory", "shard 1"].map { "\($0): it has no leader yet; do: wait" })
 
         // Without its disk it confirms nothing, so the leader does not send all entries.
         cluster.machine(node).holdsDisk = true
         cluster.cut = []
         cluster.run(milliseconds: 400)
-        #expect(reasons(node, cluster).contains("shard 1: it still catches up; do: wait"))
+        #expect(reasons(node, cluster).contains("shard 1: it is catching up; do: wait"))
         cluster.machine(node).holdsDisk = false
         try cluster.require(reasons(node, cluster).isEmpty)
         let status = try #require(cluster.machine(node).engine?.groupStatuses().last)

@@ -46,7 +46,7 @@ struct SecretTests {
         #expect(cluster.machines.allSatisfy { !$0.has(.secretRefused) })
     }
 
-    /// Cuts off the directory's first leader as soon as its secret is on the way.
+    /// Partitions the directory's first leader as soon as its secret is on the way.
     private final class Cutter {
         weak var cluster: EngineCluster?
         private(set) var first: NodeID?

@@ -28,7 +28,7 @@ struct SharesTests {
 
     private func connect(_ participant: UInt32) -> TestClient { connect(.participant(ParticipantID(participant))) }
 
-    /// No time passes, so the node answers nothing yet.
+    /// No time passes, so the node replies to nothing yet.
     private func send(from client: TestClient, _ encode: (inout WireWriter) -> Void) {
         var writer = WireWriter()
         encode(&writer)
@@ -148,7 +148,7 @@ struct SharesTests {
         #expect(own.refusal == nil && own.frames == 1)
     }
 
-    @Test("leaves audiences for others, if it is a regulator that listens for any numbers")
+    @Test("leaves audiences for others, if it is a regulator that subscribes to any ids")
     func audiences() throws {
         let (size, id) = (UInt32(Limits.connectionSubscriptions), cluster.topology.cluster)
         for first in stride(from: 1_000, to: 1_001 + UInt32(Limits.maximumParticipants), by: Int(size)) {
@@ -181,7 +181,7 @@ struct SharesTests {
         try enter(.participant(ParticipantID(participant)))
     }
 
-    @Test("may use all places for connections, and loses its idlest ones to others")
+    @Test("may use all connection slots, and loses its idlest ones to others")
     func connections() throws {
         let first = try (0..<5).map { try enter(1 | $0 << 20) }
         #expect(first.map { $0.refusals[0]?.code } == [nil, nil, nil, nil, .tooManyConnections])
@@ -194,7 +194,7 @@ struct SharesTests {
         #expect(engine.clientCount == 3)
     }
 
-    @Test("leaves operators their own places for connections, even together with all others")
+    @Test("leaves operators their own connection slots, even together with all others")
     func operatorsConnect() throws {
         let others = try (1...5).map { try enter($0) }
         let operators = try (0...Limits.operatorConnections).map { _ in try enter(.operator("o")) }

@@ -52,7 +52,7 @@ struct SilenceTests {
         #expect(watcher.hearsNothing(for: 300) == 155)
     }
 
-    @Test("is not suspected by a node that was held up itself")
+    @Test("is not suspected by a node that was stalled itself")
     func ownPause() {
         let watcher = Watcher()
         #expect(!watcher.hears(every: 50, seconds: 5))

@@ -7,7 +7,7 @@ import Testing
 struct SpeedTests {
     @Test("the way to a peer and back does not contain the time for which the peer kept the notice")
     func roundTrip() {
-        // The peer's clock is an hour ahead. Each way takes 20 ms, and the peer answers after 30 ms.
+        // The peer's clock is an hour ahead. Each way takes 20 ms, and the peer replies after 30 ms.
         let here = MonotonicTime(1_000_000_000)
         let there = here + .seconds(3_600)
         var (mine, theirs) = (RoundTrip(), RoundTrip())
@@ -30,12 +30,14 @@ struct SpeedTests {
         }
     }
 
-    @Test("a new leader knows how long its shard stood still")
+    @Test("a new leader knows its shard's failover time")
     func failoverTime() throws {
         let shard = ShardID(1)
         let cluster = try Scenario(shards: 1).cluster
         let old = try #require(cluster.leader(of: shard))
-        func reported() -> MonotonicTime.Span? { cluster.machines.compactMap { $0.engine?.failoverTime(of: shard) }.first }
+        func reported() -> MonotonicTime.Span? {
+            cluster.machines.compactMap { $0.engine?.failoverTime(of: shard) }.first
+        }
         #expect(reported() == nil, "there was no leader before")
         let silentSince = cluster.now
         for other in cluster.machines where other.node != old { cluster.silent.insert([old, other.node].sorted()) }

@@ -42,7 +42,7 @@ struct TopologyDigestTests {
         }
     }
 
-    @Test("a client with another value is refused, and told the key", arguments: TopologyDigest.Key.allCases)
+    @Test("a client with another value is refused, with the reason", arguments: TopologyDigest.Key.allCases)
     func clients(key: TopologyDigest.Key) throws {
         let cluster = EngineCluster(.sample())
         var copy = cluster.topology
@@ -56,7 +56,7 @@ struct TopologyDigestTests {
         #expect(refusal.code == .wrongCluster && refusal.message.contains("'\(key)'") && client.connection == nil)
     }
 
-    @Test("addresses, cities, latencies and the orders of operators may change")
+    @Test("addresses, cities, latencies and what operators set may change")
     func whatMayChange() {
         var topology = ClusterTopology.sample()
         let before = TopologyDigest(topology)

@@ -5,7 +5,7 @@ import Wire
 
 @Suite("Programs of other versions")
 struct VersionTests {
-    @Test("a client that speaks another protocol is refused, and told why")
+    @Test("a client that speaks another protocol is refused, with the reason")
     func otherProtocol() throws {
         let cluster = EngineCluster(.sample())
         try cluster.require(cluster.allGroupsAreLed)
@@ -19,7 +19,7 @@ struct VersionTests {
         #expect(refusal.message.contains("protocol version 3, and the other one version 1"), "\(refusal)")
     }
 
-    @Test("a node that writes other entries is refused, and told why")
+    @Test("a node that writes other entries is refused, with the reason")
     func otherEntries() throws {
         let cluster = EngineCluster(.sample())
         try cluster.require(cluster.allGroupsAreLed)

@@ -80,7 +80,7 @@ struct ClusterHealthTests {
     @Test func aRevokedCertificateIsNamedWithTheCommandThatHelps() throws {
         var status = try ClusterStatus.sample()
         status.stop(3)
-        try status.putOut(2, of: [1], why: "it hears no leader", advice: "start the other nodes")
+        try status.putOut(2, of: [1], why: "it has no leader", advice: "start the other nodes")
         for node in [2, 3] {
             status.nodes[node - 1].certificate = NodeStatus.NotVoting(
                 "its certificate is revoked", do: "suanpan cluster certificates --renew node-\(node)")

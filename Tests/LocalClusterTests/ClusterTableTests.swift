@@ -127,14 +127,14 @@ struct ClusterTableTests {
             default: break
             }
         }
-        let advice = "start the other nodes, or mend the network"
-        try status.putOut(1, of: Array(stride(from: 0, to: 256, by: 12)), why: "it hears no leader", advice: advice)
-        try status.putOut(4, of: Array(stride(from: 1, to: 256, by: 12)), why: "it hears no leader", advice: advice)
+        let advice = "start the other nodes, or repair the network"
+        try status.putOut(1, of: Array(stride(from: 0, to: 256, by: 12)), why: "it has no leader", advice: advice)
+        try status.putOut(4, of: Array(stride(from: 1, to: 256, by: 12)), why: "it has no leader", advice: advice)
         let text = """
             down: the directory and 43 shards cannot clear payments
             nodes 2, 3 are stopped: suanpan cluster restart 2,3
             nodes 1, 4 are not voting in the directory and 43 shards
-              it hears no leader: start the other nodes, or mend the network
+              it has no leader: start the other nodes, or repair the network
 
             node  site        state    TPS      lag  free GiB  leads
                1  Beijing-A   running    -        0     100.0  -

@@ -50,7 +50,7 @@ enum EffectText {
             case .heartbeat(let heartbeat):
                 "heartbeat commit \(heartbeat.commit) match \(heartbeat.match)"
                     + (heartbeat.quarantined ? " quarantined" : "")
-                    + (heartbeat.grant.map { ", doubt settled from \($0.index) on" } ?? "")
+                    + (heartbeat.grant.map { ", recovery granted from \($0.index) on" } ?? "")
             case .heartbeatReply(let match, _, let report): "alive, match \(match) (\(text(report)))"
             case .timeoutNow: "campaign now"
             case .newDisk: "new disk"
@@ -70,6 +70,6 @@ enum EffectText {
     }
 
     private static func text(_ report: RaftMessage.FollowerReport) -> String {
-        "agrees to \(report.matched) of \(report.lastIndex)" + (report.nonce == nil ? "" : ", in doubt")
+        "agrees to \(report.matched) of \(report.lastIndex)" + (report.nonce == nil ? "" : ", recovering")
     }
 }

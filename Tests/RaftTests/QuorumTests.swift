@@ -20,7 +20,7 @@ private enum Model {
 
 @Suite("Quorum")
 struct QuorumTests {
-    @Test("what a majority has reached, against sorting")
+    @Test("what a quorum has reached, against sorting")
     func reached() {
         var random = SeededRandom(seed: 1)
         for _ in 0..<20_000 {
@@ -45,7 +45,7 @@ struct QuorumTests {
         }
     }
 
-    @Test("any two majorities of a membership and of its successor meet")
+    @Test("any two quorums of a membership and of its successor meet")
     func successiveQuorumsMeet() {
         for count in 1...6 as ClosedRange<UInt32> {
             let voters = (0..<count).map { replica($0) }

@@ -29,7 +29,7 @@ struct RaftBootstrapTests {
         #expect(cluster[1].awaitedForBootstrap.isEmpty)
     }
 
-    @Test("a replica that did not hear of the beginning is told again, or by the leader", arguments: [false, true])
+    @Test("a replica that missed the bootstrap is notified again, or by the leader", arguments: [false, true])
     func straggler(hearsLeader: Bool) {
         let cluster = ReplicaGroup(3)
         onNewDisks([Self.one, Self.two, Self.three], of: cluster)
@@ -84,7 +84,9 @@ struct RaftBootstrapTests {
         // As a voter it would be half of the group, and bring it to a halt: what may vote is brought up to date first.
         cluster.run(.milliseconds(20))
         #expect(cluster.leader == Self.one && cluster[2].fence == .noVote)
-        if case .accepted = cluster.change(1, .promote(Self.two)) { Issue.record("a replica in doubt became a voter") }
+        if case .accepted = cluster.change(1, .promote(Self.two)) {
+            Issue.record("a recovering replica became a voter")
+        }
         cluster.run(.seconds(3))
         #expect(cluster.leader == Self.one && cluster[1].commit > last)
         for id in [Self.two, Self.three] {
@@ -164,7 +166,7 @@ struct RaftBootstrapTests {
         #expect(cluster[3].term == .zero || cluster[3].commit == cluster[1].commit)
     }
 
-    @Test("what was said to another start of a replica does not count for this one")
+    @Test("what was said to another run of a replica does not count for this one")
     func otherStart() {
         let cluster = ReplicaGroup(3)
         onNewDisks([Self.one, Self.two, Self.three], of: cluster)
@@ -182,7 +184,7 @@ struct RaftBootstrapTests {
         #expect(cluster[2].fence == .noVote)
     }
 
-    @Test("who goes on alone, and who does not")
+    @Test("which replica may do an unsafe recovery, and which may not")
     func recoverRefusals() {
         func recover(_ cluster: ReplicaGroup, _ id: ReplicaID) -> RaftReplica.RecoveryRefusal?? {
             cluster.act(id) { raft, _, effects in raft.recoverUnsafely(learners: [], &effects) }
@@ -219,7 +221,7 @@ struct RaftBootstrapTests {
     }
 
     /// The first election was cut short by the power: one disk has a term, two have nothing, and nobody has an entry.
-    @Test("a group that was cut short in its first election can begin anew by an order")
+    @Test("a group that was cut short in its first election can begin anew by an unsafe recovery")
     func firstElectionCutShort() {
         let cluster = ReplicaGroup(3)
         cluster.timeOut(1)
@@ -240,7 +242,7 @@ struct RaftBootstrapTests {
         #expect(cluster.leader == Self.one && cluster[2].fence.isEmpty && cluster[3].commit == cluster[1].commit)
     }
 
-    @Test("a replica that goes on alone does so after a restart too, and hears nothing of those that it left")
+    @Test("an unsafe recovery lasts over a restart, and the replica ignores those that it left")
     func unsafeRecovery() {
         let cluster = RaftMembershipTests.busy()
         let last = cluster[3].lastIndex
@@ -260,7 +262,7 @@ struct RaftBootstrapTests {
         cluster.run(.milliseconds(100))
         let (term, commit) = (cluster[3].term, cluster[3].commit)
         #expect(cluster.leader == Self.three && commit == cluster[3].lastIndex)
-        // The lost disks turn up again: their replicas are a majority of the old group, and nobody to this one.
+        // The lost disks turn up again: their replicas are a quorum of the old group, and nobody to this one.
         cluster.restart(Self.one)
         cluster.restart(Self.two)
         cluster.run(.seconds(3))

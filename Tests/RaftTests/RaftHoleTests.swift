@@ -55,7 +55,7 @@ struct RaftHoleTests {
         #expect(raft.term(at: LogIndex(8)) == Term(5) && raft.term(at: LogIndex(11)) == Term(6))
     }
 
-    @Test("an append that goes on from within the hole is asked for from its beginning")
+    @Test("an append that goes on from within the hole is requested from its beginning")
     mutating func fromWithin() {
         append(after: 5, 3, [4])
         #expect(truncations.isEmpty && hint == LogIndex(2))
@@ -65,7 +65,7 @@ struct RaftHoleTests {
     }
 
     @Test(
-        "another entry right behind the hole, or a term in it that the log behind it cannot follow, voids it all",
+        "another entry right behind the hole, or a term in it that the log behind it cannot follow, discards it all",
         arguments: [true, false])
     mutating func givenUp(isBehind: Bool) {
         if isBehind { append(after: 2, 1, [2, 2, 3, 4, 4, 6]) } else { append(after: 2, 1, [2, 6]) }

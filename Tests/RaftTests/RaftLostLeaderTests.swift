@@ -26,7 +26,8 @@ struct RaftLostLeaderTests {
         return Set(senders)
     }
 
-    @Test("the next voter asks at once, and the others 15 to 30 ms later", arguments: [3, 5, 7] as [UInt32])
+    @Test(
+        "the next voter starts a pre-vote at once, and the others 15 to 30 ms later", arguments: [3, 5, 7] as [UInt32])
     func ring(voters: UInt32) {
         for leader in [1, voters] {
             let cluster = group(of: voters, without: leader)
@@ -54,7 +55,7 @@ struct RaftLostLeaderTests {
         #expect(cluster[2].role == .candidate)
     }
 
-    @Test("a pre-vote is not granted later if the leader was heard for an election time-out since then")
+    @Test("a pre-vote is not granted later if the leader was heard for an election timeout since then")
     func oldPreVote() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
@@ -68,7 +69,7 @@ struct RaftLostLeaderTests {
         #expect(cluster.network.isEmpty)
     }
 
-    @Test("a replica that has more entries than the one that asks does not wait for its own next round")
+    @Test("a replica that has more entries than the pre-candidate does not wait for its own next round")
     func newerLog() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
@@ -77,7 +78,7 @@ struct RaftLostLeaderTests {
         cluster.sync(replica(3))
         cluster.crash(replica(1))
         miss([3], in: cluster)
-        // Nobody answers replica 3. The seventh round begins 480 ms after the sixth.
+        // Nobody replies to replica 3. The seventh round begins 480 ms after the sixth.
         for _ in 0..<6 {
             cluster.network.removeAll()
             while cluster.network.isEmpty { cluster.tick(replica(3), after: .milliseconds(10)) }

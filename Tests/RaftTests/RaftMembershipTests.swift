@@ -185,7 +185,7 @@ struct RaftMembershipTests {
         #expect(raft.membership == two && raft.fence.isEmpty)
     }
 
-    @Test("a leader that finds a hole in its log hands over at once")
+    @Test("a leader that finds a hole in its log transfers leadership at once")
     func holeInLeader() {
         let cluster = Self.busy()
         cluster.act(replica(1)) { $0.holeFound(at: LogIndex(3), &$2) }

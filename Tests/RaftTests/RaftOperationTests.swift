@@ -88,10 +88,10 @@ struct RaftOperationTests {
         #expect(cluster[2].lastIndex == LogIndex(12) && cluster[2].commit == LogIndex(12))
     }
 
-    @Test("after a stall of the loop peers are not judged before what they sent was read")
+    @Test("after a stall of the loop peers are not suspected before what they sent was read")
     func stall() {
         let cluster = Self.busy()
-        // Replica 2 stood still for 10 s; the leader's heartbeats wait in its sockets.
+        // Replica 2 was paused for 10 s; the leader's heartbeats wait in its sockets.
         cluster.tick(replica(1), after: .milliseconds(60))
         let waiting = cluster.network
         cluster.network.removeAll()
@@ -110,7 +110,7 @@ struct RaftOperationTests {
 
     // MARK: - Disks
 
-    @Test("a leader whose disk stalls hands over after 500 ms and steps down at 1 s")
+    @Test("a leader whose disk stalls transfers leadership after 500 ms and steps down at 1 s")
     func stalledDisk() {
         let cluster = Self.busy()
         cluster.act(replica(1)) { $0.logSyncAge(.milliseconds(499), now: $1, &$2) }
@@ -127,7 +127,7 @@ struct RaftOperationTests {
         #expect(partitioned[1].role == .follower, "a replica with a stalled disk campaigned")
     }
 
-    @Test("heartbeats and their answers wait for no disk")
+    @Test("heartbeats and their replies wait for no disk")
     func heartbeatsWithoutDisk() {
         let cluster = Self.busy()
         cluster.propose(1, "x")
@@ -167,7 +167,7 @@ struct RaftOperationTests {
 
     // MARK: - Clocks
 
-    @Test("a leader far from its voters' median clock takes no work and hands over")
+    @Test("a leader far from its voters' median clock takes no work and transfers leadership")
     func clockMedian() {
         let cluster = Self.busy()
         cluster.run(.milliseconds(100))
@@ -274,7 +274,7 @@ struct RaftOperationTests {
         #expect(leader.map { mayStamp(cluster, $0.node.rawValue) } == true)
     }
 
-    @Test("answers that take longer than heartbeats are apart tell clocks all the same")
+    @Test("replies that take longer than the heartbeat interval still give clock samples")
     func clocksOverLongLinks() {
         let cluster = ReplicaGroup(3)
         var underWay: [[RaftMessage]] = Array(repeating: [], count: 12)
@@ -330,7 +330,7 @@ struct RaftOperationTests {
         #expect(cluster[3].lastIndex == cluster[1].lastIndex && cluster[3].commit >= LogIndex(16))
     }
 
-    @Test("a missing snapshot is asked for once a second")
+    @Test("a missing snapshot is requested once a second")
     func snapshotRepeated() {
         let cluster = Self.busy()
         cluster.deliversSnapshots = false
@@ -350,7 +350,7 @@ struct RaftOperationTests {
         #expect((4...6).contains(requested), "\(requested)")
     }
 
-    @Test("a snapshot over a log of another history voids what it contradicts")
+    @Test("a snapshot over a log of another history discards what it contradicts")
     func snapshotOverConflict() {
         let cluster = ReplicaGroup(3)
         cluster.deliver(RaftPaperTests.message(1, 2, term: 1, RaftPaperTests.append(after: 0, 0, [1, 1, 1, 1, 1])))
@@ -360,7 +360,7 @@ struct RaftOperationTests {
         #expect(
             cluster[2].lastIndex == LogIndex(3) && cluster[2].lastTerm == Term(2) && cluster[2].commit == LogIndex(3))
         cluster.sync(replica(2))
-        // A crash before the truncation is durable leaves the old tail on disk: recovery sees that it is void.
+        // A crash before the truncation is durable leaves the old tail on disk: recovery sees that it is obsolete.
         let state = RecoveredState(
             hardState: HardState(term: Term(2), vote: nil, commit: .zero), membership: members,
             snapshotIndex: LogIndex(3), snapshotTerm: Term(2),
@@ -370,7 +370,7 @@ struct RaftOperationTests {
         #expect(raft.lastIndex == LogIndex(3) && raft.lastTerm == Term(2))
     }
 
-    @Test("a snapshot is acknowledged when what was asked of the log before it is durable")
+    @Test("a snapshot is acknowledged when what was requested of the log before it is durable")
     func snapshotAcknowledgedLate() {
         let cluster = ReplicaGroup(3)
         cluster.deliver(RaftPaperTests.message(1, 2, term: 1, RaftPaperTests.append(after: 0, 0, [1, 1, 1, 1, 1])))

@@ -73,7 +73,7 @@ struct RaftPaperTests {
 
     // MARK: - §5.2 Elections
 
-    @Test("§5.2: a follower that hears nothing for an election time-out starts an election")
+    @Test("§5.2: a follower that hears nothing for an election timeout starts an election")
     func timeOutStartsElection() {
         let cluster = ReplicaGroup(3)
         cluster.tick(replica(1), after: .milliseconds(299))
@@ -91,7 +91,7 @@ struct RaftPaperTests {
         #expect(cluster[1].role == .leader && cluster[2].term == term && cluster[3].term == term)
     }
 
-    @Test("§5.2: a candidate raises its term, votes for itself and asks all voters")
+    @Test("§5.2: a candidate raises its term, votes for itself and requests votes from all voters")
     func candidateRequestsAllVotes() {
         let cluster = ReplicaGroup(5)
         cluster.timeOut(1)
@@ -106,7 +106,7 @@ struct RaftPaperTests {
         #expect(requested == [2, 3, 4, 5])
     }
 
-    @Test("§5.2: a candidate's own vote counts, and others are asked, only when it is durable")
+    @Test("§5.2: a candidate's own vote counts, and other votes are requested, only when it is durable")
     func ownVoteDurable() {
         let cluster = ReplicaGroup(1)
         cluster.timeOut(1)
@@ -116,7 +116,7 @@ struct RaftPaperTests {
     }
 
     @Test(
-        "§5.2: votes of a majority of the full membership elect",
+        "§5.2: votes of a quorum of the full membership elect",
         arguments: [(3, 1, true), (5, 1, false), (5, 2, true)])
     func quorumElects(voters: UInt32, granted: Int, elected: Bool) {
         let cluster = ReplicaGroup(voters)
@@ -167,7 +167,7 @@ struct RaftPaperTests {
         #expect(cluster[1].role == .follower && cluster[1].leader == replica(2) && cluster[1].term == Term(1))
     }
 
-    @Test("§5.2: election time-outs are spread over 300 to 600 ms")
+    @Test("§5.2: election timeouts are spread over 300 to 600 ms")
     func randomisedTimeouts() {
         var seen: [UInt64] = []
         for seed in 1...200 as ClosedRange<UInt64> {
@@ -185,7 +185,7 @@ struct RaftPaperTests {
 
     // MARK: - §5.3 Replication
 
-    @Test("§5.3: an entry is committed when a majority has it durably; the leader does not wait for its own disk")
+    @Test("§5.3: an entry is committed when a quorum has it durably; the leader does not wait for its own disk")
     func commitByQuorum() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
@@ -195,7 +195,7 @@ struct RaftPaperTests {
         #expect(cluster[1].commit == before, "received is not durable")
         cluster.sync(replica(2))
         cluster.deliverAll()
-        #expect(cluster[1].commit == before, "one of three is no majority")
+        #expect(cluster[1].commit == before, "one of three is no quorum")
         cluster.sync(replica(3))
         cluster.deliverAll()
         #expect(cluster[1].commit == before.next && cluster[1].durableIndex == before)
@@ -238,7 +238,7 @@ struct RaftPaperTests {
         #expect(cluster.disk(2).entries.map(\.term.rawValue) == result)
     }
 
-    @Test("§5.3: a late, shorter append voids nothing")
+    @Test("§5.3: a late, shorter append truncates nothing")
     func lateAppend() {
         let cluster = ReplicaGroup(3)
         cluster.deliver(Self.message(1, 2, term: 1, Self.append(after: 0, 0, [1, 1, 1])))
@@ -322,7 +322,7 @@ struct RaftPaperTests {
         cluster.network.removeAll()
         cluster.loseConnections(to: 1)
         cluster.electOnly(2)
-        // A majority has the old entry, but not yet the one that opens the new term.
+        // A quorum has the old entry, but not yet the one that opens the new term.
         let (old, term) = (LogIndex(2), cluster[2].term)
         for match in [old, old.next] {
             let report = RaftMessage.FollowerReport(sequence: 1, matched: match, lastIndex: match)
@@ -332,7 +332,7 @@ struct RaftPaperTests {
         }
     }
 
-    @Test("§5.4.3: a leader never voids or rewrites an entry of its own log")
+    @Test("§5.4.3: a leader never truncates or rewrites an entry of its own log")
     func leaderAppendOnly() {
         let cluster = ReplicaGroup(3)
         var truncated = false
@@ -358,7 +358,7 @@ struct RaftPaperTests {
         #expect(cluster[2].entry(at: LogIndex(3))?.kind == .noop && cluster[2].term(at: LogIndex(3)) == cluster[2].term)
     }
 
-    @Test("§6: a membership is in force from the moment it stands in the log, and falls back when it is voided")
+    @Test("§6: a membership is in force from the moment it stands in the log, and falls back when it is truncated")
     func membershipFromLog() {
         let cluster = ReplicaGroup(voters: [replica(1), replica(2), replica(3)])
         cluster.elect(1)

@@ -11,7 +11,7 @@ struct RaftRecoveringTests {
         #expect("\([.noVote, .quarantined] as Fence)" == "noVote quarantined" && "\([] as Fence)" == "none")
     }
 
-    @Test("a replica in doubt neither votes nor acknowledges before a leader has settled that")
+    @Test("a recovering replica neither votes nor acknowledges before a leader has settled that")
     func lostHardState() {
         let cluster = Self.busy()
         cluster.crash(replica(3))
@@ -30,7 +30,7 @@ struct RaftRecoveringTests {
         #expect(cluster[3].fence.isEmpty && cluster[3].commit == cluster[1].commit)
     }
 
-    @Test("in a cluster that is well a doubt is settled in its term, with work or without", arguments: [false, true])
+    @Test("in a healthy cluster a recovery is granted in its term, with work or without", arguments: [false, true])
     func settledAtRest(isBusy: Bool) {
         let cluster = Self.busy()
         cluster.crash(replica(3))
@@ -51,7 +51,7 @@ struct RaftRecoveringTests {
     /// Replica 2 forgets its vote for replica 3, which has been elected by it, and learns of no more than replica 1,
     /// the leader of the term before, which was away meanwhile.
     @Test(
-        "a leader of an earlier term does not settle a vote that was forgotten, nor commit or read with who forgot it")
+        "a leader of an earlier term grants no recovery after a forgotten vote, nor commits or reads with that replica")
     func forgottenVote() {
         let cluster = Self.busy()
         let (one, two, three) = (replica(1), replica(2), replica(3))
@@ -70,7 +70,7 @@ struct RaftRecoveringTests {
         #expect(cluster[1].role == .leader && cluster[1].term == Term(3) && cluster[2].term == Term(1))
         let committed = cluster[1].commit
         #expect(committed == cluster[1].lastIndex)
-        // 1 stands still. 2 votes for 3 in term 4, and then 3 is cut off too.
+        // 1 is paused. 2 votes for 3 in term 4, and then 3 is partitioned too.
         cluster.loseConnections(to: 1)
         cluster.timeOut(3)
         for _ in 0..<10 where cluster[3].role != .leader {
@@ -110,7 +110,7 @@ struct RaftRecoveringTests {
         }
     }
 
-    @Test("one of three dead and one in doubt stand still; the dead one comes back and all is well")
+    @Test("one of three dead and one recovering make no progress; the dead one comes back and all is well")
     func oneDeadOneRecovering() {
         let cluster = Self.busy()
         cluster.crash(replica(3))
@@ -124,7 +124,7 @@ struct RaftRecoveringTests {
         for node in 1...3 as ClosedRange<UInt32> { #expect(cluster[node].commit == cluster[1].lastIndex) }
     }
 
-    @Test("what settles the doubt of one start does not settle that of the next")
+    @Test("the grant for one run does not end the recovery of the next")
     func noncesDiffer() {
         let cluster = Self.busy()
         cluster.crash(replica(3))
@@ -137,7 +137,7 @@ struct RaftRecoveringTests {
                 settling = message
             }
         }
-        // Long enough for its disk to know of the commit: the next start has all that was asked for then.
+        // Long enough for its disk to know of the commit: the next run has all that was required then.
         cluster.run(.seconds(2))
         #expect(cluster[3].fence.isEmpty)
         cluster.crash(replica(3))
@@ -149,7 +149,7 @@ struct RaftRecoveringTests {
         #expect(cluster[3].fence.isEmpty)
     }
 
-    @Test("a replica whose doubt was settled in a term gives no second vote in that term")
+    @Test("a replica whose recovery was granted in a term gives no second vote in that term")
     func noSecondVote() {
         let cluster = Self.busy()
         let before = cluster.disk(3)
@@ -171,7 +171,7 @@ struct RaftRecoveringTests {
         #expect(cluster.network.map(\.body) == [.voteReply(granted: false)])
     }
 
-    @Test("what a leader noted as acknowledged does not make void entries good whose truncation was lost")
+    @Test("what a leader noted as acknowledged does not make obsolete entries good whose truncation was lost")
     func lostTruncation() {
         let cluster = Self.busy()
         // Entries 7 to 9 of term 1 reach nobody but their leader.

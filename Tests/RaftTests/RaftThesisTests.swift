@@ -4,7 +4,7 @@ import Testing
 /// One test per rule of Ongaro's thesis, "Consensus: Bridging Theory and Practice", beyond the paper.
 @Suite("Raft, the thesis rule by rule")
 struct RaftThesisTests {
-    @Test("thesis §3.10: the old leader stops taking proposals, brings the target up to date and tells it to campaign")
+    @Test("thesis §3.10: the old leader stops taking proposals, brings the target up to date and sends TimeoutNow")
     func transfer() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
@@ -104,12 +104,12 @@ struct RaftThesisTests {
         cluster.deliver(RaftPaperTests.message(3, 2, term: 99, .vote(RaftPaperTests.candidacy(99, 99))))
         cluster.deliver(RaftPaperTests.message(3, 1, term: 99, .vote(RaftPaperTests.candidacy(99, 99))))
         #expect(cluster.network.isEmpty && cluster[2].term == term && cluster[1].role == .leader)
-        // Unless that leader asked for it.
+        // Unless that leader requested it.
         cluster.deliver(RaftPaperTests.message(3, 2, term: 99, .vote(RaftPaperTests.candidacy(99, 99, transfer: true))))
         #expect(cluster[2].term == Term(99))
     }
 
-    @Test("thesis §6.2: a leader that hears no majority for an election time-out steps down")
+    @Test("thesis §6.2: a leader that hears no quorum for an election timeout steps down")
     func checkQuorum() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
@@ -119,7 +119,7 @@ struct RaftThesisTests {
         #expect(cluster[1].role != .leader && cluster[1].leader == nil)
     }
 
-    @Test("thesis §6.4: a read needs one round with a majority, and sees all that was committed before it")
+    @Test("thesis §6.4: a read needs one round with a quorum, and sees all that was committed before it")
     func readIndex() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
@@ -149,7 +149,7 @@ struct RaftThesisTests {
     func staleLeaderReads() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)
-        // Replica 1 stands still while the others elect another leader.
+        // Replica 1 is paused while the others elect another leader.
         for _ in 0..<100 {
             cluster.tick(replica(2), after: .milliseconds(10))
             cluster.tick(replica(3), after: .milliseconds(10))
@@ -162,7 +162,7 @@ struct RaftThesisTests {
         #expect(cluster.reads(1).isEmpty && cluster.failedReads(1) == [1])
     }
 
-    @Test("thesis §6.4: reads that come while a round is under way share the next one")
+    @Test("thesis §6.4: reads that come while a round is in flight share the next one")
     func readsShareRounds() {
         let cluster = ReplicaGroup(3)
         cluster.elect(1)

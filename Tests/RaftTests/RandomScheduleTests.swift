@@ -6,7 +6,7 @@ import Wire
 /// Runs a cluster under a random schedule and checks, after every effect, what Raft promises.
 ///
 /// Messages are lost, repeated, delayed and reordered; processes crash with part of their unsynced writes and come
-/// back; links are cut; members come and go; logs are compacted.
+/// back; links are partitioned; members come and go; logs are compacted.
 final class RandomSchedule {
     let cluster: ReplicaGroup
     var random: SeededRandom
@@ -29,7 +29,7 @@ final class RandomSchedule {
     private let hostility: UInt64
     private let pace: UInt64
 
-    /// The one whose disk is damaged, if any is, and whether it was in doubt when it went down.
+    /// The one whose disk is damaged, if any is, and whether it was recovering when it went down.
     private let victim: ReplicaID?
     private var isRecovering = false
     private(set) var damages = 0

@@ -1,7 +1,7 @@
 import ClearingModel
 import Raft
 
-/// The part of a node's log that belongs to one replica: what was asked of the disk, and what is durable.
+/// The part of a node's log that belongs to one replica: what was requested of the disk, and what is durable.
 ///
 /// It knows entries and votes, not files: those are `MemoryDisk`'s in TestKit.
 struct ReplicaDisk {
@@ -17,7 +17,7 @@ struct ReplicaDisk {
     private(set) var membership: Membership
     /// Durable entries above the snapshot, without a gap.
     private(set) var entries: [RaftEntry] = []
-    /// Entries that cannot be read, among the durable ones: what stands there only a peer can tell.
+    /// Entries that cannot be read, among the durable ones: what stands there only a peer knows.
     private(set) var hole: ClosedRange<LogIndex>?
     private(set) var pending: [(sequence: PersistSequence, write: Write)] = []
 
@@ -63,7 +63,7 @@ struct ReplicaDisk {
         }
     }
 
-    /// The process ends. Of the writes under way the disk kept `surviving`, though nobody was told.
+    /// The process ends. Of the writes in flight the disk kept `surviving`, though nobody was notified.
     mutating func crash(surviving: Int) {
         _ = sync(surviving)
         pending.removeAll()
@@ -111,7 +111,7 @@ struct ReplicaDisk {
         return hole.lowerBound < end ? [hole.lowerBound..<end] : []
     }
 
-    /// As recovery tells it: in a hole all but the last entry have the term from before it.
+    /// As recovery reports it: in a hole all but the last entry have the term from before it.
     private func recoveredTerm(_ entry: RaftEntry) -> Term {
         guard let hole, hole.contains(entry.index), entry.index < hole.upperBound else { return entry.term }
         return term(at: hole.lowerBound.previous) ?? entry.term

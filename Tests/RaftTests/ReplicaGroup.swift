@@ -29,7 +29,7 @@ struct TestNode {
 final class ReplicaGroup {
     static let group = ShardID(7)
     private(set) var nodes: [TestNode]
-    /// On the way, in the order of sending.
+    /// In flight, in the order of sending.
     var network: [RaftMessage] = []
     let seed: UInt64
     let preferred: NodeID?
@@ -108,7 +108,8 @@ final class ReplicaGroup {
         watch?(nodes[position].id, effect)
         switch effect {
         case .persistEntries(let entries, let sequence): nodes[position].disk.request(.entries(entries), sequence)
-        case .persistTruncate(let index, _, let sequence): nodes[position].disk.request(.truncate(from: index), sequence)
+        case .persistTruncate(let index, _, let sequence):
+            nodes[position].disk.request(.truncate(from: index), sequence)
         case .persistHardState(let state, let sequence): nodes[position].disk.request(.hardState(state), sequence)
         case .send(let message): network.append(message)
         case .committed(let index):
@@ -178,7 +179,7 @@ final class ReplicaGroup {
         for node in nodes { tick(node.id, after: span) }
     }
 
-    /// Hands a message over, through its wire form.
+    /// Delivers a message, through its wire form.
     func deliver(_ message: RaftMessage) {
         guard let position = nodes.firstIndex(where: { $0.id == message.to }), nodes[position].raft != nil else {
             return
@@ -187,7 +188,7 @@ final class ReplicaGroup {
         act(message.to) { $0.step(message, now: $1, wall: wall, &$2) }
     }
 
-    /// Hands over what is on the way now and passes the filter; the rest stays.
+    /// Delivers what is in flight now and passes the filter; the rest stays.
     @discardableResult
     func deliverAll(where passes: (RaftMessage) -> Bool = { _ in true }) -> Int {
         let batch = network.filter(passes)
@@ -228,7 +229,7 @@ final class ReplicaGroup {
         installSnapshot(at: id, index: disk.snapshotIndex, term: disk.snapshotTerm, membership: disk.membership)
     }
 
-    /// The log tells when its last hole is gone.
+    /// The log reports when its last hole is gone.
     private func lookForHole(_ id: ReplicaID) {
         let disk = nodes[position(id)].disk
         if disk.hole == nil { act(id) { $0.holeRepaired(disk.known, &$2) } }
@@ -254,7 +255,7 @@ final class ReplicaGroup {
         }
     }
 
-    /// Makes a replica's election time-out pass; only its own clock moves.
+    /// Makes a replica's election timeout pass; only its own clock moves.
     func timeOut(_ node: UInt32) {
         for _ in 0..<200 {
             tick(replica(node), after: .milliseconds(10))

@@ -8,9 +8,9 @@ import Raft
 ///     timeout N            N's own clock runs until it campaigns
 ///     pass MS [N...]       time passes in steps of 10 ms, for all or for these
 ///     run MS [without=N,..] time passes with everything delivered and synced, except around `without`
-///     deliver [A->B|->B|A->]                   once, what is on the way now
-///     drop [A->B|->B|A->]                      loses what is on the way now
-///     sync [N...]          everything asked of these disks becomes durable
+///     deliver [A->B|->B|A->]                   once, what is in flight now
+///     drop [A->B|->B|A->]                      loses what is in flight now
+///     sync [N...]          everything requested of these disks becomes durable
 ///     settle [without=N,..] delivers and syncs until nothing moves; what touches `without` is lost
 ///     propose N TEXT, read N TOKEN, transfer N [M], lost N PEER, stall N MS
 ///     add N LEARNER, promote N LEARNER, remove N REPLICA
@@ -64,7 +64,8 @@ final class ScriptRunner {
         case "stranger": live.addStranger(replica(node))
         case "timeout": live.timeOut(node)
         case "pass": pass(milliseconds: node, numbers.dropFirst().map { replica($0) })
-        case "run": live.run(.milliseconds(UInt64(node)), partitioned: Set(list(arguments, "without=").map { replica($0) }))
+        case "run":
+            live.run(.milliseconds(UInt64(node)), partitioned: Set(list(arguments, "without=").map { replica($0) }))
         case "deliver":
             let passes = filter(arguments.first)
             live.deliverAll(where: passes)
@@ -74,14 +75,14 @@ final class ScriptRunner {
             live.network.removeAll(where: passes)
         case "sync": for id in numbers.isEmpty ? up : numbers.map({ replica($0) }) { live.sync(id) }
         case "settle": live.settle(partitioned: Set(list(arguments, "without=").map { replica($0) }))
-        case "propose": show("\(node) answers \(live.propose(node, arguments.dropFirst().joined(separator: " ")))")
+        case "propose": show("\(node) returns \(live.propose(node, arguments.dropFirst().joined(separator: " ")))")
         case "read": live.read(node, token: UInt64(numbers[1]))
         case "transfer":
             let start = live.transfer(node, to: numbers.count > 1 ? numbers[1] : nil)
-            show("\(node) answers \(start.map { "\($0)" } ?? "nothing")")
-        case "add": show("\(node) answers \(live.change(node, .addLearner(replica(numbers[1]))))")
-        case "promote": show("\(node) answers \(live.change(node, .promote(replica(numbers[1]))))")
-        case "remove": show("\(node) answers \(live.change(node, .remove(replica(numbers[1]))))")
+            show("\(node) returns \(start.map { "\($0)" } ?? "nothing")")
+        case "add": show("\(node) returns \(live.change(node, .addLearner(replica(numbers[1]))))")
+        case "promote": show("\(node) returns \(live.change(node, .promote(replica(numbers[1]))))")
+        case "remove": show("\(node) returns \(live.change(node, .remove(replica(numbers[1]))))")
         case "lost": live.act(replica(node)) { $0.peerLost(NodeID(numbers[1]), now: $1, &$2) }
         case "stall": live.act(replica(node)) { $0.logSyncAge(.milliseconds(UInt64(numbers[1])), now: $1, &$2) }
         case "crash": live.crash(replica(node))

@@ -30,14 +30,14 @@ public final class EngineCluster {
         public func has(_ kind: EngineEvent.Kind) -> Bool { log.contains { $0.kind == kind } }
     }
 
-    /// What happens in the cluster, told at once.
+    /// What happens in the cluster, reported at once.
     public enum Event {
         /// An engine was made and is about to recover.
         case started(Machine)
         case ended(Machine, powerLost: Bool)
-        /// The engine ended a turn, and its effects are still to be carried out.
+        /// The engine ended a loop iteration, and its effects are still to be carried out.
         case turned(Machine)
-        /// The engine has not been told yet.
+        /// The engine has not been notified yet.
         case performed(DiskOperation.Kind, Machine)
         /// `run` let time pass, and nothing moves any more.
         case ran
@@ -167,7 +167,7 @@ public final class EngineCluster {
 
     // MARK: - Effects
 
-    /// Ends turns and carries out effects until nothing moves any more.
+    /// Ends loop iterations and carries out effects until nothing moves any more.
     public func settle() {
         var moved = true
         while moved {

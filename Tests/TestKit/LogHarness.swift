@@ -3,7 +3,7 @@ import Ledger
 import LogStore
 import Raft
 
-/// The log of one node on a memory disk, with two lanes that take turns as a seed wills.
+/// The log of one node on a memory disk, with two lanes that are interleaved by a seed.
 public final class LogHarness {
     public static let cluster = ClusterID(high: 0x1122_3344_5566_7788, low: 0x99AA_BBCC_DDEE_FF00)
     public static let me = ReplicaID(node: NodeID(3), incarnation: Incarnation(1))
@@ -53,7 +53,7 @@ public final class LogHarness {
         return true
     }
 
-    /// Performs everything, flushing as a loop does at the end of each turn.
+    /// Performs everything, flushing as a loop does at the end of each loop iteration.
     public func settle(holding isHeld: (DiskOperation.Kind) -> Bool = { _ in false }) {
         log.flush(&ops)
         while step(holding: isHeld) { log.flush(&ops) }
@@ -152,7 +152,7 @@ public final class LogHarness {
         return takeEvents().records(token).first
     }
 
-    /// Asks for payments and gives the token of the answer. Nothing is read yet.
+    /// Requests payments and returns the token of the result. Nothing is read yet.
     public func requestRecords(_ shard: ShardID, _ ordinals: [UInt64], verify: Bool = false) -> UInt64 {
         let token = token()
         log.readRecords(

@@ -120,7 +120,7 @@ public final class MemoryDisk {
         }
     }
 
-    // MARK: - Hands of an adversary
+    // MARK: - Injected damage
 
     /// In a fixed order.
     public var names: [FileName] { files.keys.sorted { $0.description < $1.description } }
@@ -153,7 +153,7 @@ public final class MemoryDisk {
         edit(name) { $0.replaceSubrange(offset..<offset + new.count, with: new) }
     }
 
-    /// Flips one bit; a negative place counts from the file's end.
+    /// Flips one bit; a negative offset counts from the file's end.
     public func flip(_ name: FileName, at position: Int, bit: Int = 3) {
         edit(name) { $0[position < 0 ? $0.count + position : position] ^= 1 << UInt8(bit) }
     }

@@ -58,7 +58,7 @@ extension ReplicaID {
 }
 
 extension ClusterTopology {
-    /// Nodes in three cities; every group is on three of them, or on as many as told.
+    /// Nodes in three cities; every group is on three of them, or on as many as given.
     public static func sample(
         nodes count: Int = 3, shards: Int = 2, replicas: Int? = nil, seed: UInt64 = 1,
         calendar: ClearingCalendar = ClearingCalendar()

@@ -58,12 +58,12 @@ public final class Scenario {
         }
     }
 
-    /// Asks the leader of the id's shard, following leadership, until there is an answer.
+    /// Sends a request to the leader of the id's shard, following leadership, until there is a reply.
     public func decide(_ instruction: Instruction, atMost milliseconds: Int = 5_000) -> Decision? {
         ask(cluster.topology.slots.route(instruction.id), atMost: milliseconds) { submit(instruction) }
     }
 
-    /// What is known of an id, asked for in the same way.
+    /// What is known of an id, queried in the same way.
     public func query(_ id: TransactionID) -> Decision? {
         let shard = cluster.topology.slots.route(id)
         return ask(shard, atMost: 5_000) { send { Query.encode(request: $0, shard: shard, [id], into: &$1) } }
@@ -149,7 +149,7 @@ public final class Scenario {
 
     // MARK: - Windows
 
-    /// Gives an order about settlement windows, and repeats it until there is a reply.
+    /// Requests a window operation, and repeats it until there is a reply.
     public func order(_ order: WindowOperation) -> WindowReply? { reply(to: WindowRequest(order), from: .directory) }
 
     /// Cuts off the first window and settles it. The days of its payments may be forgotten then.
@@ -166,7 +166,7 @@ public final class Scenario {
         reply(to: ReportRequest(shard: shard, window: window), from: shard, as: holder)
     }
 
-    /// Asks the leader of a group, following leadership, until there is a reply.
+    /// Sends a request to the leader of a group, following leadership, until there is a reply.
     private func reply<Reply: ClientMessage>(
         to message: some ClientMessage, from shard: ShardID, as holder: CertificateHolder = .operator("test")
     ) -> Reply? {
@@ -188,7 +188,7 @@ public final class Scenario {
 
     // MARK: - Operators
 
-    /// Gives an order to the leader of a group.
+    /// Sends a command to the leader of a group.
     public func operate(_ operation: Operation, shard: ShardID) { order(OperateRequest(operation), shard) }
 
     /// Puts a machine with an empty disk in the place of its old replicas, and waits until it votes in every group.

@@ -1,6 +1,6 @@
 import Glibc
 
-/// The processor time that the current thread has used so far, in seconds. Other tests do not disturb it.
+/// The CPU time that the current thread has used so far, in seconds. Other tests do not disturb it.
 public func threadTime() -> Double {
     var time = timespec()
     precondition(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time) == 0)

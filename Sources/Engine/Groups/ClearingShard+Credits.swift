@@ -94,12 +94,12 @@ extension ClearingShard {
         isQuiet = false
     }
 
-    /// An operator orders that the credits to another shard begin again. The order waits for a moment, until the
-    /// destination has confirmed what is on its way. Otherwise these credits could be booked in another window.
+    /// An operator requests a restart of the credit stream to another shard. The request waits for a moment, until the
+    /// destination has confirmed what is in flight. Otherwise these credits could be booked in another window.
     func restartCredits(to destination: ShardID, ticket: UInt64?, now: MonotonicTime) {
         let slot = Int(destination.rawValue)
         if let ticket, !outgoing[slot].tickets.insert(ticket).inserted { return }
-        // No batches are closed while a restart waits. So another order must not make it wait longer.
+        // No batches are closed while a restart waits. So another request must not make it wait longer.
         if outgoing[slot].restartDue == nil { outgoing[slot].restartDue = now + .seconds(1) }
         isQuiet = false
     }
@@ -126,7 +126,7 @@ extension ClearingShard {
             let last = ledger.lastClosed(to: destination).number
             let isConfirmed = ledger.confirmed(by: destination).number == last && !isClosingBatches
             guard now >= due || isConfirmed else { continue }
-            // After the last possible restart, the order changes nothing. It must not wait for ever.
+            // After the last possible restart, the request changes nothing. It must not wait for ever.
             let number = min(max(last.restart, outgoing[slot].knownRestart) + 1, BatchNumber.maximumRestart)
             guard open.builder.add(CreditRestart(destination: destination, number: number)) else { continue }
             outgoing[slot].stagedRestart = number
@@ -151,19 +151,19 @@ extension ClearingShard {
     func tick(
         now: MonotonicTime, wall: WallTime, newest: (version: DirectoryVersion, node: NodeID), in engine: Engine
     ) {
-        // Only a leader has anything to do at the end of a turn.
+        // Only a leader has anything to do at the end of a loop iteration.
         guard isReady else { return isQuiet = true }
         mayOweCredits = true
         if !isQuiet { isQuiet = isAtRest(engine.windows) }
         if owesTime(in: engine) { isQuiet = false }
-        // On a full disk, time-outs wait like credits and markers. Many thousands of them may be due.
+        // On a full disk, timeouts wait like credits and markers. Many thousands of them may be due.
         if !engine.isDiskFull { endOverdue(now: now, in: engine) }
         pullDirectory(newest, now: now, in: engine)
         // No business day opens before the directory's first page. Then the first ones open at once.
         guard ledger.secret != .none else { return }
         let isCheckDue = markersCheckedAt.map { now - $0 >= .seconds(1) } ?? true
         guard isCheckDue || !waitingMarkers.isEmpty else { return }
-        // While the clock is in doubt, the leader drops its markers. Otherwise they would be logged later, when the
+        // While the clock is unverified, the leader drops its markers. Otherwise they would be logged later, when the
         // clock is trusted again.
         guard group.mayStamp(in: engine) else { return waitingMarkers = [] }
         guard isCheckDue, waitingMarkers.isEmpty, hasCalendar(newest.version) else { return }
@@ -174,8 +174,8 @@ extension ClearingShard {
 
     /// Whether the shard has the calendar that was the newest one when the check of the markers became due.
     ///
-    /// While the shard had no leader, operators may have ordered that a day stays open. If the shard closed the day
-    /// before it hears of the order, the day would be closed for good. The check waits neither for later changes of the
+    /// While the shard had no leader, operators may have extended a business day. If the shard closed the day
+    /// before it has this change, the day would be closed for good. The check waits neither for later changes of the
     /// directory, nor for a version that no connected node has any more.
     private func hasCalendar(_ newest: DirectoryVersion) -> Bool {
         let awaited = min(awaitedCalendar ?? newest, newest)

@@ -1,14 +1,14 @@
 import ClearingModel
 import Raft
 
-/// How a leader ends the payments for which nobody has answered in time.
+/// How a leader ends the payments whose authorisation has timed out.
 ///
-/// Every replica knows the deadlines, and accepts no answer after them. The leader logs a record for each overdue
-/// payment, so that its money is free again soon.
+/// Every replica knows the deadlines, and accepts no authorisation response after them. The leader logs a record for
+/// each overdue payment, so that its money is free again soon.
 extension ClearingShard {
     /// The most payments that are ended at a time. The rest follows as soon as these have ended.
     private static let records = 4_096
-    /// How long a new leader waits. While the shard had no leader, banks could not answer. Their answers come first
+    /// How long a new leader waits. While the shard had no leader, banks could not respond. Their responses come first
     /// now, so nobody takes the banks for silent.
     private static let grace = MonotonicTime.Span.seconds(1)
 
@@ -16,11 +16,11 @@ extension ClearingShard {
         timeouts.shift(for: sequence.nextTime(at: engine.wall), at: engine.wallReadAt)
     }
 
-    /// The present time, as the deadlines in the applied ledger count it. They lack the shifts that are under way.
+    /// The present time, as the deadlines in the applied ledger count it. They lack the shifts that are in flight.
     func timeOfDeadlines(in engine: Engine) -> WallTime {
-        let underWay = closed.reduce(0) { $0 + $1.entry.timeShift } + proposed.reduce(0) { $0 + $1.entry.timeShift }
+        let inFlight = closed.reduce(0) { $0 + $1.entry.timeShift } + proposed.reduce(0) { $0 + $1.entry.timeShift }
         let time = TimeoutClock.micros(sequence.nextTime(at: engine.wall))
-        return WallTime(UInt64(clamping: time - underWay - nextShift(in: engine)))
+        return WallTime(UInt64(clamping: time - inFlight - nextShift(in: engine)))
     }
 
     /// Whether an entry is due only for its time. A restart or another leader would lose a shift that is not logged.

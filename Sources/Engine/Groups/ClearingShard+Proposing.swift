@@ -3,9 +3,9 @@ import Ledger
 
 /// How a leader closes its open entry and proposes it to Raft.
 ///
-/// If few payments arrive, the leader closes the entry at the end of the turn in which the payment arrived. If more
-/// arrive, it closes an entry every few milliseconds (`Limits.entryInterval`). Under heavy load it also waits while
-/// `Limits.pipelineDepth` entries are under way, and the open entry grows to thousands of payments.
+/// If few payments arrive, the leader closes the entry at the end of the loop iteration in which the payment arrived.
+/// If more arrive, it closes an entry every few milliseconds (`Limits.entryInterval`). Under heavy load it also waits
+/// while `Limits.pipelineDepth` entries are in flight, and the open entry grows to thousands of payments.
 ///
 /// Sections (credit batches, markers) go into the same entries as payments. Without payments they wait for at most
 /// `Limits.flushInterval`, and then get an entry of their own. So do new settlement windows, which an entry names in
@@ -16,8 +16,8 @@ import Ledger
 /// the batch with the credit. The second entry contains the batch, in the log of the destination. The confirmation that
 /// comes back waits for another entry that it can join (`Limits.confirmationInterval`).
 extension ClearingShard {
-    /// Whether another entry may be proposed now. Also false while the leader hands over its leadership, or while its
-    /// clock is in doubt. Entries then wait.
+    /// Whether another entry may be proposed now. Also false while the leader transfers its leadership, or while its
+    /// clock is unverified. Entries then wait.
     private func pipelineHasRoom(in engine: Engine) -> Bool {
         proposed.count < Limits.pipelineDepth && group.mayPropose(in: engine)
     }
@@ -29,7 +29,7 @@ extension ClearingShard {
             || open.records >= Limits.worthwhileRecords
     }
 
-    /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every turn.
+    /// Proposes the closed entries, and then the open entry if it is due. Called at the end of every loop iteration.
     func proposeIfDue(now: MonotonicTime, in engine: Engine) {
         // The limit for unsynced bytes applies to all shards of the node together.
         guard isReady, engine.unsyncedBytes < Limits.maximumUnsyncedBytes else { return }
@@ -51,7 +51,7 @@ extension ClearingShard {
     func addWaitingSections(in engine: Engine) {
         let now = engine.now
         // The flush mark takes effect after the entry's payments. So the credits of these payments leave at once. The
-        // first entry after a cut-off also tells the other shards that no more credits of the last window follow.
+        // first entry after a cut-off also notifies the other shards that no more credits of the last window follow.
         let isRestarting = awaitsRestart
         if isRestarting { addRestarts(now: now) }
         if !isRestarting, now - lastFlush >= Limits.flushInterval,
@@ -108,7 +108,7 @@ extension ClearingShard {
 
     private func proposeFirst(now: MonotonicTime, in engine: Engine) {
         guard case .accepted(let index, let term) = engine.propose(closed[0].payload, in: group) else {
-            // This replica is losing or handing over its leadership. The next entries continue the time and the
+            // This replica is losing or transferring its leadership. The next entries continue the time and the
             // ordinals of this entry, which is not in the log. So the leader refuses all requests that it has not
             // proposed yet.
             return refuseUnproposed(in: engine)

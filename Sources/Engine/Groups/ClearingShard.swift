@@ -39,10 +39,10 @@ final class ClearingShard {
     var awaitedCalendar: DirectoryVersion?
     /// True if something has changed since `sendCredits` last ran.
     var mayOweCredits = true
-    /// True if a tick found this shard at rest, and nothing has arrived or was applied since. Then the end of a turn
-    /// has nothing to do for this shard.
+    /// True if a tick found this shard at rest, and nothing has arrived or was applied since. Then the end of a loop
+    /// iteration has nothing to do for this shard.
     var isQuiet = false
-    /// Whether records of this leader are under way that end overdue payments, and when it last looked for such
+    /// Whether this leader has records in flight that end overdue payments, and when it last checked for such
     /// payments.
     var isEndingOverdue = false
     var overdueCheckedAt = MonotonicTime(0)
@@ -185,7 +185,7 @@ final class ClearingShard {
         while let (index, term, sealed) = proposed.first, index <= entry.index {
             proposed.removeFirst()
             guard index == entry.index, term == entry.term, sealed.records == decisions.count else {
-                preconditionFailure("proposal \(index) of \(shard) was answered by another entry")
+                preconditionFailure("proposal \(index) of \(shard) was replaced by another entry")
             }
             queuedRecords -= sealed.records
             engine.commitTimes.append(engine.now - sealed.closedAt)

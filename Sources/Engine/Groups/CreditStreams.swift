@@ -23,11 +23,11 @@ struct OutgoingStream {
     /// The highest restart that this leader has put into an entry, or that a confirmation has named. This shard may
     /// have lost the entry with that restart.
     var knownRestart: UInt32 = 0
-    /// An operator has ordered a restart. It is logged at this time, or earlier if all batches are confirmed.
+    /// An operator has requested a restart. It is logged at this time, or earlier if all batches are confirmed.
     var restartDue: MonotonicTime?
     /// The highest restart that this leader has put into an entry, applied or not.
     var stagedRestart: UInt32 = 0
-    /// The orders for restarts that this leader has taken. An operator repeats an order to hear whether it is done.
+    /// The restart requests that this leader has accepted. An operator repeats a request to learn whether it is done.
     var tickets: Set<UInt64> = []
 }
 

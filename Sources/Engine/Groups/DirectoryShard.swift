@@ -45,14 +45,14 @@ final class DirectoryShard {
         if case .accepted = engine.propose(payload, in: group) { hasProposedSecret = true }
     }
 
-    /// Cuts off when the schedule says so. There is one such order at a time, because the next one depends on it.
+    /// Cuts off when the schedule says so. There is one such command at a time, because the next one depends on it.
     func keepSchedule(in engine: Engine) {
         guard group.isReady, !engine.isDiskFull, !waiting.contains(where: { $0.reply.isNobody }),
             group.mayPropose(in: engine), let operation = dueCutOff(in: engine)
         else { return }
         var builder = EntryBuilder()
         let isAdded = builder.add(operation)
-        precondition(isAdded, "an empty entry has room for an order")
+        precondition(isAdded, "an empty entry has room for a window operation")
         _ = log(&builder, reply: .nobody, in: engine)
     }
 
@@ -108,7 +108,7 @@ final class DirectoryShard {
         while let command = waiting.first, command.index <= entry.index {
             waiting.removeFirst()
             guard command.index == entry.index, command.term == entry.term, let reply = replies.first else {
-                preconditionFailure("a command was answered by another")
+                preconditionFailure("a command was replaced by another entry")
             }
             switch reply {
             case .change(let result): engine.send(result, to: command.reply)
@@ -145,7 +145,7 @@ extension Engine {
         if phase != .running { return refused(.shuttingDown) }
         if isDiskFull { return refused(.diskFull) }
         if refusesForDate(reply, directory.group) { return false }
-        // A settlement agent may repeat its orders without end. Half of the places stay for operators.
+        // A settlement agent may repeat its commands without end. Half of the slots stay for operators.
         let isOperator = connections[reply.connection]?.authority.operatorName != nil
         guard directory.waiting.count < Limits.maximumUncommittedEntries / (isOperator ? 1 : 2),
             directory.group.mayPropose(in: self)
@@ -163,7 +163,7 @@ extension Engine {
                 reply, shard: .directory, .unauthorised,
                 message: "only operators and regulators list participants and permissions")
         }
-        // Only the leader answers, because another replica may have an old list. An operator who edits an old list and
+        // Only the leader replies, because another replica may have an old list. An operator who edits an old list and
         // sends it back would undo newer changes.
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
         send(directory.ledger.list(request), to: reply)

@@ -10,7 +10,7 @@ import LogStore
 /// beyond the end of the log, this checkpoint is an installed snapshot. The log has not lost entries that the replica
 /// acknowledged.
 extension Engine {
-    /// Takes a checkpoint of the applied state, unless another checkpoint is under way.
+    /// Takes a checkpoint of the applied state, unless another checkpoint is in progress.
     func takeCheckpoint(_ group: Group) {
         let infos = log.checkpoints(of: group.shard)
         guard !group.isCheckpointing, group.waitingCheckpoint == nil, group.applied > infos.first?.index ?? .zero,
@@ -157,7 +157,8 @@ extension Engine {
         guard fence != group.savedFence.subtracting(.evident) else { return }
         group.savedFence = fence
         log.setFence(fence, shard: group.shard)
-        // In a new group, every replica is in doubt for a moment. This is normal, so the event is not important.
+        // In a new group, every replica is recovering until the bootstrap ends. This is normal, so the event is not
+        // important.
         let severity = group.raft.lastIndex == .zero ? EngineEvent.Severity.debug : .notice
         emit(.fence, of: group.shard, ["fence": "\(fence)"], severity: severity)
     }

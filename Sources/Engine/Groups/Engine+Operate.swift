@@ -19,7 +19,7 @@ extension Engine {
         guard connection.authority.operatorName != nil else {
             return refuse(
                 reply, shard: .directory, .unauthorised,
-                message: "only an operator gives orders; this is \(connection.authority.summary)")
+                message: "only an operator may request this operation; this is \(connection.authority.summary)")
         }
         emit(.operation, ["operator": connection.authority.summary, "command": "\(request.operation)"])
         let shard = request.operation.shard
@@ -84,7 +84,7 @@ extension Engine {
             return OperateReply(
                 .notNow,
                 message: "node \(replica.node) is not connected as incarnation \(replica.incarnation): "
-                    + (found ?? "start it, or look at its log") + ". Nothing was changed")
+                    + (found ?? "start it, or check its log") + ". Nothing was changed")
         }
         // Only a committed membership is final. The next leader may not know an uncommitted change.
         if group.raft.committedMembership.voters.contains(replica) { return OperateReply(.done) }
@@ -93,9 +93,9 @@ extension Engine {
         return OperateReply(.started)
     }
 
-    /// Continues a group with this node's replica alone, after the majority of the replicas is lost. Nodes that are
-    /// connected keep their replicas as learners. Other nodes must come back with a new incarnation, because the logs
-    /// of their old replicas may contradict this one.
+    /// Unsafe recovery: continues a group with this node's replica as its only voter, after the quorum is lost. Nodes
+    /// that are connected keep their replicas as learners. Other nodes must come back with a new incarnation, because
+    /// the logs of their old replicas may contradict this one.
     private func recoverUnsafely(_ group: Group) -> OperateReply {
         let others = group.raft.membership.voters + group.raft.membership.learners
         let learners = others.filter { $0 != group.raft.me }.map { other in

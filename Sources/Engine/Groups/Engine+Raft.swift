@@ -22,7 +22,7 @@ extension Engine {
         case .persistEntries(let entries, let sequence):
             persists.add(sequence, of: group, at: log.append(entries, shard: group.shard), now: now)
         case .persistTruncate(let from, let term, let sequence):
-            // Removing these entries may put the replica in doubt. The doubt must be on disk before the entries are
+            // Removing these entries may set `Fence.noVote`. The fence must be on disk before the entries are
             // gone.
             saveFence(of: group)
             let logSequence = log.appendTruncate(shard: group.shard, from: from, term: term)
@@ -58,14 +58,17 @@ extension Engine {
         case .cameBackEmpty(let replica):
             emit(
                 .replicaCameBackEmpty, of: group.shard,
-                ["replica": "\(replica)", "action": "where no majority is left that has the data: suanpan cluster recover"])
+                [
+                    "replica": "\(replica)",
+                    "action": "where no quorum is left that has the data: suanpan cluster recover",
+                ])
         case .halted(let reason): emit(.replicaHalted, of: group.shard, ["reason": "\(reason)"])
         case .membershipCommitted(let membership): emit(.membership, of: group.shard, ["members": "\(membership)"])
         }
     }
 
-    /// The log is durable up to `logSequence`. Tells each group's Raft replica which of its writes are durable, with one call
-    /// for each group.
+    /// The log is durable up to `logSequence`. Notifies each group's Raft replica which of its writes are durable, with
+    /// one call for each group.
     func durable(through logSequence: LogSequence) {
         persists.release(through: logSequence)
         for group in groups.all {

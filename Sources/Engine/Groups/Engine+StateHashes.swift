@@ -3,9 +3,9 @@ import ClearingModel
 /// Compares the states of the replicas. Replicas that have applied the same log must have the same state. If two states
 /// differ, one of them contains wrong results.
 ///
-/// Each replica computes a hash of its state at every checkpoint, and sends the hash to its peers. If a majority of the
-/// voters has another hash, the replica stops. If a majority agrees with the replica, it continues and reports the peer
-/// that differs. If there is no majority yet, the replica waits for more hashes for a few seconds, and then stops.
+/// Each replica computes a hash of its state at every checkpoint, and sends the hash to its peers. If a quorum of the
+/// voters has another hash, the replica stops. If a quorum agrees with the replica, it continues and reports the peer
+/// that differs. If there is no quorum yet, the replica waits for more hashes for a few seconds, and then stops.
 extension Engine {
     private static let timeout = MonotonicTime.Span.seconds(5)
 
@@ -40,7 +40,7 @@ extension Engine {
         }
     }
 
-    /// Stops the node if a dispute has lasted too long without a majority. This replica may be the wrong one.
+    /// Stops the node if a dispute has lasted too long without a quorum. This replica may be the wrong one.
     func watchDisputes() {
         for group in groups.all {
             guard let dispute = group.dispute, now - dispute.since >= Self.timeout else { continue }

@@ -2,8 +2,8 @@ import ClearingModel
 import Raft
 import Wire
 
-/// The way of a payment through the leader. The leader checks the payment in the receive buffer, copies it once into
-/// the open entry, and answers when the entry is applied.
+/// The path of a payment through the leader. The leader checks the payment in the receive buffer, copies it once into
+/// the open entry, and replies when the entry is applied.
 extension Engine {
     func submit(_ submit: Submit, bytes: Int, _ reply: ReplyAddress, _ connection: Connection) {
         guard let group = groups[submit.shard], let shard = group.clearing else {
@@ -25,7 +25,7 @@ extension Engine {
             return refuse(
                 reply, shard: submit.shard, .notSupported,
                 message: "shard \(submit.shard) has numbered the \(Ordinal.count) records that it can, and decides "
-                    + "no more: go on in a new cluster with more shards; what was decided is told to queries")
+                    + "no more: continue in a new cluster with more shards; queries still work")
         }
         let account = connection.account
         guard shard.queue.hasRoom(for: submit.count, of: account),
@@ -61,7 +61,7 @@ extension Engine {
             case .notSupported: return (.notSupported, slot, instruction.unsupportedPart)
             case .malformed: return (.malformed, slot, instruction.wrongPart)
             case nil where instruction.act == .expire:
-                return (.notSupported, slot, "only the shard itself ends a payment that nobody has answered")
+                return (.notSupported, slot, "only the shard itself ends a payment whose authorisation has timed out")
             case nil: break
             }
             let isResponse = instruction.act == .accept || instruction.act == .reject
@@ -72,7 +72,8 @@ extension Engine {
                 return (
                     .unauthorised, slot,
                     "the certificate (\(authority.summary)) does not name participant \(sender), who "
-                        + (isResponse ? "was asked" : cancels ? "is the debtor" : "instructs this payment")
+                        + (isResponse
+                            ? "authorises this payment" : cancels ? "is the debtor" : "instructs this payment")
                 )
             }
             guard slots.route(instruction.id) == submit.shard else {
@@ -82,10 +83,10 @@ extension Engine {
         return nil
     }
 
-    /// Answers one request with the decisions of its entry. If the ledger already knows the id of a record, the answer
-    /// must wait until the record is compared with the original. The same can happen if the business day of a record
-    /// has closed.
-    func respond(_ request: PendingRequest, of entry: RaftEntry, shard: ClearingShard, decisions: ArraySlice<Decision>) {
+    /// Replies to one request with the decisions of its entry. If the ledger already knows the id of a record, the
+    /// reply must wait for the duplicate check. The same can happen if the business day of a record has closed.
+    func respond(_ request: PendingRequest, of entry: RaftEntry, shard: ClearingShard, decisions: ArraySlice<Decision>)
+    {
         if request.reply.isNobody { return shard.isEndingOverdue = false }
         for decision in decisions
         where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
@@ -116,8 +117,8 @@ extension Instruction {
     fileprivate var unsupportedPart: String {
         guard let kind else {
             return "there is no kind \(kindCode): payments have the kinds 1 to 5, 6 is a deposit, 7 a withdrawal, 8 a "
-                + "refund, 9 a signing, 32 makes an id void, 33 is a note, and an answer to a payment has the "
-                + "payment's kind + 64 (yes), + 96 (cancel) or + 128 (no)"
+                + "refund, 9 a signing, 32 makes an id void, 33 is a note, and an authorisation response has the "
+                + "payment's kind + 64 (approval), + 96 (cancellation) or + 128 (decline)"
         }
         if id.isNote, kind != .note { return "only a note has the highest bit of the sequence" }
         return "the flags must be 0, 1 or 2, and this kind of record has no related id"
@@ -129,16 +130,16 @@ extension Instruction {
         if let wrong = productFieldError { return wrong }
         switch act {
         case .payment where kind?.isCash == true:
-            return "a deposit or withdrawal asks nobody, and has no time-out, no acceptBy and no creditor"
+            return "a deposit or withdrawal has no authorisation, no timeout, no acceptBy and no creditor"
         case .payment:
             return flags == 0
-                ? "the payment asks nobody, so its time-out must be 0"
-                : "the time-out must be 1 to \(Limits.longestTimeout), in units of 100 ms"
+                ? "the payment needs no authorisation, so its timeout must be 0"
+                : "the timeout must be 1 to \(Limits.longestTimeout), in units of 100 ms"
         case .note: return "a request to make an id void has only its id and its kind"
-        case .cancel: return "only a payment that asks the creditor's side is cancelled; an asked debtor says no"
+        case .cancel: return "only a payment that the creditor authorises is cancelled; a debtor declines"
         default:
             return flags == 0
-                ? "the payment asks nobody, so nobody can answer it"
+                ? "the payment needs no authorisation, so it takes no response"
                 : "\(timeoutOrReason) is no reason that a bank may give: see the outcomes "
                     + "\(Outcome.declineReasons.lowerBound.rawValue) to \(Outcome.declineReasons.upperBound.rawValue)"
         }

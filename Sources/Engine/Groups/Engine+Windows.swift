@@ -6,12 +6,12 @@ import Wire
 /// both numbers into its entries.
 ///
 /// ```
-///   order ──▶ directory's log ──▶ its replicas ──notices──▶ all nodes: learn ──▶ next entry of each shard
+/// command ──▶ directory's log ──▶ its replicas ──notices──▶ all nodes: learn ──▶ next entry of each shard
 ///                                                                                  │ W: opens, and later closes
 ///                                                                                  ▼ S: is settled
 /// ```
 extension Engine {
-    /// Takes over windows that the directory has decided, if they are newer. Shards that this node leads then write an
+    /// Adopts windows that the directory has decided, if they are newer. Shards that this node leads then write an
     /// entry that names them, also without payments.
     ///
     /// - Parameter heard: from this node's replica of the directory, from another node, or from an entry of a shard.
@@ -30,7 +30,7 @@ extension Engine {
         if let operation = request.operation, !authority.mayRequest(operation, in: ledger) {
             return refuse(
                 reply, shard: .directory, .unauthorised,
-                message: "only an operator gives this order, and a settlement agent may say what is settled; this is "
+                message: "only an operator may request this, and a settlement agent may report a settlement; this is "
                     + authority.summary)
         }
         let result = ledger.reply(to: request.operation)
@@ -112,7 +112,7 @@ extension ClearingShard {
         return halted + lost
     }
 
-    /// Credits from this shard that an operator has restarted, from the order until the destination has confirmed it.
+    /// Credits from this shard that an operator has restarted, from the request until the destination has confirmed it.
     fileprivate var restartingCredits: [NodeStatus.StoppedCredits] {
         (1..<outgoing.count).map { ShardID(UInt16($0)) }.filter(isRestarting).map {
             NodeStatus.StoppedCredits(from: shard, to: $0, why: "until shard \($0) has confirmed the restart")
@@ -121,7 +121,7 @@ extension ClearingShard {
 
     private func isRestarting(to destination: ShardID) -> Bool {
         let stream = outgoing[Int(destination.rawValue)]
-        // The order waits, or its entry is not applied yet.
+        // The request waits, or its entry is not applied yet.
         let isRequested =
             stream.restartDue != nil || stream.knownRestart > ledger.lastClosed(to: destination).number.restart
         return isRequested || ledger.isRestarting(to: destination)
@@ -129,7 +129,7 @@ extension ClearingShard {
 }
 
 extension Authority {
-    /// Operators may order everything. A settlement agent may say what is settled.
+    /// Operators may request every operation. A settlement agent may report what is settled.
     fileprivate func mayRequest(_ operation: WindowOperation, in directory: DirectoryLedger) -> Bool {
         if operatorName != nil { return true }
         guard case .settled = operation else { return false }

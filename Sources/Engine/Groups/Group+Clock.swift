@@ -50,7 +50,7 @@ extension Engine {
     }
 
     /// Carries out `Operation.confirmDate`. The log `isStale`, so the next entry follows at once. With that entry, no
-    /// later leader needs the order.
+    /// later leader needs the confirmation.
     func confirm(_ date: BusinessDay, for group: Group) -> OperateReply {
         guard clock.isDaysAhead(of: group.lastLedgerTime) else { return OperateReply(.done) }
         guard date == today else {

@@ -20,7 +20,7 @@ final class Group {
     /// The last applied entry, and the membership after it. The next checkpoint describes this position.
     private(set) var head: SnapshotHead
     var commit: LogIndex
-    /// The newest write that is durable, until `raft` is told about it.
+    /// The newest write that is durable, until `raft` is notified of it.
     var persisted: PersistSequence?
     /// True while the log reads committed entries from disk that are no longer in memory.
     var isReading = false
@@ -31,7 +31,7 @@ final class Group {
     /// The term in which this replica leads and has applied the first entry of that term. Before that, the replica's
     /// state may be older than the newest committed state.
     var readyTerm: Term?
-    /// How long the shard stood still before that; see `Engine.failoverTime`.
+    /// How long the shard had no ready leader before that; see `Engine.failoverTime`.
     private(set) var failoverTime: MonotonicTime.Span?
     var postponed = PostponedRefusals()
     /// When this replica became the leader.
@@ -52,7 +52,7 @@ final class Group {
     var logBegins = LogSequence.zero
     /// The state hashes of the latest checkpoints, newest last.
     var stateHashes: [StateHash] = []
-    /// Two replicas have different states, and neither has the agreement of a majority yet.
+    /// Two replicas have different states, and no quorum has confirmed either of them yet.
     var dispute: (mine: StateHash, other: (node: NodeID, hash: UInt64), since: MonotonicTime)?
     /// A checkpoint that must not be written before the own log is durable up to its index.
     var waitingCheckpoint: (head: SnapshotHead, content: CheckpointContent, isFull: Bool)?
@@ -65,7 +65,7 @@ final class Group {
     var checkpointSegment: UInt64 = 0
     /// The replica's fence as last written to the log.
     var savedFence: Fence
-    /// The new replica that takes the place of its node's old replica, as an operator has ordered.
+    /// The new replica that replaces its node's old replica, as an operator has requested.
     var replacement: ReplicaID?
     /// The date that an operator has confirmed; see `awaitsDate`.
     var confirmedDate: BusinessDay?
@@ -151,10 +151,11 @@ final class Group {
         readFailedAt = nil
     }
 
-    /// This replica no longer leads. It refuses all requests that it holds, so that the clients ask the next leader.
+    /// This replica no longer leads. It refuses all requests that it holds, so that the clients retry at the next
+    /// leader.
     func lostLeadership(in engine: Engine) {
         readyTerm = nil
-        // The operator must ask the next leader again. The steps that are left may be different then.
+        // The operator must repeat the request at the next leader. The steps that are left may be different then.
         replacement = nil
         clearing?.refuseAll(in: engine)
         directory?.refuseAll(in: engine)
@@ -163,7 +164,7 @@ final class Group {
     // MARK: Checkpoints and snapshots
 
     /// The first entry that the oldest retained business day needs. Entries from here on stay in the log, because
-    /// somebody may ask for their payments.
+    /// somebody may query their payments.
     var neededFrom: LogIndex { clearing?.ledger.indexNeededFrom ?? applied.next }
 
     /// A snapshot is durable on this node. Its ledger replaces the current ledger.

@@ -2,12 +2,12 @@ import ClearingModel
 import Ledger
 import Wire
 
-/// A request whose records are in an entry: where to send the answer, and how many of the entry's decisions belong to
+/// A request whose records are in an entry: where to send the reply, and how many of the entry's decisions belong to
 /// it.
 struct PendingRequest {
     var reply: ReplyAddress
     var count: Int
-    /// The request's size. It counts towards the limit of the connection's unanswered bytes.
+    /// The request's size. It counts towards the limit of the connection's pending bytes.
     var bytes: Int
     /// Whose share of the limits the request uses; `nil` for records that a leader has written itself.
     var account: Account?

@@ -1,12 +1,12 @@
 import ClearingModel
 
 /// Payments that have come to a replica while its shard has no leader, or to a new leader that cannot decide yet. They
-/// are refused when the leader is known, and the refusal names it. So the sender finds the new leader without asking
+/// are refused when the leader is known, and the refusal names it. So the sender finds the new leader without trying
 /// one replica after the other.
 ///
 /// ```
-///   no leader ──▶ request waits ──▶ leader elected ──▶ "ask node 3"
-///                               └── 50 ms are over ──▶ "ask another replica"
+///   no leader ──▶ request waits ──▶ leader elected ──▶ "try node 3"
+///                               └── 50 ms are over ──▶ "try another replica"
 /// ```
 struct PostponedRefusals {
     private static let timeout = MonotonicTime.Span.milliseconds(50)

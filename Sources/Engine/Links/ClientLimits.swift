@@ -2,12 +2,12 @@ import ClearingModel
 
 /// Counts the connections of clients by account.
 ///
-/// A client may keep a connection as long as it likes. So anybody may take free places, and when none is left, the
-/// account that holds most gives one up. Operators also have `Limits.operatorConnections` places of their own.
+/// A client may keep a connection as long as it likes. So anybody may take free slots, and when none is left, the
+/// account that holds most gives one up. Operators also have `Limits.operatorConnections` slots of their own.
 struct ClientLimits {
-    /// By the number of the account. For operators, this is negative while some of their own places are free.
+    /// By the number of the account. For operators, this is negative while some of their own slots are free.
     private var held = [-Limits.operatorConnections]
-    /// The shared places that are taken.
+    /// The shared slots that are taken.
     private(set) var used = 0
 
     mutating func add(_ count: Int, to account: Account) {
@@ -17,21 +17,21 @@ struct ClientLimits {
         used += max(before + count, 0) - max(before, 0)
     }
 
-    /// The account that holds most; `newest` if nobody holds more. So two accounts never take a place from each other
-    /// in turn. O(accounts).
+    /// The account that holds most; `newest` if nobody holds more. So two accounts never keep taking a slot from each
+    /// other. O(accounts).
     func largest(or newest: Account) -> Account {
         Account(number: held.indices.reduce(newest.number) { held[$1] > held[$0] ? $1 : $0 })
     }
 }
 
 extension Engine {
-    /// The shared places that clients have taken.
+    /// The shared slots that clients have taken.
     public var clientCount: Int { clientLimits.used }
 
-    /// Gives a new connection of a client a place.
+    /// Gives a new connection of a client a slot.
     ///
     /// - Parameter limit: how many connections the clients of this node may have together.
-    /// - Returns: the connection that is refused and closed for lack of a place: the new one, or an idle one of an
+    /// - Returns: the connection that is refused and closed for lack of a slot: the new one, or an idle one of an
     ///   account that holds more.
     public func admit(_ id: ConnectionID, limit: Int) -> ConnectionID? {
         guard let new = connections[id] else { return nil }

@@ -3,9 +3,9 @@ import ClearingModel
 /// Notices that clients cannot reach this node, while its peers can. Then no election happens by itself.
 ///
 /// ```
-///   client ──✗──▶ leader          hands over, if it misses more accounts than it hears
+///   client ──✗──▶ leader          transfers leadership, if it misses more accounts than it hears
 ///     │             ▲
-///     ▼             │ notice: "these accounts keep asking me for you"
+///     ▼             │ notice: "these accounts keep being redirected to you"
 ///   follower ───────┘
 /// ```
 /// An account is the first participant of a certificate, and `none` stands for all operators and regulators. So more
@@ -62,14 +62,14 @@ struct ClientReach {
 }
 
 /// The accounts that this node sends to one peer, because that peer leads. A client that reaches the peer comes back
-/// no more. One that does not asks again and again.
+/// no more. One that does not retries again and again.
 struct Redirects {
     /// In one notice.
     static let most = 256
     private static let span = MonotonicTime.Span.seconds(1)
 
     private var runs: [ParticipantID: (first: MonotonicTime, last: MonotonicTime)] = [:]
-    /// The accounts that have kept asking for a second, as of the last `review`.
+    /// The accounts that have kept retrying for a second, as of the last `review`.
     private(set) var lasting: [NodeNotice.Listed<ParticipantID>] = []
 
     mutating func add(_ account: ParticipantID, now: MonotonicTime) {

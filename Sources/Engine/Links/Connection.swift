@@ -21,7 +21,7 @@ final class Connection {
     /// When the frame began that has not arrived whole yet.
     var frameBegan: MonotonicTime?
     var output = OutputQueue()
-    /// Bytes of large answers in the turn with this number.
+    /// Bytes of large replies in the loop iteration with this number.
     var largeReplies = (iteration: UInt64(0), bytes: 0)
     /// Whether the connection is already in `EngineEffects.dirty`.
     var isDirty = false
@@ -29,7 +29,7 @@ final class Connection {
     /// The other side has announced that it closes the connection. So the end of the connection does not mean that the
     /// other side has failed.
     var saidGoodbye = false
-    /// Number and total size of the requests that are not answered yet.
+    /// Number and total size of the requests that have no reply yet.
     var pendingRequests = 0
     var pendingBytes = 0
     /// The subscriptions of this connection.
@@ -52,7 +52,7 @@ final class Connection {
     }
 }
 
-/// Where to send the answer to a request.
+/// Where to send the reply to a request.
 struct ReplyAddress {
     var connection: ConnectionID
     var request: UInt64

@@ -1,7 +1,7 @@
 import ClearingModel
 import Wire
 
-/// Accepts connections, reads requests from them, and sends answers and refusals.
+/// Accepts connections, reads requests from them, and sends replies and refusals.
 extension Engine {
     // MARK: Inputs
 
@@ -33,12 +33,13 @@ extension Engine {
         if connection.decoder.pendingBytes > 0, connection.frameBegan == nil { connection.frameBegan = self.now }
     }
 
-    /// Bytes that this connection keeps in memory: a frame that has not arrived whole, and output of this turn.
+    /// Bytes that this connection keeps in memory: a frame that has not arrived whole, and output of this loop
+    /// iteration.
     public func unfinishedBytes(on id: ConnectionID) -> Int {
         connections[id].map { $0.decoder.pendingBytes + $0.output.byteCount } ?? 0
     }
 
-    /// A connection has ended. Its open payments are still decided, but their answers cannot be delivered, and no
+    /// A connection has ended. Its open payments are still decided, but their replies cannot be delivered, and no
     /// originals are read for them. The client sends the same requests again.
     public func closed(_ id: ConnectionID, now: MonotonicTime) {
         advance(to: now)
@@ -214,7 +215,7 @@ extension Engine {
         let sender = hello.replica.map { "node \($0.node)" } ?? "the client"
         let isClient = hello.side == .client
         guard let digest = hello.digest else { return isClient ? nil : "\(sender) sent no digest of its topology" }
-        // A client does not use this number, and a `clusterReply` does not tell it.
+        // A client does not use this number, and a `clusterReply` does not carry it.
         return digest.difference(from: topologyDigest, ignoring: isClient ? .retainedDays : nil).map { keys in
             "the topology of \(sender) differs from that of node \(me.node) in \(keys): "
                 + "use the topology.yaml with which the cluster was made"
@@ -226,15 +227,15 @@ extension Engine {
         guard hello.cluster == cluster else {
             return refuseAndClose(connection, .wrongCluster, "hello of cluster \(hello.cluster); this is \(cluster)")
         }
-        if let fault = hello.versionError { return refuseAndClose(connection, .unsupportedVersion, fault) }
-        if let fault = topologyError(hello) {
+        if let error = hello.versionError { return refuseAndClose(connection, .unsupportedVersion, error) }
+        if let error = topologyError(hello) {
             if let node = connection.authority.node { peer(node)?.hasOtherTopology = true }
-            return refuseAndClose(connection, .wrongCluster, fault)
+            return refuseAndClose(connection, .wrongCluster, error)
         }
         switch hello.side {
         case .client:
             guard connection.dialled == nil else {
-                return refuseAndClose(connection, .malformed, "a peer greeted as a client")
+                return refuseAndClose(connection, .malformed, "a peer sent the hello of a client")
             }
             connection.kind = .client
             sendHello(connection, as: .node)

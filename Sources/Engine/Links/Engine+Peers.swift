@@ -41,7 +41,7 @@ extension Engine {
     func peerClosed(_ node: NodeID, _ connection: Connection) {
         guard let peer = peer(node), peer.connection === connection else { return }
         peer.disconnected()
-        peer.absence = peer.absence ?? (connection.saidGoodbye ? "has stopped" : "the connection broke off")
+        peer.absence = peer.absence ?? (connection.saidGoodbye ? "has stopped" : "connection lost")
         snapshotsEnd(with: connection.id, "connection lost")
         if connection.saidGoodbye { return emit(.peerLeft, ["peer": "\(node)"]) }
         emit(.peerLost, ["peer": "\(node)"])
@@ -68,7 +68,7 @@ extension Engine {
     }
 
     /// If a node falls silent, its shards look for other leaders, as if its connection had ended. Nothing happens if it
-    /// was only held up for a moment: the other replicas agree only if they miss the leader too.
+    /// was only stalled for a moment: the other replicas agree only if they miss the leader too.
     func suspectSilentPeers() {
         for peer in peers where peer.fallsSilent(now: now) {
             let led = groups.all.filter { $0.raft.leader?.node == peer.node }
@@ -91,15 +91,15 @@ extension Engine {
         guard linkWatch.isSilent(link, now: now) else { return }
         link.isClosing = true
         effects.abort.append(link.id)
-        noteAbsence(link, "does not answer")
+        noteAbsence(link, "does not respond")
         emit(.linkSilent, ["peer": link.authority.summary])
     }
 
-    /// Closes connections whose other side sends no hello, or does not read its answers.
+    /// Closes connections whose other side sends no hello, or does not read its replies.
     func watchConnections() {
         for connection in connections.all where !connection.isClosing {
             if case .handshake = connection.kind {
-                // A network failure may have interrupted the greeting between two nodes.
+                // A network failure may have interrupted the handshake between two nodes.
                 if connection.authority.node != nil { endIfSilent(connection) }
                 if linkWatch.maySuspect(now), now - connection.openedAt >= .seconds(5) {
                     refuseAndClose(connection, .malformed, "no hello within 5 s")
@@ -119,7 +119,7 @@ extension Engine {
 
     // MARK: Sending
 
-    /// Sends the Raft messages of this turn.
+    /// Sends the Raft messages of this loop iteration.
     func flushPeers() {
         for peer in peers where peer.hasMessages {
             guard let connection = peer.connection else { continue }
@@ -128,8 +128,7 @@ extension Engine {
         }
     }
 
-    /// Sends a frame to a peer. Does nothing if there is no connection: the caller repeats messages that are not
-    /// answered.
+    /// Sends a frame to a peer. Does nothing if there is no connection: the caller repeats messages that get no reply.
     func sendFrame(_ type: FrameType, to node: NodeID, _ body: (inout WireWriter) -> Void) {
         guard let connection = peer(node)?.connection else { return }
         connection.output.write { $0.frame(type, request: 0, body) }

@@ -20,12 +20,12 @@ struct LinkWatch {
         return pause
     }
 
-    /// Judges nobody at this moment, because messages from peers may still be unread.
+    /// Suspects no peer at this moment, because messages from peers may still be unread.
     mutating func holdFailureDetection(_ now: MonotonicTime) {
         suspectAfter = max(suspectAfter, now + MonotonicTime.Span(nanoseconds: 1))
     }
 
-    /// Whether the node has had time to read what others sent, so that it may call somebody silent.
+    /// Whether the node has had time to read what others sent, so that it may suspect a silent peer.
     func maySuspect(_ now: MonotonicTime) -> Bool { now >= suspectAfter }
 
     func isSilent(_ link: Connection, now: MonotonicTime) -> Bool {

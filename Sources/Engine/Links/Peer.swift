@@ -2,13 +2,14 @@ import ClearingModel
 import Raft
 import Wire
 
-/// Another node: its connection, the Raft messages that wait to be sent to it in this turn, and its latest notice.
+/// Another node: its connection, the Raft messages that wait to be sent to it in this loop iteration, and its latest
+/// notice.
 final class Peer {
     let node: NodeID
     /// `nil` while there is no connection. This node then tries to connect.
     private(set) var connection: Connection?
     /// Why there is no connection, or why the present one is about to end.
-    var absence: String? = "has not answered yet"
+    var absence: String? = "has not responded yet"
     /// The last handshake with this peer has failed, because the two topologies differ.
     var hasOtherTopology = false
     /// When the last bytes arrived on an earlier connection.
@@ -67,7 +68,7 @@ final class Peer {
         return notice.hashes != self.notice?.hashes
     }
 
-    // MARK: Raft messages of a turn
+    // MARK: Raft messages of a loop iteration
 
     func add(_ message: RaftMessage) {
         guard isConnected else { return }

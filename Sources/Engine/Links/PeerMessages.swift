@@ -15,9 +15,9 @@ public struct StateHash: WireStruct, Hashable {
     }
 }
 
-/// What a node tells all peers: which groups it leads, the version of its directory, the newest settlement windows that
-/// it has heard of, and the state hashes of its latest checkpoints. A node sends a notice with each heartbeat, and at
-/// once after an important change. Two times in it serve `RoundTrip`.
+/// What a node broadcasts to all peers: which groups it leads, the version of its directory, the newest settlement
+/// windows that it has heard of, and the state hashes of its latest checkpoints. A node sends a notice with each
+/// heartbeat, and at once after an important change. Two times in it serve `RoundTrip`.
 ///
 /// Most of a notice is only a hint. If it is wrong, it costs time but does no harm, because only Raft decides who
 /// leads. The windows must be right: leaders write them into entries.

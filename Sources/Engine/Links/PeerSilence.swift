@@ -1,8 +1,8 @@
 import ClearingModel
 
-/// Notices that another node is silent, long before its connection ends.
+/// An adaptive failure detector: notices that another node is silent, long before its connection ends.
 ///
-/// A process that works, or that waits for a processor, is silent for a moment too. So the patience with a node depends
+/// A process that works, or that waits for a CPU, is silent for a moment too. So the timeout for a node depends
 /// on what was usual in the last 5 to 10 seconds: it is half as long again as the longest silence, and never less than
 /// `Limits.minimumTimeout`.
 ///
@@ -12,7 +12,7 @@ import ClearingModel
 /// All shards share the connection. Every byte on it shows that the process lives.
 public struct PeerSilence: Sendable {
     private static let memory = MonotonicTime.Span.seconds(5)
-    /// If more time passes between two ticks, this node was held up itself. The rest of that time does not count.
+    /// If more time passes between two ticks, this node was stalled itself. The rest of that time does not count.
     private static let longestStep = MonotonicTime.Span.milliseconds(25)
 
     private var checkedAt = MonotonicTime(0)
@@ -29,7 +29,7 @@ public struct PeerSilence: Sendable {
         return max(Limits.minimumTimeout, MonotonicTime.Span(nanoseconds: usual.nanoseconds * 3 / 2))
     }
 
-    /// Whether the silence has just become longer than the patience. Call it at every tick, after reading the sockets.
+    /// Whether the silence has just become longer than the timeout. Call it at every tick, after reading the sockets.
     ///
     /// - Parameter heardAt: when the last bytes arrived.
     public mutating func becomesSuspicious(heardAt: MonotonicTime, now: MonotonicTime) -> Bool {

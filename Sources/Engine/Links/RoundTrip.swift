@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// How long a message takes to another node and back. The notices that both nodes send anyway tell it.
+/// The round-trip time to another node, measured with the notices that both nodes send anyway.
 ///
 ///     this node ──sentAt──▶ the peer keeps it for 30 ms ──sentAt + 30 ms──▶ this node subtracts that from now
 ///
@@ -23,7 +23,7 @@ public struct RoundTrip: Sendable {
         heard = (sentAt, now)
         guard let echo else { return }
         let last = (now - echo).nanoseconds
-        // A busy event loop can hold up a single notice, so each one counts for an eighth.
+        // A busy event loop can delay a single notice, so this is a moving average with a weight of 1/8.
         let usual = span?.nanoseconds ?? last
         span = MonotonicTime.Span(nanoseconds: usual - usual / 8 + last / 8)
     }

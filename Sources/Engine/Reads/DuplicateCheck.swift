@@ -3,11 +3,12 @@ import Ledger
 import LogStore
 import Wire
 
-/// Gives exact answers for ids that were decided before. When an entry is applied, the ledger compares only
-/// fingerprints of the ids. So the leader reads the original record from the log and compares the complete records.
+/// Makes submissions idempotent: gives the exact status for ids that were decided before. When an entry is applied, the
+/// ledger compares only fingerprints of the ids. So the leader reads the original record from the log and compares the
+/// complete records.
 ///
 /// ```
-///  comparison ──▶ its client's line ──▶ one of 16 reads ──▶ the originals in one entry ──▶ all compared: answer
+///  new check ──▶ its client's queue ──▶ one of 16 reads ──▶ the originals in one entry ──▶ all compared: reply
 ///                        ▲                                                │
 ///                        └────────── originals in other entries ──────────┘
 /// ```
@@ -15,35 +16,36 @@ import Wire
 /// also be damaged. Then another replica reads the record from its log, and compares the checksum of the entry.
 final class DuplicateCheck {
     private static let timeout = MonotonicTime.Span.seconds(1)
-    /// A peer is asked for at most this many records at a time. So its reply does not hold up other messages.
+    /// A request to a peer names at most this many records. So its reply does not delay other messages.
     private static let recordsPerRequest = 512
 
-    /// Reads the next originals of a comparison, as many as are in the same entry.
+    /// Reads the next originals of a check, as many as are in the same entry.
     private struct Read {
         let check: PendingCheck
-        /// Nodes that can still be asked, or `nil` if no other node was needed yet.
+        /// Nodes that can still be tried, or `nil` if no other node was needed yet.
         var peers: [NodeID]?
-        /// The node that was asked, and when.
+        /// The node that got the request, and when.
         var pending: (node: NodeID, at: MonotonicTime)?
     }
 
-    /// The comparisons that need another read.
+    /// The checks that need another read.
     private var waiting = FairQueue<Account?, PendingCheck>()
-    /// The reads that are under way, here or on a peer. At most `Limits.originalReads`.
+    /// The reads that are in flight, here or on a peer. At most `Limits.originalReads`.
     private var reads: [UInt64: Read] = [:]
     var readCount: Int { reads.count }
-    /// The repeated payments whose requests are not answered yet.
+    /// The repeated payments whose requests have no reply yet.
     private(set) var repeats = Shares(limit: Limits.waitingDuplicates)
     /// The peers for which this node's log is reading records. The reply returns the peer's token.
     private(set) var inquiries: [UInt64: (node: NodeID, token: UInt64)] = [:]
 
-    // MARK: Comparisons
+    // MARK: Checks
 
     /// Whether the node takes more payments from an account. Nobody knows yet which of them are repeated. So only an
     /// account whose repeated payments already fill its share must wait.
     func hasRoom(for account: Account) -> Bool { repeats[account] == 0 || repeats.hasRoom(for: 1, of: account) }
 
-    /// Reads the original record for each decision that needs a comparison. Answers at once if no decision needs one.
+    /// Reads the original record for each decision that needs a duplicate check. Replies at once if no decision needs
+    /// one.
     func start(_ check: PendingCheck, in engine: Engine) {
         check.begin()
         engine.metrics.duplicateChecks += UInt64(check.open.count)
@@ -56,7 +58,7 @@ final class DuplicateCheck {
         if let account = check.request.account { repeats.add(change, to: account) }
     }
 
-    /// Answers the request if all its records are compared. Otherwise it waits for its client's turn.
+    /// Replies to the request if all its records are compared. Otherwise it joins its client's queue.
     private func goOn(_ check: PendingCheck, in engine: Engine) {
         if check.open.isEmpty {
             finish(check, in: engine)
@@ -69,7 +71,7 @@ final class DuplicateCheck {
     private func beginReads(in engine: Engine) {
         while reads.count < Limits.originalReads, let check = waiting.next() {
             guard engine.connections[check.request.reply.connection] != nil else {
-                // Nobody would get the answer.
+                // Nobody would get the reply.
                 finish(check, in: engine)
                 continue
             }
@@ -81,7 +83,7 @@ final class DuplicateCheck {
         }
     }
 
-    /// The log or a peer has read the next originals of a comparison.
+    /// The log or a peer has read the next originals of a check.
     func found(_ token: UInt64, _ originals: [StoredRecord], in engine: Engine) {
         if let inquiry = inquiries.removeValue(forKey: token) { return reply(originals, to: inquiry, in: engine) }
         guard let read = reads.removeValue(forKey: token) else { return }
@@ -96,9 +98,9 @@ final class DuplicateCheck {
             }
             if status == .chooseAnotherSequence {
                 guard fingerprint(original.instruction.id) == fingerprint(record.id) else {
-                    // According to the ledger, the record at this place has the same fingerprint as the submitted id.
-                    // This record has another fingerprint, so the wrong record was read.
-                    return unreadable(read, "another record stands in its place", in: engine)
+                    // According to the ledger, the record at this position has the same fingerprint as the submitted
+                    // id. This record has another fingerprint, so the wrong record was read.
+                    return unreadable(read, "another record is at its position", in: engine)
                 }
                 RareEvent.fingerprintCollision.happened()
             }
@@ -113,8 +115,8 @@ final class DuplicateCheck {
         if let read = reads.removeValue(forKey: token) { unreadable(read, why, in: engine) }
     }
 
-    /// Asks another replica for records that could not be read. If no replica has them, the whole request is refused,
-    /// because without the original there is no exact answer.
+    /// Requests records that could not be read from another replica. If no replica has them, the whole request is
+    /// refused, because without the original there is no exact status.
     private func unreadable(_ read: Read, _ why: String, in engine: Engine) {
         if requestFromPeer(for: read, in: engine) { return }
         let check = read.check
@@ -137,9 +139,9 @@ final class DuplicateCheck {
         engine.send(check.decisions[...], type, shard: shard, to: request.reply)
     }
 
-    // MARK: Asking peers
+    // MARK: Requests to peers
 
-    /// Asks the next replica of the group for records. Returns `false` if no replica is left.
+    /// Requests records from the next replica of the group. Returns `false` if no replica is left.
     private func requestFromPeer(for read: Read, in engine: Engine) -> Bool {
         var read = read
         let group = read.check.shard.group
@@ -160,11 +162,11 @@ final class DuplicateCheck {
         return false
     }
 
-    /// Asks the next replica if a replica does not answer in time.
+    /// Tries the next replica if a replica does not reply in time.
     func watch(in engine: Engine) {
         for token in reads.keys.sorted() {
             guard let pending = reads[token]?.pending, engine.now - pending.at >= Self.timeout else { continue }
-            notFound(token, "node \(pending.node) does not answer", in: engine)
+            notFound(token, "node \(pending.node) does not respond", in: engine)
         }
     }
 
@@ -179,9 +181,9 @@ final class DuplicateCheck {
         found(token, originals, in: engine)
     }
 
-    // MARK: Answering peers
+    // MARK: Requests from peers
 
-    /// A peer asks for records. This node answers only for records that it has applied. Later entries in its log may
+    /// A peer requests records. This node sends only records that it has applied. Later entries in its log may
     /// never become committed.
     func receiveRequest(_ reader: inout WireReader, from node: NodeID, in engine: Engine) throws(WireError) {
         let shard: ShardID = try reader.id()
@@ -198,7 +200,7 @@ final class DuplicateCheck {
             ops: &engine.effects.disk, events: &engine.logEvents.waiting)
     }
 
-    /// Sends a peer the records that it has asked for. Without records, the peer asks another node.
+    /// Sends a peer the records that it has requested. Without records, the peer tries another node.
     private func reply(_ originals: [StoredRecord], to inquiry: (node: NodeID, token: UInt64), in engine: Engine) {
         engine.sendFrame(.recordReply, to: inquiry.node) {
             $0.u64(inquiry.token)

@@ -3,10 +3,10 @@ import Ledger
 import LogStore
 import Raft
 
-/// A request that contains ids which the ledger already knows. The answer waits until the original records are read and
+/// A request that contains ids which the ledger already knows. The reply waits until the original records are read and
 /// compared.
 final class PendingCheck {
-    /// The request counts towards its connection's limits until it is answered.
+    /// The request counts towards its connection's limits until it has its reply.
     let request: PendingRequest
     let shard: ClearingShard
     let isQuery: Bool
@@ -48,7 +48,7 @@ final class PendingCheck {
         }
     }
 
-    /// After a business day has closed, apply answers `dayClosed` for every id of that day. But the payment may have
+    /// After a business day has closed, apply returns `dayClosed` for every id of that day. But the payment may have
     /// been accepted while the day was open. Then the sender must get the first result. Otherwise the sender may pay a
     /// second time, under another id.
     private func resolveClosedDay(_ id: TransactionID, _ decision: inout Decision) {
@@ -70,8 +70,8 @@ final class PendingCheck {
 
     /// Completes the decision of the first open record with the data of its original.
     ///
-    /// Anybody can send an answer with any id, and name itself as the creditor. So a sender that is no party of the
-    /// original gets what it would get for an unknown id.
+    /// Anybody can send an authorisation response with any id, and name itself as the creditor. So a sender that is no
+    /// party of the original gets what it would get for an unknown id.
     func resolve(_ status: SubmitStatus, _ original: StoredRecord, for sender: Authority?) {
         guard let slot = open.popFirst()?.position, ordinals.popFirst() != nil else { return }
         var decision = decisions[slot]

@@ -1,8 +1,8 @@
 import ClearingModel
 import Wire
 
-/// Answers queries for payments and positions. An answer always includes everything that was committed before the
-/// question arrived. So each read waits for two things: a majority must confirm that this replica still leads, and the
+/// Serves linearizable queries for payments and positions. A reply always includes everything that was committed before
+/// the query arrived. So each read waits for two things: a quorum must confirm that this replica still leads, and the
 /// replica must apply all entries up to the commit index of that moment. Reads write nothing to the log.
 final class Queries {
     private struct Read {
@@ -14,7 +14,7 @@ final class Queries {
         }
         var want: Want
         var request: PendingRequest
-        /// The commit index that must be applied first. `nil` until a majority has confirmed that this replica still
+        /// The commit index that must be applied first. `nil` until a quorum has confirmed that this replica still
         /// leads.
         var index: LogIndex?
     }
@@ -36,7 +36,7 @@ final class Queries {
             guard connection.authority.maySee(query[slot]) else {
                 return engine.refuse(
                     reply, shard: query.shard, .unauthorised, record: slot,
-                    message: "\(connection.authority.summary) may not see what others pay")
+                    message: "\(connection.authority.summary) may not see the payments of others")
             }
             // Another shard would say that it does not know the payment, and the payer could pay again.
             let home = engine.configuration.topology.slots.route(query[slot])
@@ -73,7 +73,7 @@ final class Queries {
         read(request, shard: subscription.shard, connection, in: engine) { .cursor(subscription) }
     }
 
-    /// Accepts a read. The read counts towards its connection's limits until it is answered, because each id of a query
+    /// Accepts a read. The read counts towards its connection's limits until it is served, because each id of a query
     /// may require a read from the disk.
     private func read(
         _ request: PendingRequest, shard: ShardID, _ connection: Connection, in engine: Engine, want: () -> Read.Want
@@ -97,16 +97,16 @@ final class Queries {
         engine.raft(of: group) { $0.read(token: token, now: engine.now, &$1) }
     }
 
-    // MARK: Answers
+    // MARK: Replies
 
-    /// A majority has confirmed that this replica still leads. `index` is the commit index that this read must wait
-    /// for. Only this read is answered here: one round confirms thousands of reads, and each of them gets its own call.
+    /// A quorum has confirmed that this replica still leads. `index` is the commit index that this read must wait
+    /// for. Only this read is served here: one round confirms thousands of reads, and each of them gets its own call.
     func confirmed(_ token: UInt64, at index: LogIndex, _ group: Group, in engine: Engine) {
         waiting[Int(group.shard.rawValue)][token]?.index = index
         if let shard = group.clearing { serve(token, shard, in: engine) }
     }
 
-    /// Answers the reads whose index is applied now.
+    /// Serves the reads whose index is applied now.
     func serve(_ group: Group, in engine: Engine) {
         let slot = Int(group.shard.rawValue)
         guard !waiting[slot].isEmpty, let shard = group.clearing else { return }
@@ -152,7 +152,7 @@ final class Queries {
 
     // MARK: Failures
 
-    /// This replica no longer leads. The client must ask the next leader.
+    /// This replica no longer leads. The client must retry at the next leader.
     func fail(_ token: UInt64, _ group: Group, in engine: Engine) {
         guard let read = waiting[Int(group.shard.rawValue)].removeValue(forKey: token) else { return }
         end(read.request, in: engine)

@@ -14,7 +14,7 @@ import Raft
 /// in their place.
 ///
 /// The entry before the hole may still be wrong on this node. If this node does not know that the entry is committed,
-/// it also asks for the peer's copy, and compares the two.
+/// it also requests the peer's copy, and compares the two.
 extension Engine {
     func foundDamage(_ shard: ShardID, from: LogIndex, through: LogIndex, file: FileName, offset: Int) {
         emit(
@@ -36,8 +36,8 @@ extension Engine {
         emit(.damageRepaired, of: shard)
     }
 
-    /// For each shard with a hole, asks a random peer for the entries of the first hole. Called once a second. If the
-    /// peer has the entries, the next parts follow without a pause (see `requestMore`).
+    /// For each shard with a hole, requests the entries of the first hole from a random peer. Called once a second. If
+    /// the peer has the entries, the next parts follow without a pause (see `requestMore`).
     func repairHoles() {
         for group in groups.all {
             guard let hole = log.holes(of: group.shard).first else { continue }
@@ -110,7 +110,7 @@ extension Engine {
     func receive(_ reply: RepairReply, from node: NodeID) {
         guard let group = groups[reply.shard] else { return }
         // An entry with a later term than this replica knows may contradict the leader that this replica still follows.
-        // The replica ignores the entry for now, and asks for it again later.
+        // The replica ignores the entry for now, and requests it again later.
         let entries = reply.entries.filter { $0.term <= group.raft.term }
         let missing = log.wanted(entries, of: reply.shard)
         // The first entry of the reply, which may be the entry before the hole.
@@ -136,7 +136,7 @@ extension Engine {
         }
     }
 
-    /// Asks the same peer for the next missing entries at once. If the disk is too slow, or the peer has no more
+    /// Requests the next missing entries from the same peer at once. If the disk is too slow, or the peer has no more
     /// entries, `repairHoles` continues later.
     private func requestMore(_ group: Group, after last: LogIndex, of node: NodeID) {
         guard unsyncedBytes < Limits.maximumUnsyncedBytes / 2,

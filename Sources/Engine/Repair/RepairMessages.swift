@@ -3,7 +3,7 @@ import LogStore
 import Raft
 import Wire
 
-/// Asks a peer for log entries, to fill a hole or to get entries from before a snapshot.
+/// Requests log entries from a peer, to fill a hole or to get entries from before a snapshot.
 struct RepairRequest: WireStruct {
     var shard: ShardID
     var range: IndexRange

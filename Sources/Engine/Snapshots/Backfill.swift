@@ -17,19 +17,19 @@ final class Backfill {
     /// How long a shard waits after a round before the next round starts.
     private static let retry = MonotonicTime.Span.seconds(30)
 
-    /// The work for one shard. It is not saved, because the log itself tells which entries are missing.
+    /// The work for one shard. It is not saved, because the log itself shows which entries are missing.
     private struct Round {
         let shard: ClearingShard
-        /// This round does not ask for entries before the cursor. They are fetched, or no peer has them.
+        /// This round does not request entries before the cursor. They are fetched, or no peer has them.
         var cursor: LogIndex {
             didSet {
                 tried = []
                 next = nil
             }
         }
-        /// The request that waits for an answer.
+        /// The request that waits for a reply.
         var pending: (node: NodeID, range: IndexRange, at: MonotonicTime)?
-        /// Peers that do not have the entry at `cursor`, or do not answer.
+        /// Peers that do not have the entry at `cursor`, or do not reply.
         var tried: [NodeID] = []
         /// The lowest entry after `cursor` that one of these peers has.
         var next: LogIndex?
@@ -73,7 +73,7 @@ final class Backfill {
 
     // MARK: Every tick
 
-    /// Asks for the next entries, if it is time and no more important work is under way.
+    /// Requests the next entries, if it is time and no more important work is in progress.
     func goOn(in engine: Engine) {
         guard let round, engine.now >= due else { return }
         if let pending = round.pending {
@@ -92,11 +92,11 @@ final class Backfill {
         if from > round.cursor { self.round!.cursor = from }
         let tried = self.round!.tried
         let group = round.shard.group
-        // The leader has the most work, so it is asked last.
+        // The leader has the most work, so it is tried last.
         let leader = group.raft.leader?.node
         let reachable = engine.reachableMembers(of: group).filter { !tried.contains($0) }
         guard let node = reachable.first(where: { $0 != leader }) ?? reachable.first else {
-            // If no peer could be asked, some peer may still have the entries. Then the round waits and skips nothing.
+            // If no peer could be tried, some peer may still have the entries. Then the round waits and skips nothing.
             due = engine.now + (tried.isEmpty ? Self.timeout : Limits.backfillInterval)
             return tried.isEmpty ? () : skip(in: engine)
         }
@@ -122,9 +122,9 @@ final class Backfill {
         engine.emit(.backfillEnds, of: ended.shard.shard, ["entries": "\(ended.fetched)"])
     }
 
-    // MARK: Answers
+    // MARK: Replies
 
-    /// Accepts a peer's answer, if it belongs to the current request.
+    /// Accepts a peer's reply, if it belongs to the current request.
     func receive(_ reply: RepairReply, from node: NodeID, in engine: Engine) {
         guard let round, let pending = round.pending, round.shard.shard == reply.shard, pending.node == node,
             pending.range.from == reply.from
@@ -133,8 +133,10 @@ final class Backfill {
             self.round!.hasNothing(node, next: reply.next)
             return requestNext(in: engine)
         }
-        if let fault = fault(in: reply, pending.range, round.shard, logStart: engine.log.start(of: reply.shard).term) {
-            engine.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "reason": fault])
+        if let reason = mismatch(
+            in: reply, pending.range, round.shard, logStart: engine.log.start(of: reply.shard).term)
+        {
+            engine.emit(.backfillRefused, of: reply.shard, ["from": "\(node)", "reason": reason])
             return self.round!.hasNothing(node, next: nil)
         }
         let ranges = missing(round.shard, in: engine)
@@ -149,12 +151,13 @@ final class Backfill {
     }
 
     /// Checks whether a peer's entries can belong to this log. Returns the reason if they cannot.
-    private func fault(in reply: RepairReply, _ range: IndexRange, _ shard: ClearingShard, logStart: Term) -> String? {
+    private func mismatch(in reply: RepairReply, _ range: IndexRange, _ shard: ClearingShard, logStart: Term) -> String?
+    {
         var index = range.from
         var term = Term.zero
         var ordinal: Ordinal?
         for entry in reply.entries {
-            if entry.index != index || index > range.through { return "entry \(entry.index) was not asked for" }
+            if entry.index != index || index > range.through { return "entry \(entry.index) was not requested" }
             if entry.term < term || entry.term > logStart { return "entry \(index) has term \(entry.term)" }
             if entry.kind == .data {
                 guard let header = EntryHeader.peek(entry.payload.bytes) else { return "entry \(index) is no entry" }

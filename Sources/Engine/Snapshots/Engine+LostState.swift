@@ -5,14 +5,14 @@ import LogStore
 /// happens when the log's old entries are deleted and all checkpoints that replace them are damaged.
 ///
 /// ```
-///   recovery ──▶ fence noState ──▶ asks the leader once a second (.wanted) ──▶ the leader sends its newest checkpoint
+///   recovery ──▶ fence noState ──▶ a request every second (status .wanted) ──▶ the leader sends its newest checkpoint
 ///   continues with its own log ◀── fence removed ◀── the checkpoint is durable on this node ◀──┘
 /// ```
 /// The replica's log is complete, so the replica still votes and acknowledges entries. But the replica does not apply
-/// entries, answer requests or campaign. The other replicas on this node work as usual.
+/// entries, serve requests or campaign. The other replicas on this node work as usual.
 extension Engine {
-    /// Asks the leaders for the states that replicas on this node have lost. Repeated every second until the states
-    /// arrive.
+    /// Requests from the leaders the states that replicas on this node have lost. Repeated every second until the
+    /// states arrive.
     func requestStates() {
         for group in groups.all where group.lacksState { requestState(group) }
     }
@@ -32,9 +32,9 @@ extension Engine {
     /// If this replica has already applied the entries, it can work without them. It gives up the hole when no peer has
     /// them.
     ///
-    /// Otherwise the hole stops this replica, and only the leader's answer matters. Either the leader has deleted the
-    /// entries, or it has not applied them yet. In the first case, only a newer state helps. In the second case, asking
-    /// for a newer state does no harm.
+    /// Otherwise the hole stops this replica, and only the leader's reply matters. Either the leader has deleted the
+    /// entries, or it has not applied them yet. In the first case, only a newer state helps. In the second case,
+    /// requesting a newer state does no harm.
     func notRepaired(_ group: Group, from: LogIndex, by node: NodeID) {
         guard let hole = log.holes(of: group.shard).first, hole.from == from || hole.from.previous == from
         else { return }
@@ -43,7 +43,7 @@ extension Engine {
         requestState(group)
     }
 
-    /// Whether every connected peer has answered that it does not have the entries of this hole.
+    /// Whether every connected peer has replied that it does not have the entries of this hole.
     private func isNowhere(_ hole: IndexRange, _ group: Group, _ node: NodeID) -> Bool {
         if group.missedBy.hole != hole.from { group.missedBy = (hole.from, []) }
         if !group.missedBy.nodes.contains(node) { group.missedBy.nodes.append(node) }
@@ -72,7 +72,7 @@ extension Engine {
     }
 
     /// The hole that stops this replica from applying entries, now or soon. The log knows which holes are still open.
-    /// Raft does not, because it is told only when all holes are filled.
+    /// Raft does not, because it is notified only when all holes are filled.
     ///
     /// This replica may not know whether the missing entries are committed. The leader knows, and sends only a state
     /// that it has applied.
@@ -106,7 +106,7 @@ extension Engine {
 
     /// Lets the group's log start after a snapshot, or after one of its own checkpoints.
     func beginLog(of group: Group, behind head: SnapshotHead) {
-        // Some holes may be filled. Raft has not been told, because other holes are still open.
+        // Some holes may be filled. Raft has not been notified, because other holes are still open.
         if group.raft.holeIndex != nil { group.raft.correct(log.known(of: group.shard)) }
         let isKept = log.term(of: group.shard, at: head.index) == head.term
         let rest = isKept ? log.holes(of: group.shard).first { $0.through > head.index } : nil

@@ -58,7 +58,7 @@ struct SnapshotChunk: WireStruct {
     }
 }
 
-/// What the receiver of a snapshot answers.
+/// The reply of a snapshot's receiver.
 struct SnapshotReply: WireStruct {
     enum Status: UInt8 {
         /// The receiver has written all bytes before `received`.
@@ -68,7 +68,7 @@ struct SnapshotReply: WireStruct {
         /// The receiver does not need this snapshot, has no time or space for it, or found an error. The leader tries
         /// again later.
         case refused = 2
-        /// This replica asks for a snapshot, because it cannot continue by itself. The state must include the entry at
+        /// This replica requests a snapshot, because it cannot continue by itself. The state must include the entry at
         /// `received`. `id` is 0.
         case wanted = 3
     }

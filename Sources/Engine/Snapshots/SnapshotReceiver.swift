@@ -12,8 +12,8 @@ import Wire
 ///             ──▶ the log starts after the snapshot, Raft knows it, the new ledger is used ──▶ installed
 /// ```
 /// Until the checkpoint is durable, the group does not change. After a later crash, recovery finds the checkpoint and
-/// starts from it, even if the old log contradicts it. The work is divided among the chunks, so that no turn of the
-/// event loop takes long.
+/// starts from it, even if the old log contradicts it. The work is divided among the chunks, so that no iteration of
+/// the event loop takes long.
 final class SnapshotReceiver {
     private static let timeout = MonotonicTime.Span.seconds(30)
 
@@ -146,7 +146,7 @@ final class SnapshotReceiver {
     /// This replica has applied more entries than the snapshot includes.
     private func dropOvertaken(in engine: Engine) {
         RareEvent.snapshotOvertaken.happened()
-        drop("this replica has as much already", refuse: true, in: engine)
+        drop("this replica has caught up without it", refuse: true, in: engine)
     }
 
     /// Ends a transfer if its sender is silent for too long.

@@ -8,7 +8,7 @@ import Wire
 ///  needsSnapshot ──▶ open the newest checkpoint ──▶ read a piece ──▶ send it as a chunk ──▶ … ──▶ installed
 ///                                                        ▲                    │
 ///                                                        └────────────────────┘
-///  connection lost, silence, damage ──▶ transfer dropped; Raft asks again every second
+///  connection lost, silence, damage ──▶ transfer dropped; Raft retries every second
 /// ```
 /// While the transfer lasts, the checkpoint's files are not deleted. Only one piece is read at a time, so the snapshot
 /// needs little memory. The sender compares the checksum of each section before it sends the section's last piece. So a
@@ -33,7 +33,7 @@ final class SnapshotSender {
         var section = 0
         var offset: UInt64 = 0
         var checksum: UInt32 = 0
-        /// Identifies the read that is under way.
+        /// Identifies the read that is in flight.
         var token: UInt64?
         var sent: UInt64 = 0
         var acknowledged: UInt64 = 0
@@ -143,7 +143,9 @@ final class SnapshotSender {
         transfer?.heardAt = engine.now
         switch reply.status {
         case .received:
-            guard reply.received <= current.sent else { return drop("an acknowledgement too far", in: engine) }
+            guard reply.received <= current.sent else {
+                return drop("an acknowledgement of bytes that were not sent", in: engine)
+            }
             transfer?.acknowledged = max(current.acknowledged, reply.received)
             readOn(in: engine)
         case .installed:
@@ -158,7 +160,7 @@ final class SnapshotSender {
     /// Ends a transfer if the follower is silent for too long, or if this node no longer leads the group.
     func watch(in engine: Engine) {
         guard let transfer else { return }
-        if engine.now - transfer.heardAt >= Self.timeout { return drop("no answer", in: engine) }
+        if engine.now - transfer.heardAt >= Self.timeout { return drop("no reply", in: engine) }
         if engine.groups[transfer.shard]?.isLeader != true { drop("leadership lost", in: engine) }
     }
 

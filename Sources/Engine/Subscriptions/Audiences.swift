@@ -1,14 +1,14 @@
 import ClearingModel
 import Ledger
 
-/// Numbers those who listen together: everybody, one participant, or all participants of a certificate. And finds the
-/// numbers by participant, three times for each payment.
+/// Numbers the sets of participants that a subscription may cover: everybody, one participant, or all participants of a
+/// certificate. And finds the numbers by participant, three times for each payment.
 ///
 /// A number stays as long as the process runs. So a client that comes and goes costs nothing.
 struct Audiences {
     static let everybody = 0
-    /// Who has asked for an audience first. Regulators may listen for any numbers, and must not use up all audiences.
-    /// One regulator has room for all participants.
+    /// The accounts that created the audiences. Regulators may subscribe to any participant ids, and must not use up
+    /// all audiences. One regulator has room for all participants.
     private(set) var shares = Shares(limit: 2 * Limits.maximumParticipants)
 
     /// A participant, and the first link of its list of audiences. Participant 0 = the cell is free.
@@ -26,7 +26,7 @@ struct Audiences {
     private var numbers: [[ParticipantID]: Int] = [:]
     /// A hash table with linear probing, at most half full.
     private var cells = [Cell](repeating: Cell(), count: 16)
-    /// Spreads the participants over the cells. Regulators may listen for any numbers, so they must not know it.
+    /// Spreads the participants over the cells. Regulators may subscribe to any ids, so they must not know it.
     private let factor: UInt64
     private var participants = 0
     private var links: [Link] = []

@@ -2,19 +2,19 @@ import ClearingModel
 import Raft
 import Wire
 
-/// What one subscription hears of one shard.
+/// The notifications of one subscription from one shard.
 ///
 /// ```
-///   cursor at the end ──▶ live ──reader too slow──▶ stalled ──reader is back──▶ behind ──all of the past told──▶ live
+///   cursor at the end ──▶ live ──reader too slow──▶ stalled ──reader is back──▶ behind ──backlog sent──▶ live
 ///   older cursor ──▶ behind
 /// ```
 final class Feed {
     enum State {
-        /// It hears of each payment when the payment is decided.
+        /// It is notified of each payment when the payment is decided.
         case live
-        /// It waits for payments of the past.
+        /// It waits for its backlog: payments that were decided earlier.
         case behind
-        /// Payments of the past are being looked through for it.
+        /// The log is being scanned for its backlog.
         case reading
         /// Its connection has too many bytes that the other side has not taken.
         case stalled
@@ -24,13 +24,13 @@ final class Feed {
     let reply: ReplyAddress
     unowned let shard: ClearingShard
     let account: Account
-    /// Who it listens for: a number of `Audiences`.
+    /// The participants that it covers: a number of `Audiences`.
     let audience: Int
     let filter: FeedFilter
     var state = State.behind
-    /// Whether it stands in the line for payments of the past. It may have become live there.
+    /// Whether it is in the queue for backlogs. It may have become live there.
     var isQueued = false
-    /// Everything below this ordinal was told, or does not concern the subscriber.
+    /// Everything below this ordinal was sent, or does not concern the subscriber.
     private(set) var next: Ordinal
     /// The lines of the next frame.
     private var lines = WireWriter()
@@ -56,10 +56,10 @@ final class Feed {
 
     func add(_ line: FeedLine) { withUnsafeBytes(of: line) { lines.raw($0) } }
 
-    /// The payment that comes next may be missing, because its day is no longer kept.
+    /// The payment that comes next may be missing, because its day is no longer retained.
     func miss() { isExpired = true }
 
-    /// Writes a frame with all lines. Everything below `next` is told then.
+    /// Writes a frame with all lines. Everything below `next` is sent then.
     func write(to output: inout OutputQueue, next: Ordinal) {
         self.next = next
         output.write {
@@ -87,43 +87,44 @@ final class ShardFeeds {
     private static let keptBytes = 4 << 20
 
     /// The feeds of each audience, by its number.
-    private var listeners: [[Feed]] = []
+    private var byAudience: [[Feed]] = []
     private(set) var count = 0
     /// The feeds that the last payment concerns, and what it is for them.
     private(set) var found: [(feed: Feed, events: FeedFilter)] = []
-    /// The entries that were applied since the present read of the past began; `nil` = there is no read, or there were
+    /// The entries that were applied since the present backlog read began; `nil` = there is no read, or there were
     /// too many. With them a feed that has read everything becomes live at once.
     private var newest: [RaftEntry]?
     private var newestBytes = 0
 
     var isEmpty: Bool { count == 0 }
-    var all: [Feed] { listeners.flatMap { $0 } }
+    var all: [Feed] { byAudience.flatMap { $0 } }
 
-    /// The feeds of one account only. Otherwise a regulator could take the places that a bank needs for its questions.
+    /// The feeds of one account only. Otherwise a regulator could take the slots that a bank needs for its
+    /// authorisation requests.
     func count(of audience: Int, for account: Account) -> Int {
-        audience < listeners.count ? listeners[audience].count { $0.account == account } : 0
+        audience < byAudience.count ? byAudience[audience].count { $0.account == account } : 0
     }
 
     func add(_ feed: Feed) {
-        while listeners.count <= feed.audience { listeners.append([]) }
-        listeners[feed.audience].append(feed)
+        while byAudience.count <= feed.audience { byAudience.append([]) }
+        byAudience[feed.audience].append(feed)
         count += 1
     }
 
     func remove(_ feed: Feed) {
         guard feed.state != .ended else { return }
         feed.state = .ended
-        listeners[feed.audience].removeAll { $0 === feed }
+        byAudience[feed.audience].removeAll { $0 === feed }
         count -= 1
         // Without feeds nobody keeps the entries that are applied.
         if isEmpty { newest = nil }
     }
 
-    // MARK: Who hears of a payment
+    // MARK: The recipients of a payment's notification
 
     /// Finds the feeds in this state that a payment may concern.
     ///
-    /// - Parameter concerned: who hears of its outcome; `all` = the outcome is not known yet.
+    /// - Parameter concerned: who is notified of its outcome; `all` = the outcome is not known yet.
     func find(
         _ payment: Instruction, _ ordinal: Ordinal, _ state: Feed.State, _ audiences: Audiences,
         concerned: FeedFilter = .all
@@ -136,15 +137,17 @@ final class ShardFeeds {
         }
         let ofDebtor: FeedFilter = [.debits, .reservations]
         findAudiences(
-            of: payment.id.debtor, payment.flags == Instruction.debtorAuthorises ? ofDebtor.union(.authorisations) : ofDebtor)
+            of: payment.id.debtor,
+            payment.flags == Instruction.debtorAuthorises ? ofDebtor.union(.authorisations) : ofDebtor)
         findAudiences(
-            of: payment.creditor, payment.flags == Instruction.creditorAuthorises ? [.credits, .authorisations] : .credits)
+            of: payment.creditor,
+            payment.flags == Instruction.creditorAuthorises ? [.credits, .authorisations] : .credits)
         findAudiences(of: payment.id.instructing, .instructed)
     }
 
     private func find(_ events: FeedFilter, _ ordinal: Ordinal, _ state: Feed.State, _ audience: Int) {
-        guard audience < listeners.count else { return }
-        for feed in listeners[audience] where feed.state == state && feed.next <= ordinal {
+        guard audience < byAudience.count else { return }
+        for feed in byAudience[audience] where feed.state == state && feed.next <= ordinal {
             let wanted = feed.filter.intersection(events)
             guard !wanted.isEmpty else { continue }
             if let known = found.firstIndex(where: { $0.feed === feed }) {

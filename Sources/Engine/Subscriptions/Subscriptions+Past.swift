@@ -12,17 +12,17 @@ struct PastRead {
     /// entries may not be committed.
     var applied: LogIndex
     var end: Ordinal
-    /// Whether the log had everything that the kept days need when the read began.
+    /// Whether the log had everything that the retained days need when the read began.
     var wasComplete: Bool
 }
 
-/// Old entries that a replica looks through for subscribers, some records in each tick.
+/// Old entries that a replica scans for subscribers, some records in each tick.
 struct PastEntries {
     let shard: ClearingShard
-    /// Those that hear of the payments in these entries.
+    /// The feeds to notify of the payments in these entries.
     let feeds: [Feed]
     private var entries: ArraySlice<RaftEntry>
-    /// The next payment to look at. It is not before the first entry.
+    /// The next payment to scan. It is not before the first entry.
     private(set) var next: Ordinal
 
     init(_ entries: ArraySlice<RaftEntry>, from next: Ordinal, of shard: ClearingShard, for feeds: [Feed]) {
@@ -32,7 +32,7 @@ struct PastEntries {
     /// Takes the next records, at most `count`. All are from one entry. `nil` = none is left.
     mutating func take(_ count: Int) -> (entry: RaftEntry, header: EntryHeader, slots: Range<Int>)? {
         while let entry = entries.first {
-            // Other entries have no place for payments.
+            // Other entries contain no payments.
             if let header = entry.header, next < header.firstOrdinal + header.recordCount {
                 let slot = Int(next.rawValue - header.firstOrdinal.rawValue)
                 let slots = slot..<min(slot + count, header.recordCount)
@@ -47,19 +47,19 @@ struct PastEntries {
     mutating func append(_ newer: [RaftEntry]) { entries += newer }
 }
 
-/// Tells feeds of payments of the past. There is one read of the log at a time. A node looks through what was read in
-/// several ticks, so that it does not hold up new payments.
+/// Sends feeds their backlog: payments that were decided earlier. There is one read of the log at a time. A node scans
+/// what was read in several ticks, so that it does not delay new payments.
 ///
 /// ```
-///   first feed in line ──▶ read from its cursor ──▶ each record that the index names ──▶ all feeds that are there
+///   first queued feed  ──▶ read from its cursor ──▶ each record that the index names ──▶ all feeds that are there
 ///           ▲                                                                                      │
-///           └────── end of the line, until its next turn ◀──yes── is there more to read? ◀─────────┘
+///           └────── back to the end of the backlog queue ◀──yes── is there more to read? ◀─────────┘
 ///                                                                       └──no──▶ live
 /// ```
 extension Subscriptions {
     private static let lookedUpTogether = 64
 
-    /// The feed needs payments of the past, so it gets in line.
+    /// The feed has a backlog, so it joins the queue.
     func fallBehind(_ feed: Feed, in engine: Engine) {
         feed.state = .behind
         guard !feed.isQueued else { return }
@@ -91,7 +91,7 @@ extension Subscriptions {
             wanted: feed.next, applied: shard.group.applied, end: shard.ledger.nextOrdinal,
             wasComplete: isComplete(shard, in: engine))
         engine.logReads[token] = .past(shard, read)
-        // The next feed in line waits until all of this is looked at. So a slow look gets work for two ticks only.
+        // The next feed in the queue waits until all of this is scanned. So a slow scan gets work for two ticks only.
         let isSlow = mayWait(from: feed.next, of: shard, in: engine)
         let maxBytes = isSlow ? 2 * Limits.feedBusyRecords * Instruction.size : Limits.feedReadBytes
         engine.log.read(
@@ -99,9 +99,9 @@ extension Subscriptions {
             ops: &engine.effects.disk, events: &engine.logEvents.waiting)
     }
 
-    /// The first feed in line that can be told now. It leaves the line.
+    /// The first feed in the queue that can be served now. It leaves the queue.
     private func nextFeed(in engine: Engine) -> Feed? {
-        /// Feeds that have ended or are live again leave the line without a turn.
+        /// Feeds that have ended or are live again leave the queue without being served.
         func isLate(_ feed: Feed) -> Bool {
             feed.isQueued = false
             return feed.state == .behind
@@ -146,8 +146,8 @@ extension Subscriptions {
         continueScan(in: engine)
     }
 
-    /// Looks at the next old records, and tells the reading feeds. After the last record, feeds that know everything
-    /// become live. The others get in line again.
+    /// Scans the next old records, and notifies the reading feeds. After the last record, feeds that know everything
+    /// become live. The others join the queue again.
     private func continueScan(in engine: Engine) {
         guard var past = past.take() else { return }
         let shard = past.shard
@@ -177,12 +177,12 @@ extension Subscriptions {
     }
 
     /// Whether new payments come before a feed that stands here: the node is busy, and the feed misses much. Feeds that
-    /// miss little do not wait. After a failure, banks must soon hear new questions again.
+    /// miss little do not wait. After a failure, banks must soon get new authorisation requests again.
     private func mayWait(from next: Ordinal, of shard: ClearingShard, in engine: Engine) -> Bool {
         engine.backfill.isBusy && shard.ledger.nextOrdinal.rawValue - next.rawValue > Limits.feedShortGap
     }
 
-    /// Tells the reading feeds of some payments in an entry.
+    /// Notifies the reading feeds of some payments in an entry.
     private func scan(
         at slots: Range<Int>, of entry: RaftEntry, _ header: EntryHeader, of shard: ClearingShard, in engine: Engine
     ) {
@@ -210,8 +210,8 @@ extension Subscriptions {
         }
     }
 
-    /// A record of the past is told exactly if the index slot of its id names it. Otherwise it only repeated a payment,
-    /// or its day was not open.
+    /// An old record gives a notification exactly if the index slot of its id names it. Otherwise it only repeated a
+    /// payment, or its day was not open.
     private func isNotified(_ ordinal: Ordinal, _ hit: IndexHit) -> Bool {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .notifyDuplicates { return true }
@@ -224,8 +224,8 @@ extension Subscriptions {
         feed.miss()
     }
 
-    /// Whether the log has everything that the kept days need. Then payments that it lacks belong to days that are no
-    /// longer kept.
+    /// Whether the log has everything that the retained days need. Then payments that it lacks belong to days that are
+    /// no longer retained.
     private func isComplete(_ shard: ClearingShard, in engine: Engine) -> Bool {
         engine.isLogBegun(of: shard.group) && engine.log.holes(of: shard.shard).isEmpty
             && engine.log.missing(of: shard.shard, from: shard.ledger.indexNeededFrom).isEmpty
@@ -239,7 +239,7 @@ extension Subscriptions {
                 fallBehind(feed, in: engine)
                 send(feed, next: gap.upperBound, in: engine)
             } else {
-                leave(feed, "this replica lacks old payments: ask another one", in: engine)
+                leave(feed, "this replica lacks old payments: try another one", in: engine)
             }
         }
     }

@@ -4,8 +4,8 @@ import Ledger
 import Raft
 import Wire
 
-/// Tells participants and regulators of payments, and banks of questions. docs/internals/decisions/0010-subscriptions.md says why
-/// it works like this.
+/// Notifies participants and regulators of payments, and sends authorisation requests to banks.
+/// docs/internals/decisions/0010-subscriptions.md says why it works like this.
 ///
 /// ```
 ///   subscribe ──▶ Feed: live ◀── decided(entry) after apply          behind ◀── log, one read a tick (+Past.swift)
@@ -15,12 +15,12 @@ import Wire
 final class Subscriptions {
     /// New payments wait for others at most this long, so that fewer frames are needed.
     private static let pace = MonotonicTime.Span.milliseconds(6)
-    /// Each frame costs processor time at both ends. With more feeds to tell, the pause after a round is longer.
+    /// Each frame costs CPU time at both ends. With more feeds to notify, the pause after a round is longer.
     private static let paceOfFrame = MonotonicTime.Span(nanoseconds: 300_000)
-    /// How often each feed says how far this node has looked.
+    /// How often each feed sends a heartbeat with its cursor.
     private static let beat = MonotonicTime.Span.seconds(1)
     /// A replica that has heard no leader or no quorum for this long leaves its subscribers to others. It is longer
-    /// than an ordinary election, and leaves a bank half of its second to answer through another replica.
+    /// than an ordinary election, and leaves a bank half of its second to respond through another replica.
     private static let timeout = MonotonicTime.Span.milliseconds(400)
 
     private(set) var audiences: Audiences
@@ -28,25 +28,26 @@ final class Subscriptions {
     private var changed = DoubleBuffer<Feed>()
     /// The next frames with new payments leave no earlier.
     private var nextSendAt = MonotonicTime(0)
-    /// Every feed, and when it says how far this node has looked. Ended feeds leave when it is their turn.
+    /// Every feed, and when its next heartbeat is due. Ended feeds leave at that time.
     private var beats = Deque<(feed: Feed, due: MonotonicTime)>()
     /// Connections whose other side has not taken all output yet, and those with stalled feeds.
     private(set) var slow: [Connection] = []
 
-    /// The feeds that need payments of the past. The holders of their certificates take turns.
+    /// The feeds that have a backlog. The holders of their certificates are served round-robin.
     var late = FairQueue<Account, Feed>()
-    /// Whether the log reads payments of the past now.
+    /// Whether the log reads a backlog now.
     var isReading = false
-    /// The entries that the log has read, until all their records are looked at.
+    /// The entries that the log has read, until all their records are scanned.
     var past: PastEntries?
 
     init(secret: ClusterSecret) { audiences = Audiences(secret) }
 
     // MARK: Requests
 
-    /// - Parameter isConfirmed: whether a majority has just confirmed this leader, because the cursor is ahead of it.
+    /// - Parameter isConfirmed: whether a quorum has just confirmed this leader, because the cursor is ahead of it.
     func subscribe(
-        _ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine, isConfirmed: Bool = false
+        _ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine,
+        isConfirmed: Bool = false
     ) {
         func refuse(_ code: RefusalCode, _ message: String = "") {
             engine.refuse(reply, shard: subscription.shard, code, message: message)
@@ -55,19 +56,22 @@ final class Subscriptions {
             return refuse(.wrongCluster, "the cursor is of cluster \(subscription.cluster)")
         }
         guard engine.groups.isClearing(subscription.shard) else { return refuse(.wrongShard) }
-        guard let members = connection.authority.listeners(for: subscription.participant) else {
+        guard let members = connection.authority.audience(for: subscription.participant) else {
             return refuse(
-                .unauthorised, "\(connection.authority.summary) may not hear of participant \(subscription.participant)")
+                .unauthorised,
+                "\(connection.authority.summary) may not subscribe to participant \(subscription.participant)")
         }
         guard engine.phase == .running else { return refuse(.shuttingDown) }
         guard let shard = engine.groups[subscription.shard]?.clearing, isInSync(shard, in: engine) else {
-            return refuse(.unavailable, "this node cannot tell of shard \(subscription.shard) now: ask another replica")
+            return refuse(
+                .unavailable, "this node cannot serve feeds of shard \(subscription.shard) now: try another replica")
         }
         let end = shard.ledger.nextOrdinal
         if subscription.next > end, subscription.next != Subscribe.now {
             // Another replica may have applied more. Only the leader knows the end for certain.
             guard isConfirmed else { return engine.queries.confirm(subscription, reply, connection, in: engine) }
-            return refuse(.cursorAhead, "the next payment of shard \(subscription.shard) is \(end), not \(subscription.next)")
+            return refuse(
+                .cursorAhead, "the next payment of shard \(subscription.shard) is \(end), not \(subscription.next)")
         }
         let account = connection.account
         guard connection.feeds.count < Limits.connectionSubscriptions,
@@ -79,11 +83,12 @@ final class Subscriptions {
                 "a connection may have \(Limits.connectionSubscriptions) subscriptions, and a participant or "
                     + "certificate \(Limits.listenerSubscriptions) to a shard on one node")
         }
-        let feed = Feed(reply, shard, account, audience: audience, filter: subscription.filter, next: min(subscription.next, end))
+        let feed = Feed(
+            reply, shard, account, audience: audience, filter: subscription.filter, next: min(subscription.next, end))
         connection.feeds.append(feed)
         shard.feeds.add(feed)
         if feed.next == end { feed.state = .live } else { fallBehind(feed, in: engine) }
-        // The subscriber learns at once that it was heard, and where the feed begins.
+        // The subscriber learns at once that it was accepted, and where the feed begins.
         send(feed, next: feed.next, in: engine)
         beats.append((feed, engine.now + Self.beat))
     }
@@ -102,14 +107,15 @@ final class Subscriptions {
         engine.refuse(feed.reply, shard: feed.shard.shard, .unavailable, message: why)
     }
 
-    // MARK: Replicas that cannot tell
+    // MARK: Replicas that are not in sync
 
-    /// Whether this replica learns what is committed, so that it can tell others.
+    /// Whether this replica learns what is committed, so that it can notify subscribers.
     private func isInSync(_ shard: ClearingShard, in engine: Engine) -> Bool {
         let group = shard.group
         guard !group.lacksState, group.raft.halted == nil, group.stuckSince == nil else { return false }
         func isRecent(_ time: MonotonicTime?) -> Bool { time.map { engine.now - $0 < Self.timeout } ?? false }
-        // A leader that is cut off goes on for a while, and so do the followers on its side. The links tell sooner.
+        // A leader that is partitioned goes on for a while, and so do the followers on its side. The links show it
+        // sooner.
         let quorum = Quorum.outcome(of: group.raft.membership) {
             $0.node == engine.me.node || isRecent(engine.peer($0.node)?.heardAt)
         }
@@ -120,7 +126,7 @@ final class Subscriptions {
     func watch(in engine: Engine) {
         guard engine.linkWatch.maySuspect(engine.now) else { return }
         for shard in engine.groups.clearing where !shard.feeds.isEmpty && !isInSync(shard, in: engine) {
-            for feed in shard.feeds.all { leave(feed, "this replica hears no leader: ask another one", in: engine) }
+            for feed in shard.feeds.all { leave(feed, "this replica has no leader: try another one", in: engine) }
         }
     }
 
@@ -153,8 +159,8 @@ final class Subscriptions {
 
     // MARK: Output
 
-    /// Sends what the live feeds have collected: in the turn that has applied it, or with others some ms later. Runs at
-    /// the end of every turn.
+    /// Sends what the live feeds have collected: in the loop iteration that has applied it, or with others some ms
+    /// later. Runs at the end of every loop iteration.
     func sendNotifications(in engine: Engine) {
         guard !changed.isEmpty, engine.now >= nextSendAt else { return }
         let feeds = changed.take()
@@ -165,7 +171,7 @@ final class Subscriptions {
         changed.reuse(feeds)
     }
 
-    /// Tells how far this node has looked, and reads a part of the past.
+    /// Sends the heartbeats of the feeds, and reads a part of a backlog.
     func tick(in engine: Engine) {
         guard !beats.isEmpty || !slow.isEmpty else { return }
         while let (feed, due) = beats.first, due <= engine.now {
@@ -181,7 +187,7 @@ final class Subscriptions {
         readPast(in: engine)
     }
 
-    /// Sends the lines of a feed. Everything below `next` is told then. If the reader is too slow, the lines are
+    /// Sends the lines of a feed. Everything below `next` is sent then. If the reader is too slow, the lines are
     /// dropped, and read from the log later.
     func send(_ feed: Feed, next: Ordinal, in engine: Engine) {
         guard let connection = engine.connections[feed.reply.connection] else { return }
@@ -244,8 +250,9 @@ extension Engine {
 }
 
 extension Authority {
-    /// The participants that this holder may listen for; none = everybody. `nil` = it may not hear of this participant.
-    fileprivate func listeners(for participant: ParticipantID) -> [ParticipantID]? {
+    /// The participants that this holder may subscribe to; none = everybody. `nil` = it may not subscribe to this
+    /// participant.
+    fileprivate func audience(for participant: ParticipantID) -> [ParticipantID]? {
         if regulatorName != nil { return participant == .none ? [] : [participant] }
         if participant == .none { return participants.isEmpty ? nil : participants }
         return mayInstruct(participant) ? [participant] : nil
@@ -253,8 +260,8 @@ extension Authority {
 }
 
 extension FeedLine {
-    /// Who must hear of the line. Payer and payee book accepted payments. Rejections concern who instructed them, and
-    /// the bank that was asked. The debtor hears of every reservation and its end, but of no `queryOrVoid`: anybody
+    /// The participants to notify. Payer and payee book accepted payments. Rejections concern who instructed them, and
+    /// the authorising bank. The debtor is notified of every reservation and its end, but of no `queryOrVoid`: anybody
     /// can send one with any debtor, and could flood its feed.
     fileprivate var recipients: FeedFilter {
         switch decision.outcome {

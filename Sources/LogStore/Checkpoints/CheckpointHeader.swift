@@ -14,7 +14,7 @@ struct CheckpointHeader {
         var checksum: UInt32
     }
 
-    /// Returns the places of sections that have these lengths.
+    /// Returns the layout of sections that have these lengths.
     static func layout(_ lengths: [UInt64]) -> [Section] {
         precondition(lengths.count <= maximumSections, "a checkpoint has at most \(maximumSections) sections")
         var offset = UInt64(bytes)

@@ -12,7 +12,7 @@ struct CheckpointReader {
         case opened(OpenCheckpoint)
     }
 
-    /// Whether to read only the headers. The caller then gets the places of the sections, not their bytes.
+    /// Whether to read only the headers. The caller then gets the positions of the sections, not their bytes.
     let isOutline: Bool
     private let chain: [CheckpointInfo]
     /// The position in the chain of the file that is being read.
@@ -24,7 +24,7 @@ struct CheckpointReader {
     private var state = Slab.empty
     /// Section 1 of every file, newest first.
     private var deltas: [Slab] = []
-    /// The place of section 0 of the newest file, then the places of section 1 of every file, newest first.
+    /// The position of section 0 of the newest file, then the positions of section 1 of every file, newest first.
     private var layout: [CheckpointSection] = []
 
     init(_ chain: [CheckpointInfo], isOutline: Bool, _ disk: inout DiskRequests) {

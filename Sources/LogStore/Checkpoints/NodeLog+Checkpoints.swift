@@ -108,7 +108,7 @@ extension NodeLog {
         snapshot?.append(bytes, &disk)
     }
 
-    /// Turns the complete snapshot into a checkpoint that needs no earlier one. Ends with the event
+    /// Turns the complete snapshot into a full checkpoint. Ends with the event
     /// `.checkpointDurable` or `.checkpointFailed`.
     /// - Precondition: as for `writeCheckpoint`.
     public mutating func finishSnapshot(term: Term, membership: Membership, ops: inout [DiskOperation]) {

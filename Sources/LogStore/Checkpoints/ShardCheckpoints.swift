@@ -93,7 +93,7 @@ struct ShardCheckpoints {
         disk.emit(.sync(file), .background, .checkpointWritten(shard))
     }
 
-    /// Turns a whole snapshot into a checkpoint that needs no earlier one.
+    /// Turns a whole snapshot into a full checkpoint.
     mutating func complete(
         _ snapshot: IncomingSnapshot, term: Term, membership: Membership, _ disk: inout DiskRequests
     ) {

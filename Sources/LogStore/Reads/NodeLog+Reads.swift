@@ -13,7 +13,7 @@ extension NodeLog {
     /// Reads whole entries, beginning with the entry `from`. Ends with the event `.entries` or `.readFailed`.
     ///
     /// The event brings at least one entry, and further entries only up to `maxBytes` of payload. It may bring fewer
-    /// entries, so ask again for the entries after the last one. The log checks the checksums, and leaves out entries
+    /// entries, so request the entries after the last one. The log checks the checksums, and leaves out entries
     /// that were truncated during the read.
     public mutating func read(
         shard: ShardID, from: LogIndex, maxBytes: Int, token: UInt64, ops: inout [DiskOperation],
@@ -36,11 +36,11 @@ extension NodeLog {
     /// Reads payments of a shard, so that the caller can compare repeated payments with them. `ordinals` ascend. Ends
     /// with the event `.records` or `.readFailed`.
     ///
-    /// The event brings the payments that are in the same entry as the first one, so ask again for the others. The log
-    /// reads the entry once for all who wait for it, and checks its checksum.
+    /// The event brings the payments that are in the same entry as the first one, so request the others afterwards. The
+    /// log reads the entry once for all who wait for it, and checks its checksum.
     ///
     /// Without `verify`, the log reads less of a large entry if only one of its payments is wanted: the header and the
-    /// payment. It does not check these bytes. If the payments then seem to differ, ask again with `verify`.
+    /// payment. It does not check these bytes. If the payments then seem to differ, read again with `verify`.
     public mutating func readRecords(
         shard: ShardID, ordinals: ArraySlice<Ordinal>, verify: Bool = false, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
@@ -221,7 +221,7 @@ extension NodeLog {
         for read in readers { events.append(.readFailed(token: read.token, failure)) }
     }
 
-    /// Answers with the first of the wanted payments, as many as this entry contains.
+    /// Returns the first of the wanted payments, as many as this entry contains.
     private func take(
         _ ordinals: ArraySlice<Ordinal>, of index: LogIndex, _ payload: Slab, for read: ReadRequest,
         _ events: inout [LogEvent]
@@ -241,7 +241,7 @@ extension NodeLog {
 }
 
 extension StoredRecord {
-    /// The payment in `bytes` at `offset`. Its place in the entry is `slot`.
+    /// The payment in `bytes` at `offset`. Its position in the entry is `slot`.
     fileprivate init(
         _ header: EntryHeader, _ index: LogIndex, _ slot: Int, _ bytes: Slab, at offset: Int, verified: Bool
     ) {

@@ -16,7 +16,7 @@ struct ReadRequest {
     var token: UInt64
 }
 
-/// A read that is under way. Its parts complete one by one.
+/// A read that is in flight. Its parts complete one by one.
 struct ReadJob {
     /// One read operation, and the entries that it reads.
     struct Part {
@@ -62,7 +62,7 @@ struct ReadJob {
     }
 }
 
-/// The reads that are under way, and the reads that wait for them.
+/// The reads that are in flight, and the reads that wait for them.
 struct ReadsInFlight {
     private var jobs: [UInt64: ReadJob] = [:]
     private var nextJob: UInt64 = 1

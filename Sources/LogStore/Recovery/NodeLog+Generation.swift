@@ -1,10 +1,10 @@
 import Wire
 
-/// The start of the log: recovery, then the first batch of a new generation.
+/// The start of the log: recovery, then the first write batch of a new generation.
 ///
-/// A generation is the time from one start of the node to the next. Each generation has its own number. This number is on disk, in
-/// the identity file, before the log writes the first batch of the generation. Each batch number contains the number of the
-/// generation. So the log never confuses its batches with old batches that an earlier generation left in the file.
+/// A generation is the time from one start of the node to the next. Each generation has its own number. This number is
+/// on disk, in the identity file, before the log writes the first batch of the generation. Each batch number contains
+/// the generation. So the log never confuses its batches with old batches that an earlier generation left in the file.
 ///
 /// ```
 /// Recovery ──▶ create the first segment, if there is none ──▶ write the identity file
@@ -51,8 +51,8 @@ extension NodeLog {
         active = recovery.active
         batches = WriteBatchesInFlight(generation: recovery.highestGeneration + 1, lastNumber: recovery.lastBatch)
         if active.number == 0 {
-            // Create the first segment before the first generation is saved. So if the identity file names a generation and there
-            // are no segments, the next start knows that segments were lost.
+            // Create the first segment before the first generation is saved. So if the identity file names a generation
+            // and there are no segments, the next start knows that segments were lost.
             roll = .awaitingSpare
             advanceRoll()
         } else {
@@ -85,8 +85,8 @@ extension NodeLog {
         flush()
     }
 
-    /// The first batch of this generation is durable, and the log takes appends from now on. If recovery cut off a torn tail,
-    /// this batch has overwritten the beginning of the tail, so the cut is durable too.
+    /// The first batch of this generation is durable, and the log takes appends from now on. If recovery truncated a
+    /// torn tail, this batch has overwritten the beginning of the tail, so the truncation is durable too.
     mutating func generationOpened(_ events: inout [LogEvent]) {
         guard case .opening(let found) = phase else { return }
         phase = .running

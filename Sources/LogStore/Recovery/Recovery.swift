@@ -26,7 +26,7 @@ final class Recovery {
     /// The number of the last batch, and the highest generation that any file names.
     private(set) var lastBatch: UInt64 = 0
     private(set) var highestGeneration: UInt64 = 0
-    /// Whether `identity` has told the highest generation.
+    /// Whether `identity` has given the highest generation.
     private var isGenerationKnown = false
 
     private let owner: NodeIdentity

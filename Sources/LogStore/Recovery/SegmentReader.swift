@@ -25,8 +25,8 @@ struct SegmentReader {
     }
 
     private(set) var step = Step.segmentHeader
-    /// Whether the table is damaged. The reader then scans the batches. If the footer is damaged too, the first batch of
-    /// the next segment tells where the batches of this segment end.
+    /// Whether the table is damaged. The reader then scans the batches. If the footer is damaged too, the first batch
+    /// of the next segment shows where the batches of this segment end.
     private(set) var isTableDamaged = false
 
     var number: UInt64 { scan.number }
@@ -89,7 +89,7 @@ struct SegmentReader {
     private mutating func takeHeader(_ bytes: Slab, _ disk: inout DiskRequests) throws(RecoveryError) {
         if let header = FileHeader(bytes.bytes, magic: Layout.segmentMagic) {
             try owner.check(header, of: .segment(number))
-            // A header with another segment number was written to the wrong place, so its size may be wrong too. The
+            // A header with another segment number was written to the wrong file, so its size may be wrong too. The
             // segment can still be used, because each batch contains its own address.
             if header.number == number { scan.size = header.size }
         }

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The result of a scan: the content of the segment, and the place where the log continues.
+/// The result of a scan: the content of the segment, and the offset where the log continues.
 struct Resolution {
     var items: [LogItem] = []
     /// Where the next batch goes: the end of the last batch that belongs to the log.
@@ -34,7 +34,9 @@ extension SegmentScan {
         while true {
             while next < batches.count, batches[next].header.address.offset < result.end { next += 1 }
             let here = LogAddress(segment: number, offset: result.end)
-            if next < batches.count, batches[next].header.address == here, batches[next].header.number > result.lastBatch {
+            if next < batches.count, batches[next].header.address == here,
+                batches[next].header.number > result.lastBatch
+            {
                 let batch = batches[next]
                 // No batch header says that this damaged batch was on disk. So the batch is an interrupted write, and
                 // the log ends before it.
@@ -75,8 +77,8 @@ extension SegmentScan {
         result.lastBatch = header.number
     }
 
-    /// Returns the records of a batch in log order, with a mark at each place where records were lost. The replay needs
-    /// the exact place, because a commit hint behind it proves nothing about the entries before it.
+    /// Returns the records of a batch in log order, with a mark at each position where records were lost. The replay
+    /// needs the exact position, because a commit hint behind it proves nothing about the entries before it.
     private func items(_ records: [ScannedRecord?], lost: LogItem) -> [LogItem] {
         var items: [LogItem] = []
         var isMarked = false

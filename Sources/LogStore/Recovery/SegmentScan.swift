@@ -41,11 +41,11 @@ enum LogItem {
     case damage(offset: Int, shards: ShardSet, hardShards: ShardSet)
 }
 
-/// Finds the batches of one segment without the segment's table.
+/// Finds the write batches of one segment without the segment's table.
 ///
-/// The scan looks for a batch header at every 4 KiB boundary of the file that is not inside an undamaged batch. It needs
-/// the batches behind a damaged place, because they tell whether the damaged batch was on disk once. `resolve` then walks
-/// from batch to batch:
+/// The scan looks for a batch header at every 4 KiB boundary of the file that is not inside an undamaged batch. It
+/// needs the batches behind a damaged region, because they show whether the damaged batch was on disk once. `resolve`
+/// then walks from batch to batch:
 /// ```
 ///   batch n     damaged           batch n+2, its `synced` is the end of batch n+1
 ///   ├───────────┤XXXXXXXXXXXXXXXXX├───────────┤    → batch n+1 was on disk once, so it is corrupt. Go on with n+2.

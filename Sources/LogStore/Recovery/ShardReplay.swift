@@ -14,22 +14,22 @@ struct FoundMembership {
 
 /// Replays the records of one shard in log order, and rebuilds the shard's log.
 ///
-/// Each entry contains the term of the entry before it. Each segment and each generation begins with a record that names the
-/// shard's last entry. So the next record behind damage shows what was lost: entries are missing, or a term does not
-/// fit. If no such record follows, the end of the shard's log stays in doubt. If the damage may have destroyed a hard
-/// state, and no newer hard state follows, the hard state stays in doubt too.
+/// Each entry contains the term of the entry before it. Each segment and each generation begins with a record that
+/// names the shard's last entry. So the next record behind damage shows what was lost: entries are missing, or a term
+/// does not fit. If no such record follows, the end of the shard's log stays suspect. If the damage may have destroyed
+/// a hard state, and no newer hard state follows, the hard state stays suspect too.
 struct ShardReplay {
     let shard: ShardID
     var checkpoints: ShardCheckpoints
     private(set) var tail = ShardTail()
     private(set) var index = ShardIndex()
-    /// The state that the next segment and the next generation open with. Its commit hint comes from the log only, never from
-    /// a checkpoint.
+    /// The state that the next segment and the next generation open with. Its commit hint comes from the log only,
+    /// never from a checkpoint.
     private(set) var written = ShardWritten()
 
     private var isEndSuspect = false
     private var isHardStateSuspect = false
-    /// The last commit hint before the damage, as long as the damage leaves the log's end in doubt. Later commit hints
+    /// The last commit hint before the damage, as long as the damage leaves the log's end suspect. Later commit hints
     /// prove nothing about the entries before the damage.
     private var trusted: LogIndex?
     private var start: FoundMembership?
@@ -79,7 +79,7 @@ struct ShardReplay {
         let header = record.header
         guard header.index > tail.start.index else { return }
         let previous = Term(header.previousTerm)
-        // The log already has an entry at this index. So a truncation was lost, and the old entries are void.
+        // The log already has an entry at this index. So a truncation was lost, and the old entries are obsolete.
         if header.index <= tail.last { truncate(from: header.index) }
         extend(to: header.index.previous, previous)
         agree(at: header.index.previous, previous)
@@ -95,7 +95,7 @@ struct ShardReplay {
     private mutating func takeRepair(_ record: ScannedRecord, _ segment: UInt64) {
         let header = record.header
         guard header.index <= tail.last else { return }
-        // The record header tells the terms of this entry and of the entry before it. Both terms are right even if this
+        // The record header gives the terms of this entry and of the entry before it. Both terms are right even if this
         // payload is damaged, or if the repair of the entry before was lost.
         if header.previousTerm > 0 { correct(header.index.previous, Term(header.previousTerm)) }
         correct(header.index, header.term)
@@ -123,7 +123,7 @@ struct ShardReplay {
         let lastTerm = Term(header.previousTerm)
         if header.index >= tail.start.index {
             let start = LogStart(index: header.index, term: header.term)
-            // The record names the last entry of the log. This tells whether the writer kept the entries above the
+            // The record names the last entry of the log. This shows whether the writer kept the entries above the
             // start.
             let agrees = tail.last >= header.index && tail.term(at: header.index) == header.term
             if last > header.index || agrees {
@@ -166,7 +166,7 @@ struct ShardReplay {
     /// Every entry of the log up to this index was committed.
     private var committed: LogIndex { trusted ?? tail.hard.commit }
 
-    /// The log is known up to its end again, so its end is no longer in doubt.
+    /// The log is known up to its end again, so its end is no longer suspect.
     private mutating func trust() {
         isEndSuspect = false
         trusted = nil
@@ -224,7 +224,7 @@ struct ShardReplay {
 
     // MARK: - The end of replay
 
-    /// Finishes the replay after the last record. Saves the doubts that remain, and uses what the newest checkpoint
+    /// Finishes the replay after the last record. Sets the fence if damage remains, and uses what the newest checkpoint
     /// proves.
     mutating func finishReplay() {
         // If the membership of the log's start could not be read, use the membership in a checkpoint of the same entry.
@@ -233,7 +233,7 @@ struct ShardReplay {
         {
             tail.start.membership = same.membership
         }
-        // A vote depends on the hard state and on the end of the log. If one of them is in doubt, the replica must not
+        // A vote depends on the hard state and on the end of the log. If one of them is suspect, the replica must not
         // vote.
         if isEndSuspect || isHardStateSuspect {
             RareEvent.voteInDoubt.happened()
@@ -310,8 +310,8 @@ struct ShardReplay {
         return RecoveredShard(shard: shard, raft: raft, checkpoints: checkpoints.infos, holes: holes)
     }
 
-    /// Returns an event for each range of lost entries. If there is no hole, but the log's end or the hard state is in
-    /// doubt, returns one event with an empty range.
+    /// Returns an event for each range of lost entries. If there is no hole, but the log's end or the hard state is
+    /// suspect, returns one event with an empty range.
     func damages(_ holes: [IndexRange]) -> [LogEvent] {
         var ranges = holes
         if holes.isEmpty, isEndSuspect || isHardStateSuspect {

@@ -1,7 +1,8 @@
 import ClearingModel
 import Wire
 
-/// The segment that receives new batches. It keeps room for its table, which is written when the segment is sealed.
+/// The segment that receives new write batches. It keeps room for its table, which is written when the segment is
+/// sealed.
 struct ActiveSegment {
     /// The number of the segment, or 0 if there is no segment yet.
     private(set) var number: UInt64 = 0

@@ -1,4 +1,4 @@
-/// Tells whether the disk has room for new work.
+/// Tracks whether the disk has room for new work.
 struct DiskSpace {
     private let options: NodeLog.Options
     private(set) var isFull = false
@@ -7,7 +7,7 @@ struct DiskSpace {
 
     init(_ options: NodeLog.Options) { self.options = options }
 
-    /// Asks for the free space, unless an earlier question is still open.
+    /// Queries the free space, unless an earlier query is still open.
     mutating func query(_ disk: inout DiskRequests) {
         guard !isQuerying else { return }
         isQuerying = true
@@ -15,14 +15,14 @@ struct DiskSpace {
         disk.emit(.freeSpace, .read, .freeSpace)
     }
 
-    /// Counts the bytes that were written. Asks for the free space each time they reach `freeSpaceIntervalBytes`.
+    /// Counts the bytes that were written. Queries the free space each time they reach `freeSpaceIntervalBytes`.
     mutating func wrote(_ count: Int, _ disk: inout DiskRequests) {
         bytesSinceQuery += count
         if bytesSinceQuery >= options.freeSpaceIntervalBytes { query(&disk) }
     }
 
-    /// Takes the answer.
-    /// - Returns: the free bytes, or `nil` if the disk did not tell them.
+    /// Takes the result of the query.
+    /// - Returns: the free bytes, or `nil` if the disk did not report them.
     mutating func takeResult(_ result: DiskCompletion.Result) -> UInt64? {
         isQuerying = false
         return if case .number(let bytes) = result { bytes } else { nil }

@@ -1,8 +1,8 @@
-/// The steps of the change to the next segment. The log writes no batch during this change. So the whole old segment is
-/// durable before the next segment gets its first batch.
+/// The steps of a segment roll, the change to the next segment. The log writes no batch during a roll. So the whole old
+/// segment is durable before the next segment gets its first batch.
 enum Roll: Hashable {
     case none
-    /// Waits for the batches under way.
+    /// Waits for the batches in flight.
     case draining
     /// Waits until the table is durable.
     case sealing
@@ -57,7 +57,7 @@ extension NodeLog {
             FileHeader(magic: Layout.segmentMagic, owner: owner, number: active.number + 1, size: spare.size), &disk)
     }
 
-    /// Continues to fill the spare segment with zeros, if the zeros are behind. Only one piece is under way at a time,
+    /// Continues to fill the spare segment with zeros, if the zeros are behind. Only one piece is in flight at a time,
     /// so a change of segments never waits for more than one piece.
     mutating func fillSpare() {
         if active.number == 0 {
@@ -75,8 +75,8 @@ extension NodeLog {
         space.ranOut(free: 0, &events)
     }
 
-    /// Asks for the free space. The answer is the event `.freeSpace`. The log asks by itself at the start and while it
-    /// writes. Call this about once a second, to notice also without writes when a full disk has space again.
+    /// Queries the free space. The result is the event `.freeSpace`. The log queries it by itself at the start and
+    /// while it writes. Call this about once a second, to notice also without writes when a full disk has space again.
     public mutating func checkFreeSpace(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         if !hasFailed { space.query(&disk) }

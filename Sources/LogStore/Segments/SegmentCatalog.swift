@@ -4,7 +4,8 @@ import ClearingModel
 struct SegmentInfo {
     var number: UInt64
     var size: Int
-    /// The highest entry of each shard in the segment, or 0 if the shard has no entries there. Void entries count too.
+    /// The highest entry of each shard in the segment, or 0 if the shard has no entries there. Truncated entries count
+    /// too.
     var highest: [LogIndex]
     var isSealed: Bool
     /// Whether the segment has no readable table on disk. In this case its table stays in memory.
@@ -74,7 +75,7 @@ struct SegmentCatalog {
         return tables[segment]
     }
 
-    /// Starts to load the table of a sealed segment. Reads the footer first, because the footer tells where the table
+    /// Starts to load the table of a sealed segment. Reads the footer first, because the footer says where the table
     /// is.
     func readFooter(of segment: UInt64, _ disk: inout DiskRequests) {
         guard let info = infos.first(where: { $0.number == segment }), info.isSealed else {

@@ -34,7 +34,7 @@ struct ShardIndex {
         }
     }
 
-    /// Adds an entry at any place, and replaces an older copy of the entry. Consecutive entries share one extent if
+    /// Adds an entry at any index, and replaces an older copy of the entry. Consecutive entries share one extent if
     /// they arrive in order and are in the same segment.
     mutating func place(_ ref: EntryRef, segment: UInt64) {
         if find(ref.index) != nil { remove(IndexRange(from: ref.index, through: ref.index)) }

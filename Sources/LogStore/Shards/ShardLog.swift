@@ -58,7 +58,7 @@ struct ShardLog {
         return StagedRecord(entry, .repair, shard, after: tail.term(at: entry.index.previous) ?? .zero)
     }
 
-    /// Makes the entries from `entry` on void.
+    /// Truncates the entries from `entry` on.
     mutating func truncate(from entry: LogIndex, term: Term) -> StagedRecord {
         precondition(entry > tail.start.index, "truncation at or below the log's start")
         tail.truncate(from: entry)
@@ -87,8 +87,8 @@ struct ShardLog {
 
     // MARK: - Writing
 
-    /// The hard state and the log start of the shard, according to the batches. Every segment and every generation opens with
-    /// these records.
+    /// The hard state and the log start of the shard, according to the batches. Every segment and every generation
+    /// opens with these records.
     var openingRecords: [StagedRecord] {
         [
             StagedRecord(header: RecordHeader(shard, written.hard, written.fence, written.fenceTerm)),
@@ -96,7 +96,7 @@ struct ShardLog {
         ]
     }
 
-    /// Updates the log when a staged record gets its place in a batch. `header` contains this place.
+    /// Updates the log when a staged record gets its position in a write batch. `header` contains this position.
     /// - Returns: whether the record removed the shard's last hole.
     mutating func place(_ header: RecordHeader, of record: StagedRecord, in segment: UInt64) -> Bool {
         switch header.kind {

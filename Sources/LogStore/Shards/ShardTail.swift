@@ -18,9 +18,9 @@ struct ShardTail {
     /// The memberships above the start, in ascending order.
     var configurations: [(index: LogIndex, membership: Membership)] = []
     var hard = HardState.initial
-    /// The doubts about the replica that the log keeps over restarts.
+    /// The part of the replica's fence that the log keeps over restarts.
     var fence: Fence = []
-    /// The term in which the doubt arose. The node does not use this term. It helps people who examine the log.
+    /// The term in which the fence was set. The node does not use this term. It helps people who examine the log.
     var fenceTerm = Term.zero
 
     var lastTerm: Term { runs.last?.term ?? start.term }

@@ -28,7 +28,7 @@ extension NodeLog {
         return staged.through
     }
 
-    /// Stages a truncation: the shard's entries from `from` on are void.
+    /// Stages a truncation: the shard's entries from `from` on are removed.
     /// - Parameter term: the term of the leader that requested the truncation. It only helps people who examine the
     ///   log.
     @discardableResult
@@ -37,7 +37,7 @@ extension NodeLog {
         return staged.through
     }
 
-    /// Stages the term, vote and commit hint of the shard, together with its doubts.
+    /// Stages the term, vote and commit hint of the shard, together with its fence.
     @discardableResult
     public mutating func appendHardState(_ state: HardState, shard: ShardID) -> LogSequence {
         stage(logs[slot(shard)].set(state))
@@ -45,8 +45,8 @@ extension NodeLog {
     }
 
     /// Stages what the replica must not do, so that the replica still knows this after a restart. Call this whenever
-    /// the fence changes. This call is also the only way to end a doubt, because the log does not show that a leader
-    /// has settled the doubt (see Raft's RaftReplica+Recovering.swift).
+    /// the fence changes. This call is also the only way to lift `.noVote`, because the log does not show that a leader
+    /// has sent a recovery grant (see Raft's RaftReplica+Recovering.swift).
     ///
     /// `.noCampaign` is not saved, because every start finds the remaining holes again.
     @discardableResult
@@ -58,7 +58,8 @@ extension NodeLog {
     /// Stages a new start of the shard's log, which then begins after this entry. A new shard starts at (0, 0). After a
     /// snapshot the log starts behind the snapshot, as soon as the snapshot's checkpoint is durable.
     ///
-    /// If the log has an entry with this index and term, the entries above it stay (Raft §7). Otherwise they are void.
+    /// If the log has an entry with this index and term, the entries above it stay (Raft §7). Otherwise they are
+    /// dropped.
     @discardableResult
     public mutating func appendLogStart(
         shard: ShardID, index: LogIndex, term: Term, membership: Membership

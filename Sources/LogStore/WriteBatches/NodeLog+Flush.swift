@@ -2,11 +2,11 @@ import ClearingModel
 import Wire
 
 extension NodeLog {
-    /// Closes a batch with the staged records, and emits the batch's write and sync. If two batches are already under
-    /// way, the records wait until one of them is durable.
+    /// Closes a write batch with the staged records, and emits the batch's write and sync. If two batches are already
+    /// in flight, the records wait until one of them is durable.
     ///
-    /// Call this at the end of every turn of the event loop. Then all records of the turn share one sync. Records that
-    /// had to wait for the disk share this sync too.
+    /// Call this at the end of every iteration of the event loop. Then all records of the loop iteration share one
+    /// sync. Records that had to wait for the disk share this sync too.
     public mutating func flush(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         flush()
@@ -90,7 +90,8 @@ extension NodeLog {
             if logs[slot].place(header, of: record, in: address.segment) { filled.append(header.shard) }
         }
         active.append(
-            length: length, headers: Layout.slice(block.bytes, WriteBatchHeader.size, records.count * RecordHeader.size))
+            length: length, headers: Layout.slice(block.bytes, WriteBatchHeader.size, records.count * RecordHeader.size)
+        )
         block.zeros(block.room)
         slabs[0] = block.seal()
         staged.reuse(&records)
@@ -103,12 +104,12 @@ extension NodeLog {
         space.wrote(length, &disk)
     }
 
-    /// Handles the sync of the oldest batch under way.
+    /// Handles the sync of the oldest batch in flight.
     mutating func batchSynced(_ events: inout [LogEvent]) {
         let before = batches.durableThrough
         let batch = batches.completeFirst()
         if batches.durableThrough > before { events.append(.durable(through: batches.durableThrough)) }
-        // A read may have found another hole while the repair of the last hole was under way. In this case the event
+        // A read may have found another hole while the repair of the last hole was in flight. In this case the event
         // comes after the repair of the new hole.
         for shard in batch.filled where holes(of: shard).isEmpty { events.append(.holesFilled(shard)) }
         if !isRunning { generationOpened(&events) }

@@ -6,16 +6,16 @@ import Wire
 enum RecordKind: UInt8 {
     /// The next entry of a shard.
     case entry = 1
-    /// The shard's entries from `index` on are void.
+    /// The shard's entries from `index` on are removed.
     case truncation = 2
-    /// The term, vote, commit hint and doubts of the shard.
+    /// The term, vote, commit hint and fence of the shard.
     case hardState = 3
     /// The shard's log starts after `index`. The record also names the last entry of the log.
     case logStart = 4
     /// A new copy of an entry that could not be read, or an entry below the log's start that this node never had. A
     /// repair does not truncate the log.
     case repair = 5
-    /// Records of the shard were lost near this place. Only segment tables contain this kind.
+    /// Records of the shard were lost near this offset. Only segment tables contain this kind.
     case lost = 6
 }
 
@@ -34,8 +34,8 @@ struct RecordHeader {
     /// Entry, repair: the entry's term. Truncation: the leader's term. Hard state: the current term. Log start: the
     /// term of the entry at `index`.
     var term: Term
-    /// Entry, repair: the entry's index. Truncation: the first void entry. Hard state: the commit hint. Log start: the
-    /// last entry before the start.
+    /// Entry, repair: the entry's index. Truncation: the first removed entry. Hard state: the commit hint. Log start:
+    /// the last entry before the start.
     var index: LogIndex
     /// The number of the batch that contains the record.
     var batch: UInt64 = 0
@@ -43,7 +43,7 @@ struct RecordHeader {
     /// incarnation in the high 32 bits. Log start: the last entry of the log.
     var extra: UInt64 = 0
     /// Entry, repair: the term of the entry before, or 0 for a repair at or below the log's start. Truncation: the term
-    /// of the entry before `index`. Hard state: the term in which the doubt arose. Log start: the term of the log's
+    /// of the entry before `index`. Hard state: the term in which the fence was set. Log start: the term of the log's
     /// last entry.
     var previousTerm: UInt64 = 0
     /// Entry, repair: the number of payments in the entry.
@@ -98,7 +98,7 @@ extension RecordHeader {
         guard Int(shard.rawValue) < ShardSet.capacity else { return nil }
     }
 
-    /// The header of a hard state record, with the hard state and the doubts of a shard.
+    /// The header of a hard state record, with the hard state and the fence of a shard.
     init(_ shard: ShardID, _ hard: HardState, _ fence: Fence, _ fenceTerm: Term) {
         let vote = hard.vote.map { UInt64($0.node.rawValue) | UInt64($0.incarnation.rawValue) << 32 }
         self.init(
@@ -117,7 +117,7 @@ extension HardState {
 }
 
 extension Fence {
-    /// The doubts that the log keeps over restarts, as the `detail` of a hard state record.
+    /// The conditions that the log keeps over restarts, as the `detail` of a hard state record.
     var savedBits: UInt8 { (contains(.noVote) ? 1 : 0) | (contains(.quarantined) ? 2 : 0) }
 
     init(savedBits: UInt8) {
@@ -127,7 +127,7 @@ extension Fence {
     }
 }
 
-/// The place of an entry in a segment. It contains the fields of the record header that a read needs.
+/// The position of an entry in a segment. It contains the fields of the record header that a read needs.
 struct EntryRef {
     var index: LogIndex
     var term: Term

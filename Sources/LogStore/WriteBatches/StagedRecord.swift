@@ -5,7 +5,7 @@ import Wire
 
 /// A record that is not in a batch yet.
 struct StagedRecord {
-    /// The record's header. The batch adds its own number, and the place, length and checksum of the payload.
+    /// The record's header. The batch adds its own number, and the offset, length and checksum of the payload.
     var header: RecordHeader
     var payload: Slab?
     var entry: RaftEntry?

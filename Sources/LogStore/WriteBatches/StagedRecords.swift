@@ -39,8 +39,8 @@ struct StagedRecords {
 
     // MARK: - Reading staged records
 
-    /// The first entry of the shard that a staged truncation makes void.
-    func firstVoid(of shard: ShardID) -> LogIndex? {
+    /// The first entry of the shard that a staged truncation removes.
+    func firstTruncated(of shard: ShardID) -> LogIndex? {
         records.lazy.filter { $0.header.shard == shard && $0.header.kind == .truncation }.map(\.header.index).min()
     }
 

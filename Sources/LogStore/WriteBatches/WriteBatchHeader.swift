@@ -1,6 +1,6 @@
 import Wire
 
-/// The 192 bytes at the start of every batch.
+/// The 192 bytes at the start of every write batch.
 struct WriteBatchHeader {
     static let size = 192
 
@@ -11,11 +11,12 @@ struct WriteBatchHeader {
 
     var flags: UInt16
     var address: LogAddress
-    /// The number of the generation in the high 24 bits, and a count within this generation in the low 40 bits.
+    /// The generation in the high 24 bits, and a count within this generation in the low 40 bits.
     var number: UInt64
     /// Everything below this address was durable when the batch was closed.
     var synced: LogAddress
-    /// The address of the first batch of this generation. All batches of older generations at or above this address are void.
+    /// The address of the first batch of this generation. All batches of older generations at or above this address are
+    /// obsolete.
     var generationStart: LogAddress
     /// The length of the whole batch in bytes, including the zeros that fill it up.
     var length: Int
@@ -48,7 +49,7 @@ struct WriteBatchHeader {
 
 extension WriteBatchHeader {
     /// Reads the header of the batch at `address`. Returns `nil` if the bytes are damaged, or were written for another
-    /// place or by another node.
+    /// address or by another node.
     init?(_ bytes: UnsafeRawBufferPointer, at address: LogAddress, segmentBytes: Int, owner: NodeIdentity) {
         guard bytes.count >= Self.size, Layout.load(bytes, 0, UInt32.self) == Layout.batchMagic,
             Layout.isIntact(Layout.slice(bytes, 0, Self.size)), Layout.load(bytes, 4, UInt16.self) == Layout.version,

@@ -1,8 +1,8 @@
 import ClearingModel
 
-/// Numbers the batches of this generation, and tells which batches are durable.
+/// Numbers the write batches of this generation, and tracks which batches are durable.
 struct WriteBatchesInFlight {
-    /// A batch whose write and sync are under way.
+    /// A batch whose write and sync are in flight.
     struct Batch {
         var through: LogSequence
         var end: LogAddress
@@ -11,7 +11,7 @@ struct WriteBatchesInFlight {
         var filled: [ShardID]
     }
 
-    /// How many batches may be under way at a time. While the disk syncs one batch, the next batch is already in the
+    /// How many batches may be in flight at a time. While the disk syncs one batch, the next batch is already in the
     /// queue.
     private static let maximum = 2
 
@@ -23,7 +23,7 @@ struct WriteBatchesInFlight {
     /// Everything below this address is durable.
     var synced = LogAddress.zero
 
-    /// The number of this generation. The high 24 bits of every batch number contain it.
+    /// The present generation. The high 24 bits of every batch number contain it.
     private(set) var generation: UInt64 = 0
     private var generationStart = LogAddress.zero
     private(set) var lastNumber: UInt64 = 0
@@ -41,7 +41,8 @@ struct WriteBatchesInFlight {
         lastNumber += 1
         isLastClosing = flags & WriteBatchHeader.closingFlag != 0
         return WriteBatchHeader(
-            flags: flags, address: address, number: lastNumber, synced: synced, generationStart: generationStart, length: length,
+            flags: flags, address: address, number: lastNumber, synced: synced, generationStart: generationStart,
+            length: length,
             recordCount: recordCount, shards: ShardSet(), hardShards: ShardSet())
     }
 

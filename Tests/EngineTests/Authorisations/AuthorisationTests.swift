@@ -3,14 +3,14 @@ import TestKit
 import Testing
 import Wire
 
-@Suite("Questions to banks")
+@Suite("Authorisation requests")
 struct AuthorisationTests {
     private let scenario: Scenario
     private let cluster: EngineCluster
     private let shard = ShardID(1)
     private let payer: ParticipantID
     private let payee: ParticipantID
-    /// It debits the payer, and has to ask it for every payment.
+    /// It debits the payer, and needs its authorisation for every payment.
     private let institution: ParticipantID
 
     init() throws {
@@ -51,9 +51,9 @@ struct AuthorisationTests {
         [payer, payee, institution].map { Listener(scenario, [.participant($0)], from: Subscribe.now) }
     }
 
-    // MARK: - Answers
+    // MARK: - Responses
 
-    @Test("reach the bank, its yes reaches the leader, and everybody hears of the payment")
+    @Test("reach the bank, its approval reaches the leader, and everybody is notified of the payment")
     func approval() throws {
         let listeners = listenAll()
         let request = debit(1)
@@ -92,10 +92,11 @@ struct AuthorisationTests {
         #expect(listeners.map(\.lines) == [[notified, rejected], [], [rejected]])
     }
 
-    @Test("are answered only by those who are asked")
+    @Test("take a response only from the authorising party")
     func strangers() throws {
         let toPayer = debit(1)
-        let toPayee = scenario.payment(2, from: 0, to: 1).withAuthorisation(Instruction.creditorAuthorises, timeout: 100)
+        let toPayee = scenario.payment(2, from: 0, to: 1).withAuthorisation(
+            Instruction.creditorAuthorises, timeout: 100)
         for (request, notified) in [(toPayer, payer), (toPayee, payee)] {
             #expect(scenario.decide(request)?.outcome == .reserved)
             for other in [payer, payee, institution] where other != notified {
@@ -117,7 +118,7 @@ struct AuthorisationTests {
         #expect(scenario.query(request.id)?.outcome == .reserved)
     }
 
-    @Test("still wait after an answer that differs from the payment")
+    @Test("still wait after a response that differs from the payment")
     func altered() throws {
         let request = debit(1)
         #expect(scenario.decide(request)?.outcome == .reserved)
@@ -151,13 +152,13 @@ struct AuthorisationTests {
         #expect(try send(request.accepting, as: payer).decision?.outcome == .accepted)
     }
 
-    @Test("end by themselves when nobody answers, and the money is free again")
+    @Test("end by themselves when nobody responds, and the money is free again")
     func nobodyResponds() throws {
         let listeners = listenAll()
         let request = debit(1, amount: 1_000_000, timeout: 1)
         #expect(scenario.decide(request)?.outcome == .reserved)
         #expect(scenario.decide(scenario.payment(2, from: 0, to: 1))?.outcome == .insufficientFunds)
-        // The bank's own answer time is a second.
+        // The bank's own response timeout is a second.
         cluster.run(milliseconds: 800)
         #expect(scenario.query(request.id)?.outcome == .reserved)
         cluster.run(milliseconds: 700)

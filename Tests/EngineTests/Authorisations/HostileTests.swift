@@ -38,7 +38,7 @@ struct HostileTests {
         try #require(try send(record, as: .participant(holder)).decisions[5]?.first)
     }
 
-    /// A debit to itself that asks itself.
+    /// A debit to itself that it authorises itself.
     private func debit(_ number: UInt64) -> Instruction {
         payment(
             payer.rawValue, hostile.rawValue, 100, sequence: number, instructing: hostile.rawValue, day: scenario.day
@@ -90,12 +90,13 @@ struct HostileTests {
             try cluster.require(cluster.daysAre { !$0.contains(accepted.id.day) })
         }
         func guess(_ id: TransactionID, by sender: ParticipantID) -> Instruction {
-            Instruction(id: id, kind: .payout, amount: 1, currency: 156, creditor: sender).withAuthorisation(2).accepting
+            Instruction(id: id, kind: .payout, amount: 1, currency: 156, creditor: sender).withAuthorisation(2)
+                .accepting
         }
         for record in [unknown, accepted, rejected, reserved, voided] {
             let reply = try decide(guess(record.id, by: hostile), as: hostile)
             #expect(reply.status == .decided && reply.outcome == (isDayClosed ? .dayClosed : .notReserved))
-            // The place is that of its own record.
+            // The position is that of its own record.
             #expect(reply.index > newest.index && reply.ledgerTime > newest.ledgerTime && reply.slot == 0)
             newest = reply
         }

@@ -6,7 +6,7 @@ import Wire
 
 @Suite("Credits between shards that begin again")
 struct CreditRestartTests {
-    /// Gives the order until a leader takes it. A new leader is not ready at once.
+    /// Repeats the command until a leader takes it. A new leader is not ready at once.
     private func order(
         from source: ShardID, to destination: ShardID, ticket: UInt64? = nil, _ scenario: Scenario
     ) throws -> OperateReply {
@@ -20,7 +20,7 @@ struct CreditRestartTests {
         return try #require(reply)
     }
 
-    @Test("change no position if nothing was lost, however often it is ordered")
+    @Test("change no position if nothing was lost, however often it is requested")
     func healthy() throws {
         let scenario = try Scenario()
         let cluster = scenario.cluster
@@ -47,7 +47,7 @@ struct CreditRestartTests {
         }
     }
 
-    @Test("are shown from the order on, and wait for a second at most, however often they are ordered")
+    @Test("are shown from the request on, and wait for a second at most, however often they are requested")
     func deadDestination() throws {
         // Each group has three nodes of its own.
         let scenario = try Scenario(EngineCluster(.sample(nodes: 9, shards: 2)))
@@ -85,7 +85,7 @@ struct CreditRestartTests {
         }
         for _ in 0..<30 where try ask() != .done { cluster.run(milliseconds: 100) }
         #expect(try ask() == .done)
-        // Each leader restarts the credits once at most, however often it hears the order.
+        // Each leader restarts the credits once at most, however often it gets the command.
         let restarts: UInt32 = milliseconds == 1_500 ? 2 : 1
         #expect(cluster.confirmedBatches(from: source, to: destination) == BatchNumber.start(of: restarts).rawValue)
     }
@@ -109,7 +109,7 @@ struct CreditRestartTests {
         #expect(try order(from: source, to: destination, ticket: 7, scenario).result == .done)
     }
 
-    @Test("leave all credits in their windows, also if an entry is under way that closes a batch")
+    @Test("leave all credits in their windows, also if an entry is in flight that closes a batch")
     func windows() throws {
         // Each group has three nodes of its own. One shard is dead, so window 1 does not close.
         let scenario = try Scenario(EngineCluster(.sample(nodes: 12, shards: 3)))
@@ -124,7 +124,8 @@ struct CreditRestartTests {
         cluster.expect(cluster.windowsAre { $0.open == 2 && $0.closed == 0 })
         cluster.run(milliseconds: 500)
 
-        // The order comes while the first payment is on its way to the disks. The second payment is in the next entry.
+        // The command comes while the first payment is on its way to the disks. The second payment is in the next
+        // entry.
         let machines = try #require(cluster.topology.placement(of: source)).nodes.map { cluster.machine($0) }
         cluster.connect(scenario.client, to: try #require(cluster.leader(of: source)))
         for machine in machines { machine.holdsDisk = true }

@@ -18,7 +18,7 @@ struct IdleTests {
         #expect(many < few * 20, "\(few) s with 24 shards, \(many) s with 240")
     }
 
-    @Test("do not hold up the event loop with their checkpoints")
+    @Test("do not block the event loop with their checkpoints")
     func checkpoints() throws {
         var atOnce = 0
         var shards: Set<ShardID> = []

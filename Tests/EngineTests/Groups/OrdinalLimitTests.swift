@@ -20,7 +20,8 @@ struct OrdinalLimitTests {
         withUnsafeBytes(of: value.littleEndian) { bytes.replaceSubrange(offset..<offset + $0.count, with: $0) }
     }
 
-    /// Changes the next ordinal in a checkpoint's state, and the checksums over it (docs/reference/log.md, docs/reference/entries.md).
+    /// Changes the next ordinal in a checkpoint's state, and the checksums over it (docs/reference/log.md,
+    /// docs/reference/entries.md).
     private func setNextOrdinal(_ ordinal: UInt64, _ bytes: inout [UInt8]) {
         put(ordinal, &bytes, at: 4_096 + 48)
         let length = (0..<8).reduce(0) { $0 | Int(bytes[72 + $1]) << (8 * $1) }
@@ -59,7 +60,7 @@ struct OrdinalLimitTests {
         let again = cluster.reaches(cluster.allGroupsAreLed && cluster.isLevel)
         #expect(again && cluster.machines.allSatisfy { $0.fatal == nil } && cluster.hashesAgree)
         for (payment, decision) in paid {
-            // A record that is known takes an ordinal as well: it is asked for, not sent again.
+            // A record that is known takes an ordinal as well: it is queried, not sent again.
             #expect(scenario.refusal(payment) == .notSupported)
             #expect(decision.status == .decided)
         }

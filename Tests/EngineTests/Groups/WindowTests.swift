@@ -85,10 +85,10 @@ struct WindowTests {
         #expect(cluster.hashesAgree)
     }
 
-    /// Sends an order, and kills the leader of a group some time later. The order is then repeated.
+    /// Sends a command, and kills the leader of a group some time later. The command is then repeated.
     private func order(_ order: WindowOperation, _ scenario: Scenario, killing shard: ShardID, at step: Int) throws {
         let cluster = scenario.cluster
-        // In step 0, the order is on its way to the disks when the leader dies.
+        // In step 0, the command is on its way to the disks when the leader dies.
         for machine in cluster.machines { machine.holdsDisk = step == 0 }
         let client = TestClient([.operator("test")])
         cluster.connect(client, to: try #require(cluster.leader(of: .directory)))
@@ -156,7 +156,7 @@ struct WindowTests {
 
     // MARK: - Rights
 
-    /// What the leader of a group answers to a request with number 5.
+    /// What the leader of a group replies to a request with number 5.
     private func answer(
         _ cluster: EngineCluster, _ shard: ShardID, to holder: CertificateHolder, _ request: (inout WireWriter) -> Void
     ) throws -> TestClient {
@@ -169,7 +169,7 @@ struct WindowTests {
         return client
     }
 
-    @Test("are ordered by operators, and settled by the settlement agent")
+    @Test("are cut off by operators, and settled by the settlement agent")
     func rights() throws {
         let scenario = try Scenario()
         let cluster = scenario.cluster

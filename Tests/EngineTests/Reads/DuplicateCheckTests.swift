@@ -31,14 +31,14 @@ struct DuplicateCheckTests {
         }
     }
 
-    /// Sends each request at once, and gives the answers.
+    /// Sends each request at once, and returns the replies.
     private func decide(_ requests: [[Instruction]]) throws -> [[Decision]] {
         let numbers = requests.map { scenario.submit($0) }
         cluster.run(milliseconds: 50)
         return try numbers.map { try #require(scenario.client.decisions[$0]) }
     }
 
-    /// Payments get the outcomes and places of their originals.
+    /// Payments get the outcomes and positions of their originals.
     private func expect(
         _ answer: SubmitStatus, _ decisions: [Decision], like originals: some Sequence<Decision>,
         sourceLocation: SourceLocation = #_sourceLocation

@@ -26,7 +26,7 @@ struct QueryTests {
 
 @Suite("More queries than a node can look up at a time")
 struct ReadWindowTests {
-    @Test("are refused until there is room, hold no more than the limits allow, and each is answered")
+    @Test("are refused until there is room, hold no more than the limits allow, and each is served")
     func flood() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
@@ -63,7 +63,7 @@ struct ReadWindowTests {
         #expect(found.reads == 0 && found.connectionRequests == 0 && found.connectionBytes == 0)
     }
 
-    @Test("and positions give their room back when leadership ends before they are answered")
+    @Test("and positions give their room back when leadership ends before they are served")
     func lostLeadership() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
@@ -91,7 +91,7 @@ struct ReadWindowTests {
         #expect(found.reads == 0 && found.connectionRequests == 0 && found.connectionBytes == 0)
     }
 
-    @Test("and questions with large answers: no more of them than the connection takes off")
+    @Test("and requests with large replies: no more of them than the connection takes off")
     func largeReplies() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
@@ -107,7 +107,7 @@ struct ReadWindowTests {
         #expect(client.refusals.values.contains { $0.code == .overloaded })
     }
 
-    @Test("What became of a payment is told to those whom it concerns, and the directory by its leader alone")
+    @Test("What became of a payment is shown to those whom it concerns, and the directory by its leader alone")
     func whoMaySee() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster

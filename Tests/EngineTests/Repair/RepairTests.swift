@@ -49,7 +49,7 @@ struct RepairTests {
         try cluster.require(victim.links[leader] != nil)
         let engine = try #require(victim.engine)
         let link = try #require(victim.links[leader])
-        // What a peer that follows a later leader would answer (`RepairReply`).
+        // What a peer that follows a later leader would reply (`RepairReply`).
         let payload = Slab([1, 2, 3])
         var writer = WireWriter()
         writer.frame(.repairReply, request: 0) {
@@ -73,7 +73,7 @@ struct RepairTests {
         #expect(engine.metrics.repairedEntries > 0)
     }
 
-    @Test("a leader whose log begins right behind the damaged entry repairs nothing: it is asked for its state")
+    @Test("a leader whose log begins right behind the damaged entry repairs nothing: it must send a snapshot")
     func startInPlace() throws {
         let shard = ShardID(1)
         let scenario = try Scenario(shards: 1)
@@ -108,10 +108,10 @@ struct RepairTests {
         #expect(seen.frames.contains { $0.0.type == .snapshotReply })
     }
 
-    /// Found as seed 4987: nobody was asked, for the entries that name the members were damaged too.
+    /// Found as seed 4987: no peer got a request, for the entries that name the members were damaged too.
     @Test("a replica that was taken in again is repaired although every entry that names a member is damaged")
     func unknownMembers() throws {
-        // An entry or two a reply: asked for one part a second it would take a minute.
+        // An entry or two a reply: at one request a second it would take a minute.
         let scenario = try Scenario(shards: 1) { $0.repairReplyBytes = 300 }
         let cluster = scenario.cluster
         _ = try scenario.pay(1...20)
@@ -136,7 +136,8 @@ struct RepairTests {
         #expect(level && cluster.hashesAgree)
     }
 
-    /// A replica has led alone: its last entries were never committed, and it gets a snapshot that covers their places.
+    /// A replica has led alone: its last entries were never committed, and it gets a snapshot that covers their
+    /// indexes.
     @Test("a peer is not given what a snapshot came in place of, while it is read or after", arguments: [true, false])
     func obsoleteEntries(isRequestedBefore: Bool) throws {
         let shard = ShardID(1)
@@ -156,7 +157,7 @@ struct RepairTests {
         let engine = try #require(machine.engine)
         func applied() -> LogIndex { engine.groupStatuses().first { $0.shard == shard }!.applied }
         let own = applied()
-        try #require(own > .zero && engine.term(of: shard, at: own + 2) != nil, "nothing is void")
+        try #require(own > .zero && engine.term(of: shard, at: own + 2) != nil, "nothing is obsolete")
 
         let asker = try #require(others.first { $0 != cluster.leader(of: shard) })
         let peer = TestPeer(cluster.machine(asker).replica, of: machine, cluster).client
@@ -167,7 +168,7 @@ struct RepairTests {
                 $0.id(own + 2)
             }
         }
-        /// The node would take a silent peer for dead. It does not answer a question about a shard that it does not
+        /// The node would take a silent peer for dead. It does not reply to a request about a shard that it does not
         /// have.
         func staySpeaking() {
             var writer = WireWriter()
@@ -198,7 +199,7 @@ struct RepairTests {
             cluster.releaseDisk(machine)
         }
         try #require(applied() > own + 2, "no snapshot came")
-        // In this very turn the log's new start is not written yet.
+        // In this very loop iteration the log's new start is not written yet.
         if !isRequestedBefore { ask(from: own.next) }
         machine.heldOperations += reads
         machine.holdsDisk = false
@@ -215,7 +216,7 @@ struct RepairTests {
         #expect(records.count == 20 && places.allSatisfy { $0 <= own }, "records of \(places)")
     }
 
-    @Test("a question for a shard that the node does not have goes unanswered, and harms nobody")
+    @Test("a request for a shard that the node does not have gets no reply, and harms nobody")
     func foreignShard() throws {
         let scenario = try Scenario(shards: 1)
         let machine = scenario.cluster.machines[0]
@@ -230,10 +231,10 @@ struct RepairTests {
         let (hole, front) = (damaged.hole, damaged.front)
         #expect(damaged.repairs(behind: nil) == 0)
         #expect(damaged.repairs(behind: Term(front.rawValue - 1)) == 0)
-        damaged.cluster.expect(damaged.asked() == hole.previous, "the entry in front is asked for")
+        damaged.cluster.expect(damaged.asked() == hole.previous, "the entry in front is requested")
         // It may be all that fits a reply.
         #expect(damaged.repairs(behind: front, withIt: false) == 0)
-        damaged.cluster.expect(damaged.asked() == hole, within: 100, "what is behind it is asked for at once")
+        damaged.cluster.expect(damaged.asked() == hole, within: 100, "what is behind it is requested at once")
         #expect(damaged.repairs(behind: nil) == 1)
     }
 
@@ -241,12 +242,12 @@ struct RepairTests {
     func startInFront() throws {
         let damaged = try DamagedEnd()
         let cluster = damaged.cluster
-        cluster.expect(damaged.asked() == damaged.hole.previous, "the entry in front is asked for")
+        cluster.expect(damaged.asked() == damaged.hole.previous, "the entry in front is requested")
         #expect(damaged.repairs(behind: nil, withIt: false, startingWith: damaged.front.next) == 0)
         cluster.run(milliseconds: 50)
         #expect(damaged.asked() == damaged.hole.previous, "another entry confirms nothing")
         #expect(damaged.repairs(behind: nil, withIt: false, startingWith: damaged.front) == 0)
-        cluster.expect(damaged.asked() == damaged.hole, within: 100, "what is behind it is asked for at once")
+        cluster.expect(damaged.asked() == damaged.hole, within: 100, "what is behind it is requested at once")
         #expect(damaged.repairs(behind: nil) == 1)
     }
 }
@@ -288,15 +289,15 @@ private final class DamagedEnd {
         peer = TestPeer(others[0], of: machine, cluster)
     }
 
-    /// What the replica last asked the peer for.
+    /// What the replica last requested from the peer.
     func asked() -> LogIndex? {
         peer.client.frames.last { $0.0.type == .repairRequest }?.1.withUnsafeBytes {
             LogIndex($0.loadUnaligned(fromByteOffset: 2, as: UInt64.self))
         }
     }
 
-    /// Takes what a peer gives that has applied an entry in the hole's place, and tells how many entries were repaired
-    /// since the start.
+    /// Takes what a peer gives that has applied an entry in the hole's place, and returns how many entries were
+    /// repaired since the start.
     /// - Parameters:
     ///   - term: of the entry in front of the hole, where the reply has it.
     ///   - startTerm: the same where the peer has it only as its log's start.
@@ -346,7 +347,7 @@ final class TestPeer {
         return client.frames.last { $0.0.type == .repairReply }?.1
     }
 
-    /// Answers a question for repairs, with empty entries.
+    /// Replies to a repair request, with empty entries.
     func give(_ shard: ShardID, from: LogIndex, startTerm: Term = .zero, _ entries: [(index: LogIndex, term: Term)]) {
         var writer = WireWriter()
         writer.frame(.repairReply, request: 0) {

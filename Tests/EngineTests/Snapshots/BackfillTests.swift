@@ -37,7 +37,7 @@ struct BackfillTests {
 
         func isComplete() -> Bool { machine.has(.backfillEnds) && missing == 0 }
 
-        /// Makes the node lead and asks it for everything: the same answers, without a question to a peer.
+        /// Makes the node lead and queries everything: the same results, without a request to a peer.
         func repliesFromOwnLog() throws {
             try repliesRightly()
             #expect(metrics?.recordsFetched == 0)
@@ -55,7 +55,7 @@ struct BackfillTests {
         }
     }
 
-    @Test("are fetched from peers, and the replica answers from its own log again, also after a restart")
+    @Test("are fetched from peers, and the replica replies from its own log again, also after a restart")
     func complete() throws {
         let lagging = try Lagging()
         let cluster = lagging.cluster
@@ -170,7 +170,7 @@ struct BackfillTests {
         let (last, wiped) = try onlyLeaderHasThem(lagging)
         let flipped = cluster.machine(last).disk.flip(lagging.kept[10].0.id)
         #expect(flipped)
-        // One of the two that lack them asks for them; the other one dies, so that every voter counts.
+        // One of the two that lack them requests them; the other one dies, so that every voter counts.
         cluster.kill(wiped.node)
         lagging.machine.disk.freeBytes = 1 << 40
         try cluster.require(cluster.machine(last).has(.damagedRecords), within: 60_000)
@@ -192,7 +192,7 @@ struct BackfillTests {
         lagging.machine.log = []
         cluster.start(lagging.node)
         cluster.expect(cluster.isLevel, within: 20_000)
-        // A sealed segment's payloads are not read at the start: the first comparison finds it.
+        // A sealed segment's payloads are not read at the start: the first duplicate check finds it.
         try lagging.repliesRightly()
         cluster.expect(lagging.missing == 0 && (lagging.metrics?.backfilledEntries ?? 0) > 0, within: 60_000)
         #expect(lagging.metrics?.backfilledEntries == 1)

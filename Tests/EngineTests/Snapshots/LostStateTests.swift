@@ -38,11 +38,11 @@ struct LostStateTests {
         let level = cluster.reaches(cluster.isLevel && engine.repairs.isEmpty, within: 20_000)
         #expect(level && cluster.machine(victim).has(.stateRestored) && cluster.hashesAgree)
 
-        // What it has now is its own: another start needs nobody, and with one other it is a majority that knows
+        // What it has now is its own: another start needs nobody, and with one other it is a quorum that knows
         // everything.
         cluster.kill(victim, power: true)
         cluster.start(victim)
-        // For three seconds after it last asked it is no target of a transfer.
+        // For three seconds after its last request it is no target of a transfer.
         cluster.run(milliseconds: 4_000)
         let again = cluster.reaches(cluster.isLevel, within: 20_000)
         #expect(again && cluster.hashesAgree && cluster.machine(victim).engine?.metrics.statesLost == 0)
@@ -108,7 +108,7 @@ struct LostStateTests {
         for (payment, decision) in kept.suffix(5) { #expect(scenario.decide(payment)?.index == decision.index) }
     }
 
-    @Test("waits while nobody has a state, and answers nothing")
+    @Test("waits while nobody has a state, and serves nothing")
     func nobodyHasOne() throws {
         let (scenario, _, _) = try trimmed()
         let cluster = scenario.cluster
@@ -159,7 +159,7 @@ struct LostStateTests {
         }
         let level = cluster.reaches(cluster.isLevel && machine.engine?.repairs.isEmpty == true, within: 30_000)
         #expect(level && machine.has(.damagedRecords) && machine.has(.snapshotApplied) && cluster.hashesAgree)
-        // For three seconds after it last asked it is no target of a transfer.
+        // For three seconds after its last request it is no target of a transfer.
         cluster.run(milliseconds: 4_000)
         scenario.operate(.transferLeadership(shard: ShardID(1), to: victim), shard: ShardID(1))
         cluster.expect(cluster.leader(of: ShardID(1)) == victim, "nothing keeps it from leading any more")

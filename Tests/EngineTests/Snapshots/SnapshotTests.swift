@@ -83,7 +83,7 @@ struct SnapshotTests {
         scenario.expectKnown(kept.suffix(20))
     }
 
-    @Test("leave a replica without the bodies: as leader it answers duplicates from its peers, never wrongly")
+    @Test("leave a replica without the bodies: as leader it checks duplicates with its peers, never wrongly")
     func bodiesFromPeers() throws {
         let (scenario, cluster, dead, kept) = try Self.lagging()
         // Too little room to fetch old bodies, enough for new work.
@@ -138,7 +138,7 @@ struct SnapshotTests {
             return try frame.map { try $0.1.withUnsafeBytes { try OperateReply.decode($0) }.result }
         }
         #expect(try order() == .started)
-        // The learner may vote once its leader has told it that the new disk promised nothing.
+        // The learner may vote once its leader has sent it a recovery grant.
         let new = try #require(cluster.machine(dead).engine)
         func mayVote() -> Bool {
             (0..<new.inspectedGroups).map { new.inspectGroup($0) }
@@ -179,7 +179,7 @@ struct SnapshotTests {
         for (payment, decision) in kept.suffix(5) { #expect(scenario.decide(payment)?.index == decision.index) }
     }
 
-    @Test("wait for the receiver's disk: a few pieces are under way, not the whole")
+    @Test("wait for the receiver's disk: a few pieces are in flight, not the whole")
     func slowDisk() throws {
         let scenario = try Scenario(shards: 1) {
             Self.small(&$0)

@@ -61,7 +61,7 @@ struct SubscriptionTests {
         }
     }
 
-    @Test("hears of a payment at once from the leader, and within 10 ms from every replica")
+    @Test("is notified of a payment at once from the leader, and within 10 ms from every replica")
     func soon() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
@@ -149,7 +149,7 @@ struct SubscriptionTests {
         }
     }
 
-    @Test("gets its turn while another one begins again and again")
+    @Test("is served while another one begins again and again")
     func roundRobin() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
@@ -183,7 +183,7 @@ struct SubscriptionTests {
         #expect(listener.lines.count == 2)
     }
 
-    // MARK: - Replicas that cannot tell
+    // MARK: - Replicas that are not in sync
 
     @Test("goes to another replica where a snapshot brought the state without the old payments")
     func snapshot() throws {
@@ -215,7 +215,7 @@ struct SubscriptionTests {
 
     enum Cut: CaseIterable { case follower, leader, followerFromLeader }
 
-    @Test("is left by a replica that is cut off, while a bank still has time to answer", arguments: Cut.allCases)
+    @Test("is left by a replica that is partitioned, while a bank still has time to respond", arguments: Cut.allCases)
     func cutOff(_ cut: Cut) throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster

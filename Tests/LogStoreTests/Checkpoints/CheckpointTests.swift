@@ -166,8 +166,8 @@ import Wire
         #expect(before == (1...5).map { sample($0, 1) })
     }
 
-    /// A crash came between a snapshot's checkpoint and the hard state of its term: nobody was told anything in that
-    /// term.
+    /// A crash came between a snapshot's checkpoint and the hard state of its term: nobody was promised anything in
+    /// that term.
     @Test func aCheckpointOfALaterTermThanTheHardStatesBringsItsTerm() throws {
         let harness = try withEntries(5)
         harness.write { $0.appendHardState(HardState(term: Term(1), vote: nil, commit: .zero), shard: one) }
@@ -175,7 +175,7 @@ import Wire
         let recovered = try harness.recovered(one)
         #expect(recovered.raft.snapshotIndex == LogIndex(9) && recovered.raft.hardState.term == Term(5))
         let raft = RaftReplica(
-            batch: one, me: ReplicaID(1), recovered: recovered.raft, preferred: nil, seed: 1, now: MonotonicTime(1))
+            group: one, me: ReplicaID(1), recovered: recovered.raft, preferred: nil, seed: 1, now: MonotonicTime(1))
         #expect(raft.term == Term(5) && raft.fence.isEmpty)
     }
 

@@ -231,7 +231,8 @@ import Wire
         let lost = anatomy.batch(of: try #require(anatomy.entry(one, 11)))
         harness.disk.overwrite(.segment(1), at: lost.offset, with: repeatElement(0, count: lost.length))
         harness.recover()
-        // The next record does not fit: the segment is sealed with nothing but the new generation's opening behind the cut.
+        // The next record does not fit: the segment is sealed with nothing but the new generation's opening behind the
+        // truncation.
         harness.write { $0.append([sample(11, 2, bytes: 30_000)], shard: one) }
         #expect(harness.disk.segmentNumbers == [1, 2])
         for at in [(64 << 10) - 10, (64 << 10) - 64 - 10] { harness.disk.flip(.segment(1), at: at) }
@@ -261,7 +262,7 @@ import Wire
             harness.settle(holding: isFill)
             next += 1
         }
-        // The active segment fills up while a piece of zeros is under way: the next one is not taken into use before it
+        // The active segment fills up while a piece of zeros is in flight: the next one is not taken into use before it
         // is there.
         for _ in 0..<40 {
             harness.log.append([sample(next, 1, bytes: 6_000)], shard: one)
@@ -366,7 +367,7 @@ import Wire
             let events = harness.takeEvents()
             return tokens.map { events.records($0).map(\.instruction.id.sequence) }
         }
-        // Each answer ends with the entry of its first payment.
+        // Each result ends with the entry of its first payment.
         #expect(read([[1, 3, 3, 7], [0], [4, 5]]) == [[1, 3, 3], [0], [4]] && reads == 1)
         #expect(read([[2, 4]]) == [[2, 4]] && reads == 1)
         // Eight entries are kept: these were read after the first.

@@ -5,7 +5,7 @@ import TestKit
 import Testing
 import Wire
 
-/// Damage to the active segment: what was durable once is a hole, what never was is cut.
+/// Damage to the active segment: what was durable once is a hole, what never was is truncated.
 @Suite struct CorruptionTests {
     /// Ten batches, each with an entry of shards 1 and 2, and a closing mark.
     private func tenBatches(closing: Bool = true) throws -> LogHarness {
@@ -46,7 +46,7 @@ import Wire
     /// Clients choose many bytes of their payments. If they look like the header of a later batch, recovery must not
     /// believe them.
     @Test func aPayloadThatLooksLikeABatchIsNone() throws {
-        /// A log whose second entry has these bytes, and the place of the first byte in the segment.
+        /// A log whose second entry has these bytes, and the offset of the first byte in the segment.
         func log(_ payload: [UInt8]) throws -> (LogHarness, start: Int) {
             let harness = LogHarness.fresh()
             harness.write { $0.append([sample(1, 1)], shard: one) }
@@ -149,7 +149,7 @@ import Wire
         harness.recover()
         harness.log.appendTruncate(shard: one, from: LogIndex(7), term: Term(2))
         harness.log.append([sample(7, 2), sample(8, 2)], shard: one)
-        // A late answer about the hole, from a peer that knows of a later leader.
+        // A late reply about the hole, from a peer that knows of a later leader.
         #expect(harness.log.wanted([sample(8, 3)], of: one) == [])
         harness.log.append([sample(9, 2)], shard: one)
         #expect(harness.log.known(of: one).guessed.isEmpty)
@@ -255,7 +255,7 @@ import Wire
         let record = try #require(harness.disk.anatomy().records.last { $0.kind == 3 })
         harness.disk.flip(.segment(1), at: record.offset + 17)
         #expect(try shard(one, harness.recover()).raft.fence == .noVote)
-        // The doubt outlives a restart, though the next generation opens with a hard state that is whole.
+        // The fence outlives a restart, though the next generation opens with a hard state that is whole.
         let again = try shard(one, harness.recover())
         #expect(again.raft.fence == .noVote)
         // Nothing in the log ends it, not even that a leader of term 6 replicated and committed an entry of its term.
@@ -309,7 +309,7 @@ import Wire
         let batch = anatomy.batch(of: try #require(anatomy.records.first { $0.kind == 2 }))
         harness.disk.overwrite(.segment(1), at: batch.offset, with: repeatElement(0, count: batch.length))
         for _ in 0..<2 {
-            // The void entries 8 to 10 are here, and nothing in the log contradicts them.
+            // The obsolete entries 8 to 10 are here, and nothing in the log contradicts them.
             let recovered = try shard(one, harness.recover())
             #expect(recovered.raft.lastIndex == LogIndex(10) && recovered.holes.isEmpty)
             #expect(recovered.raft.fence == .noVote)
@@ -379,7 +379,7 @@ import Wire
 
     @Test func aSurvivorBehindACutNeverComesBack() throws {
         let harness = try tenBatches(closing: false)
-        // Two batches under way at once: the second does not know that the first is durable.
+        // Two batches in flight at once: the second does not know that the first is durable.
         harness.log.append([sample(11, 1, bytes: 100)], shard: one)
         harness.log.flush(&harness.ops)
         harness.log.append([sample(12, 1, bytes: 100)], shard: one)
@@ -399,7 +399,7 @@ import Wire
         let again = try shard(one, harness.recover())
         #expect(again.raft.lastIndex == LogIndex(10))
         #expect(again.raft.fence.isEmpty)
-        // Nor when the new generation's batch is damaged in its turn.
+        // Nor when the new generation's batch is damaged too.
         harness.disk.flip(.segment(1), at: lost.offset + 8)
         let third = try shard(one, harness.recover())
         #expect(third.raft.lastIndex == LogIndex(10))

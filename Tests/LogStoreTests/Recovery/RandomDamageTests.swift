@@ -56,7 +56,7 @@ import Testing
         return world
     }
 
-    /// Harms one place; says which, for the message of a failure.
+    /// Damages one spot; says which, for the message of a failure.
     private func harm(_ world: inout World) -> String {
         let disk = world.harness.disk
         let names = disk.names.filter { name in name != .spareSegment && disk.bytes(name).contains { $0 != 0 } }
@@ -141,7 +141,7 @@ import Testing
             Issue.record("\(what): \(world.harness.events)")
             return
         }
-        // The end of the log may be cut as a torn tail, where the mark behind it is harmed as well.
+        // The end of the log may be truncated as a torn tail, where the mark behind it is harmed as well.
         for shard in recovered where !shard.raft.fence.contains(.noVote) { expectRight(shard, &world, "\(what)") }
     }
 
