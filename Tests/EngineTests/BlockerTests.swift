@@ -31,7 +31,7 @@ struct BlockerTests {
         cluster.run(milliseconds: 10)
         #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
         cluster.expect(cluster.blockers == [.creditsDelayed], within: 7_000)
-        #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
         cluster.expect(cluster.blockers == [.creditsDelayed, .windowNotClosing], within: 7_000)
         cluster.cut = []
         cluster.expect(cluster.blockers.isEmpty)
@@ -40,9 +40,9 @@ struct BlockerTests {
     @Test("too many windows that are not settled")
     func windows() throws {
         let scenario = try Scenario(shards: 1)
-        for window in UInt32(2)...57 { _ = scenario.order(.cutOff(WindowID(window))) }
+        for window in UInt32(2)...57 { _ = scenario.perform(.cutOff(WindowID(window))) }
         #expect(scenario.cluster.blockers.isEmpty)
-        _ = scenario.order(.cutOff(WindowID(58)))
+        _ = scenario.perform(.cutOff(WindowID(58)))
         #expect(scenario.cluster.blockers == [.windowsFull])
     }
 

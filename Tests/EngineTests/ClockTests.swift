@@ -5,7 +5,7 @@ import Wire
 
 @Suite("Clocks, business days and silent links")
 struct ClockTests {
-    private static func order(_ change: DirectoryChange, in scenario: Scenario) throws -> DirectoryChangeReply {
+    private static func perform(_ change: DirectoryChange, in scenario: Scenario) throws -> DirectoryChangeReply {
         let cluster = scenario.cluster
         let reader = TestClient([.operator("test")])
         cluster.connect(reader, to: try #require(cluster.leader(of: .directory)))
@@ -56,9 +56,9 @@ struct ClockTests {
         let scenario = try Scenario(shards: 2)
         let cluster = scenario.cluster
         let (today, next) = (scenario.day, scenario.day.next)
-        let far = try Self.order(.calendar(CalendarOverrides(openedThrough: next.next)), in: scenario)
+        let far = try Self.perform(.calendar(CalendarOverrides(openedThrough: next.next)), in: scenario)
         #expect(far.failures.map(\.error) == [.dayOutOfReach])
-        let reply = try Self.order(.calendar(CalendarOverrides(openedThrough: next)), in: scenario)
+        let reply = try Self.perform(.calendar(CalendarOverrides(openedThrough: next)), in: scenario)
         #expect(reply.failures.isEmpty)
         cluster.expect(cluster.daysAre { $0 == today...next })
         var payment = scenario.payment(1, from: 0, to: 1)
@@ -81,7 +81,7 @@ struct ClockTests {
         try #require(Set(placements[0].nodes).isDisjoint(with: placements[1].nodes))
         let today = scenario.day
         for node in placements[1].nodes { cluster.kill(node) }
-        let reply = try Self.order(.calendar(CalendarOverrides(heldFrom: today)), in: scenario)
+        let reply = try Self.perform(.calendar(CalendarOverrides(heldFrom: today)), in: scenario)
         #expect(reply.failures.isEmpty)
         cluster.jump(days: 1)
         for node in placements[1].nodes { cluster.start(node) }

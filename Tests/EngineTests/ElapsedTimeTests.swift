@@ -102,7 +102,7 @@ struct ElapsedTimeTests {
 
     @Test("cut-offs by schedule go on")
     func schedule() throws {
-        #expect(scenario.order(.schedule(seconds: 1))?.result == .done)
+        #expect(scenario.perform(.schedule(seconds: 1))?.result == .done)
         cluster.secondsAhead = 300
         cluster.run(milliseconds: 1_500)
         cluster.secondsAhead = 0

@@ -123,7 +123,7 @@ struct SharesTests {
     func directoryCommands() throws {
         let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         scenario.change([.participant(agent)])
-        #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
         let node = try #require(cluster.leader(of: .directory))
         let (central, person) = (connect(.participant(agent.id), to: node), connect(.operator("o"), to: node))
         for request in UInt64(1)...100 {

@@ -150,12 +150,12 @@ public final class Scenario {
     // MARK: - Windows
 
     /// Requests a window operation, and repeats it until there is a reply.
-    public func order(_ order: WindowOperation) -> WindowReply? { reply(to: WindowRequest(order), from: .directory) }
+    public func perform(_ perform: WindowOperation) -> WindowReply? { reply(to: WindowRequest(perform), from: .directory) }
 
     /// Cuts off the first window and settles it. The days of its payments may be forgotten then.
     public func settleFirstWindow() throws {
-        try #require(order(.cutOff(WindowID(2)))?.result == .done)
-        try #require(order(.settled(WindowID(1), digest: 1))?.result == .done)
+        try #require(perform(.cutOff(WindowID(2)))?.result == .done)
+        try #require(perform(.settled(WindowID(1), digest: 1))?.result == .done)
         cluster.run(milliseconds: 500)
     }
 
@@ -189,7 +189,7 @@ public final class Scenario {
     // MARK: - Operators
 
     /// Sends a command to the leader of a group.
-    public func operate(_ operation: Operation, shard: ShardID) { order(OperateRequest(operation), shard) }
+    public func operate(_ operation: Operation, shard: ShardID) { perform(OperateRequest(operation), shard) }
 
     /// Puts a machine with an empty disk in the place of its old replicas, and waits until it votes in every group.
     public func replaceReplicas(
@@ -203,9 +203,9 @@ public final class Scenario {
             sourceLocation: sourceLocation)
     }
 
-    public func change(_ changes: [DirectoryChange]) { order(DirectoryChangeRequest(changes: changes), .directory) }
+    public func change(_ changes: [DirectoryChange]) { perform(DirectoryChangeRequest(changes: changes), .directory) }
 
-    private func order(_ message: some ClientMessage, _ shard: ShardID) {
+    private func perform(_ message: some ClientMessage, _ shard: ShardID) {
         guard let leader = cluster.leader(of: shard) else { return }
         cluster.connect(operatorClient, to: leader)
         var writer = WireWriter()

@@ -7,7 +7,7 @@ import Wire
 @Suite("Credits between shards that begin again")
 struct CreditRestartTests {
     /// Repeats the command until a leader takes it. A new leader is not ready at once.
-    private func order(
+    private func perform(
         from source: ShardID, to destination: ShardID, ticket: UInt64? = nil, _ scenario: Scenario
     ) throws -> OperateReply {
         var reply: OperateReply?
@@ -26,7 +26,7 @@ struct CreditRestartTests {
         let cluster = scenario.cluster
         let (source, destination, creditor) = try scenario.crossing()
         for restart in UInt32(1)...3 {
-            let reply = try order(from: source, to: destination, scenario)
+            let reply = try perform(from: source, to: destination, scenario)
             #expect(reply.result == .started)
             let payment = scenario.payment(UInt64(restart), from: 0, to: creditor)
             #expect(scenario.decide(payment)?.outcome == .accepted)
@@ -42,7 +42,7 @@ struct CreditRestartTests {
     func impossibleCommands() throws {
         let scenario = try Scenario()
         for (source, destination) in [(1, 1), (1, 0), (0, 1), (1, 77)] as [(UInt16, UInt16)] {
-            let reply = try order(from: ShardID(source), to: ShardID(destination), scenario)
+            let reply = try perform(from: ShardID(source), to: ShardID(destination), scenario)
             #expect(reply.result == .unknownShard && reply.message.contains("no credits go"), "\(reply)")
         }
     }
@@ -58,7 +58,7 @@ struct CreditRestartTests {
         #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
         cluster.run(milliseconds: 50)
         for _ in 0..<2 {
-            #expect(try order(from: source, to: destination, scenario).result == .started)
+            #expect(try perform(from: source, to: destination, scenario).result == .started)
             #expect(!stopped(source, in: cluster).isEmpty)
             cluster.run(milliseconds: 600)
         }
@@ -75,7 +75,7 @@ struct CreditRestartTests {
         #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
         cluster.run(milliseconds: 50)
         func ask() throws -> OperateReply.Result {
-            try order(from: source, to: destination, ticket: 7, scenario).result
+            try perform(from: source, to: destination, ticket: 7, scenario).result
         }
         #expect(try ask() == .started)
         if let milliseconds {
@@ -98,7 +98,7 @@ struct CreditRestartTests {
         for machine in cluster.machines { machine.holdsDisk = true }
         // Nothing is unconfirmed, so the restart goes into an entry at once.
         for _ in 0..<3 {
-            #expect(try order(from: source, to: destination, ticket: 7, scenario).result == .started)
+            #expect(try perform(from: source, to: destination, ticket: 7, scenario).result == .started)
             cluster.run(milliseconds: 50)
         }
         for machine in cluster.machines {
@@ -106,7 +106,7 @@ struct CreditRestartTests {
             cluster.releaseDisk(machine)
         }
         cluster.run(milliseconds: 50)
-        #expect(try order(from: source, to: destination, ticket: 7, scenario).result == .done)
+        #expect(try perform(from: source, to: destination, ticket: 7, scenario).result == .done)
     }
 
     @Test("leave all credits in their windows, also if an entry is in flight that closes a batch")
@@ -120,7 +120,7 @@ struct CreditRestartTests {
                 !$0.shard.isDirectory && $0.shard != source && $0.shard != destination
             })
         for node in dead.nodes { cluster.kill(node) }
-        #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
         cluster.expect(cluster.windowsAre { $0.open == 2 && $0.closed == 0 })
         cluster.run(milliseconds: 500)
 
@@ -202,7 +202,7 @@ struct CreditRestartTests {
         let victim = ofSource ? source : destination
         try forget(victim, in: scenario) {
             // If the source forgets this restart, it hears of it from the destination.
-            let reply = try order(from: source, to: destination, scenario)
+            let reply = try perform(from: source, to: destination, scenario)
             #expect(reply.result == .started)
             pay(6...10)
         }
@@ -213,7 +213,7 @@ struct CreditRestartTests {
         #expect(reported.source == source.rawValue && reported.destination == destination.rawValue, "\(reported)")
         cluster.expect(cluster.machines.contains { $0.has(.creditsHalted) }, within: 3_000)
 
-        #expect(try order(from: source, to: destination, scenario).result == .started)
+        #expect(try perform(from: source, to: destination, scenario).result == .started)
         let payments = ofSource ? 6 : 11
         cluster.expect(scenario.postedCredits(of: participant) == Int128(payments) * 100)
         cluster.expect(cluster.windowsAre { $0.halted.isEmpty })
@@ -223,7 +223,7 @@ struct CreditRestartTests {
         // Payment 11 is not confirmed, so it comes separately.
         #expect(values == ["\(source)", "1", ofSource ? "0" : "500", ofSource ? "500" : "0"])
         // Windows close again, with nothing left over.
-        #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
         cluster.expect(cluster.windowsAre { $0.closed == 1 })
         let rows = try [source, destination].flatMap { try #require(scenario.report(of: $0, WindowID(1))).rows }
         #expect(rows.reduce(Int128(0)) { $0 + $1.net } == 0)

@@ -40,10 +40,10 @@ struct WindowTests {
         }
         #expect(rests())
         let before = cluster.entries
-        #expect(scenario.order(.cutOff(WindowID(2)))?.windows.open == WindowID(2))
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.windows.open == WindowID(2))
         cluster.expect(cluster.windowsAre { $0.open == 2 && $0.closed == 1 }, within: 500)
         #expect(rests())
-        #expect(scenario.order(.settled(WindowID(1), digest: 7))?.digest == 7)
+        #expect(scenario.perform(.settled(WindowID(1), digest: 7))?.digest == 7)
         cluster.expect(cluster.windowsAre { $0.settled == 1 }, within: 500)
         #expect(rests())
         // Each shard logs the cut-off, what the others say, their confirmations, and the settlement.
@@ -64,7 +64,7 @@ struct WindowTests {
 
         #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.window == WindowID(1))
         for window in UInt32(2)...21 {
-            #expect(scenario.order(.cutOff(WindowID(window)))?.result == .done)
+            #expect(scenario.perform(.cutOff(WindowID(window)))?.result == .done)
             let payments = (UInt64(1)...100).map {
                 scenario.payment(UInt64(window) * 1_000 + $0, from: 0, to: creditor, amount: 1)
             }
@@ -86,14 +86,14 @@ struct WindowTests {
     }
 
     /// Sends a command, and kills the leader of a group some time later. The command is then repeated.
-    private func order(_ order: WindowOperation, _ scenario: Scenario, killing shard: ShardID, at step: Int) throws {
+    private func perform(_ perform: WindowOperation, _ scenario: Scenario, killing shard: ShardID, at step: Int) throws {
         let cluster = scenario.cluster
         // In step 0, the command is on its way to the disks when the leader dies.
         for machine in cluster.machines { machine.holdsDisk = step == 0 }
         let client = TestClient([.operator("test")])
         cluster.connect(client, to: try #require(cluster.leader(of: .directory)))
         var writer = WireWriter()
-        WindowRequest(order).encode(request: 1, into: &writer)
+        WindowRequest(perform).encode(request: 1, into: &writer)
         cluster.send(writer.bytes, from: client)
         cluster.run(milliseconds: 5 * max(1, step))
         let victim = try #require(cluster.leader(of: shard))
@@ -102,7 +102,7 @@ struct WindowTests {
             machine.holdsDisk = false
             cluster.releaseDisk(machine)
         }
-        #expect(scenario.order(order)?.result == .done)
+        #expect(scenario.perform(perform)?.result == .done)
         cluster.start(victim)
     }
 
@@ -114,10 +114,10 @@ struct WindowTests {
         for step in 0...5 {
             let window = WindowID(UInt32(step) + 1)
             #expect(scenario.decide(scenario.payment(UInt64(step) + 1, from: 0, to: creditor))?.window == window)
-            try order(.cutOff(window.next), scenario, killing: ShardID(group), at: step)
+            try perform(.cutOff(window.next), scenario, killing: ShardID(group), at: step)
             cluster.expect(cluster.windowsAre { $0.open == window.next.rawValue && $0.closed == window.rawValue })
             #expect(try paid(in: window, of: scenario) == 100)
-            try order(.settled(window, digest: 7), scenario, killing: ShardID(group), at: step)
+            try perform(.settled(window, digest: 7), scenario, killing: ShardID(group), at: step)
             cluster.expect(cluster.windowsAre { $0.settled == window.rawValue })
         }
         try cluster.require(cluster.isLevel)
@@ -129,13 +129,13 @@ struct WindowTests {
         let scenario = try Scenario()
         let cluster = scenario.cluster
         func open() -> UInt32 { cluster.running.map { $0.engine!.windows.open.rawValue }.max() ?? 0 }
-        #expect(scenario.order(.schedule(seconds: 1))?.scheduleSeconds == 1)
+        #expect(scenario.perform(.schedule(seconds: 1))?.scheduleSeconds == 1)
         cluster.run(milliseconds: 4_000)
         #expect((4...7).contains(open()))
         cluster.kill(try #require(cluster.leader(of: .directory)))
         let before = open()
         cluster.expect(cluster.windowsAre { $0.closed > before + 2 }, within: 10_000)
-        #expect(scenario.order(.schedule(seconds: 0))?.result == .done)
+        #expect(scenario.perform(.schedule(seconds: 0))?.result == .done)
         let last = open()
         cluster.run(milliseconds: 3_000)
         #expect(open() == last)
@@ -145,13 +145,13 @@ struct WindowTests {
     func backlog() throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
-        for window in UInt32(2)...64 { #expect(scenario.order(.cutOff(WindowID(window)))?.result == .done) }
-        #expect(scenario.order(.cutOff(WindowID(65)))?.result == .backlog)
+        for window in UInt32(2)...64 { #expect(scenario.perform(.cutOff(WindowID(window)))?.result == .done) }
+        #expect(scenario.perform(.cutOff(WindowID(65)))?.result == .backlog)
         cluster.run(milliseconds: 2_000)
         #expect(cluster.machines.contains { $0.has(.settlementBacklog) })
         #expect(scenario.decide(scenario.payment(1, from: 0, to: 1))?.window == WindowID(64))
-        #expect(scenario.order(.settled(WindowID(1), digest: 7))?.result == .done)
-        #expect(scenario.order(.cutOff(WindowID(65)))?.result == .done)
+        #expect(scenario.perform(.settled(WindowID(1), digest: 7))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(65)))?.result == .done)
     }
 
     // MARK: - Rights
@@ -176,9 +176,9 @@ struct WindowTests {
         let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         scenario.change([.participant(agent)])
         try cluster.require(cluster.directoryReached(UInt64(scenario.participants.count) + 1))
-        func result(_ order: WindowOperation?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
+        func result(_ perform: WindowOperation?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
             let client = try answer(cluster, .directory, to: holder) {
-                WindowRequest(order).encode(request: 5, into: &$0)
+                WindowRequest(perform).encode(request: 5, into: &$0)
             }
             #expect(client.refusals[5].map { $0.code == .unauthorised } ?? true)
             let reply: WindowReply? = client.reply(to: 5)
@@ -212,7 +212,7 @@ struct WindowTests {
         var payments = [scenario.payment(1, from: 1, to: 2), scenario.payment(2, from: 1, to: 2)]
         payments[1].creditor = indirect
         for payment in payments { #expect(scenario.decide(payment)?.outcome == .accepted) }
-        #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
         cluster.expect(cluster.windowsAre { $0.closed == 1 })
 
         func seen(by holder: CertificateHolder) throws -> [ParticipantID] {
@@ -263,7 +263,7 @@ struct WindowTests {
         let reply: PositionReply? = client.reply(to: 5)
         let position = try #require(reply)
         #expect(position.prefunded == 300 && position.available == 1_000_300)
-        #expect(scenario.order(.cutOff(WindowID(2)))?.result == .done)
+        #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
         cluster.expect(cluster.windowsAre { $0.closed == 1 })
         #expect(try rows(of: WindowID(1), in: scenario).isEmpty)
     }

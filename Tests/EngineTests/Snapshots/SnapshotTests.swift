@@ -131,13 +131,13 @@ struct SnapshotTests {
         cluster.link()
         let replica = cluster.machine(dead).replica
         let engine = try #require(cluster.machine(leader).engine)
-        func order() throws -> OperateReply.Result? {
+        func perform() throws -> OperateReply.Result? {
             scenario.operatorClient.frames = []
             scenario.operate(.replaceReplica(shard: ShardID(1), with: replica), shard: ShardID(1))
             let frame = scenario.operatorClient.frames.first { $0.0.type == .operateReply }
             return try frame.map { try $0.1.withUnsafeBytes { try OperateReply.decode($0) }.result }
         }
-        #expect(try order() == .started)
+        #expect(try perform() == .started)
         // The learner may vote once its leader has sent it a recovery grant.
         let new = try #require(cluster.machine(dead).engine)
         func mayVote() -> Bool {
@@ -150,14 +150,14 @@ struct SnapshotTests {
         for machine in others { machine.holdsDisk = true }
         cluster.expect(engine.membership(of: ShardID(1)).voters.contains(replica), within: 5_000)
         cluster.run(milliseconds: 1_500)
-        #expect(try order() == .started)
+        #expect(try perform() == .started)
         #expect(!cluster.machine(leader).has(.replicaReplaced))
         for machine in others {
             machine.holdsDisk = false
             cluster.releaseDisk(machine)
         }
         cluster.expect(cluster.machine(leader).has(.replicaReplaced), within: 5_000)
-        #expect(try order() == .done)
+        #expect(try perform() == .done)
     }
 
     @Test(
