@@ -27,13 +27,13 @@ struct BlockerTests {
         let (source, destination, creditor) = try scenario.crossing()
         let nodes = [source, destination].map { cluster.topology.placement(of: $0)!.nodes }
         try #require(Set(nodes[0]).isDisjoint(with: nodes[1]))
-        cluster.cut = Set(nodes[0].flatMap { one in nodes[1].map { [one, $0].sorted() } })
+        cluster.partitions = Set(nodes[0].flatMap { one in nodes[1].map { [one, $0].sorted() } })
         cluster.run(milliseconds: 10)
         #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
         cluster.expect(cluster.blockers == [.creditsDelayed], within: 7_000)
         #expect(scenario.perform(.cutOff(WindowID(2)))?.result == .done)
         cluster.expect(cluster.blockers == [.creditsDelayed, .windowNotClosing], within: 7_000)
-        cluster.cut = []
+        cluster.partitions = []
         cluster.expect(cluster.blockers.isEmpty)
     }
 

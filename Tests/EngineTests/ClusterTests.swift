@@ -164,13 +164,13 @@ struct ClusterTests {
             #expect(scenario.decide(scenario.payment(paid, from: 0, to: creditor))?.outcome == .accepted)
         }
         func applied() -> UInt64 { cluster.appliedBatches(from: source, to: destination) }
-        cluster.cut = [[min(from, to), max(from, to)]]
+        cluster.partitions = [[min(from, to), max(from, to)]]
         while paid < 2 * window {
             cluster.run(milliseconds: 10)
             pay()
         }
         #expect(applied() == 0)
-        cluster.cut = []
+        cluster.partitions = []
         // Entries go on until the window arrives, so that the last one is young when its confirmation comes back.
         while applied() == 0, paid < 200 {
             pay()

@@ -159,7 +159,7 @@ struct FaultTests {
         _ = try scenario.pay(1...3)
         let leader = try #require(cluster.leader(of: ShardID(1)))
         let others = cluster.machines.map(\.node).filter { $0 != leader }
-        for other in others { cluster.cut.insert([leader, other].sorted()) }
+        for other in others { cluster.partitions.insert([leader, other].sorted()) }
         let payment = scenario.payment(10, from: 0, to: 1)
         cluster.connect(scenario.client, to: leader)
         var writer = WireWriter()
@@ -173,7 +173,7 @@ struct FaultTests {
         cluster.send(writer.bytes, from: scenario.client)
         cluster.run(milliseconds: 50)
         #expect(scenario.client.refusals[901]?.code == .notLeader && scenario.client.refusals[901]?.inDoubt == false)
-        cluster.cut = []
+        cluster.partitions = []
         #expect(scenario.decide(payment)?.outcome == .accepted)
     }
 

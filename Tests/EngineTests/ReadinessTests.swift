@@ -28,14 +28,14 @@ struct ReadinessTests {
         let node = try SnapshotTests.follower(cluster)
         cluster.kill(node)
         let last = try #require(try scenario.pay(1...200).last).1.index
-        cluster.cut = Set(cluster.running.map { [$0.node, node].sorted() })
+        cluster.partitions = Set(cluster.running.map { [$0.node, node].sorted() })
         cluster.start(node)
         cluster.run(milliseconds: 1_000)
         #expect(reasons(node, cluster) == ["directory", "shard 1"].map { "\($0): it has no leader yet; do: wait" })
 
         // Without its disk it confirms nothing, so the leader does not send all entries.
         cluster.machine(node).holdsDisk = true
-        cluster.cut = []
+        cluster.partitions = []
         cluster.run(milliseconds: 400)
         #expect(reasons(node, cluster).contains("shard 1: it is catching up; do: wait"))
         cluster.machine(node).holdsDisk = false
@@ -52,7 +52,7 @@ struct ReadinessTests {
         try cluster.require(cluster.running.count == 2)
         let leader = try #require(cluster.leader(of: shard))
         let other = try #require(cluster.running.first { $0.node != leader }).node
-        cluster.cut = [[node, other].sorted()]
+        cluster.partitions = [[node, other].sorted()]
         cluster.start(node)
         cluster.run(milliseconds: 1_000)
         #expect(reasons(node, cluster).contains { $0.hasPrefix("node \(other) runs, but is not connected") })

@@ -87,7 +87,7 @@ struct SharesTests {
     @Test("gets no payment of another refused, and holds nothing after the leadership has ended")
     func shardQueue() {
         for machine in cluster.machines where machine.node != leader.node {
-            cluster.cut.insert([leader.node, machine.node].sorted())
+            cluster.partitions.insert([leader.node, machine.node].sorted())
         }
         cluster.run(milliseconds: 5)
         let batch = payments(of: 1, Limits.maximumRecords)

@@ -52,7 +52,7 @@ public final class EngineCluster {
     public var secondsAhead: Int64 = 0
     private var seed: UInt64
     /// Pairs of nodes that cannot reach each other.
-    public var cut: Set<[NodeID]> = []
+    public var partitions: Set<[NodeID]> = []
     /// Pairs of nodes, smaller number first, between which everything is lost while their connection stands.
     public var silent: Set<[NodeID]> = []
     /// Breaks the connection to a node once that many bytes have come to it since a peer began to send it a snapshot.
@@ -231,7 +231,7 @@ public final class EngineCluster {
         for a in machines {
             for b in machines where a.node < b.node {
                 guard let ea = a.engine, let eb = b.engine, ea.isRunning, eb.isRunning else { continue }
-                guard !cut.contains([a.node, b.node]) else {
+                guard !partitions.contains([a.node, b.node]) else {
                     unlink(a.node, b.node)
                     continue
                 }

@@ -73,7 +73,7 @@ struct ReadWindowTests {
         cluster.connect(client, to: leader)
         cluster.settle()
         for machine in cluster.machines where machine.node != leader {
-            cluster.cut.insert([leader, machine.node].sorted())
+            cluster.partitions.insert([leader, machine.node].sorted())
         }
         cluster.run(milliseconds: 5)
         var writer = WireWriter()

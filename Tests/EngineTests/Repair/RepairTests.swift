@@ -148,7 +148,7 @@ struct RepairTests {
         let node = try #require(cluster.leader(of: shard))
         let machine = cluster.machine(node)
         let others = cluster.machines.map(\.node).filter { $0 != node }
-        cluster.cut = Set(others.map { [$0, node].sorted() })
+        cluster.partitions = Set(others.map { [$0, node].sorted() })
         for number in UInt64(2001)...2003 { _ = scenario.refusal(scenario.payment(number, from: 0, to: 1)) }
         cluster.kill(node)
         _ = try SnapshotTests.expired(scenario, without: node)
@@ -189,7 +189,7 @@ struct RepairTests {
         }
         machine.holdsDisk = true
         if isRequestedBefore { ask(from: own) }
-        cluster.cut = [[asker, node].sorted()]
+        cluster.partitions = [[asker, node].sorted()]
         var reads: [DiskOperation] = []
         for _ in 0..<4_000 where applied() == own {
             staySpeaking()
@@ -271,7 +271,7 @@ private final class DamagedEnd {
         cluster.run(milliseconds: 2_000)
         let node = try #require(cluster.leader(of: shard))
         let others = cluster.machines.map(\.replica).filter { $0.node != node }
-        cluster.cut = Set(others.map { [$0.node, node].sorted() })
+        cluster.partitions = Set(others.map { [$0.node, node].sorted() })
         let payments = (UInt64(2001)...2002).map { scenario.payment($0, from: 0, to: 1) }
         for payment in payments { _ = scenario.refusal(payment) }
         cluster.run(milliseconds: 500)

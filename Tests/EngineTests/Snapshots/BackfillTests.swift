@@ -115,13 +115,13 @@ struct BackfillTests {
         let cluster = lagging.cluster
         try lagging.begin()
         for other in cluster.machines where other.node != lagging.node {
-            cluster.cut.insert([lagging.node, other.node].sorted())
+            cluster.partitions.insert([lagging.node, other.node].sorted())
         }
         cluster.run(milliseconds: 5_000)
         let stopped = try #require(lagging.metrics).backfilledEntries
         cluster.run(milliseconds: 40_000)
         #expect(lagging.metrics?.backfilledEntries == stopped && !lagging.isComplete())
-        cluster.cut = []
+        cluster.partitions = []
         cluster.expect(lagging.missing == 0, within: 60_000)
         try lagging.repliesFromOwnLog()
     }

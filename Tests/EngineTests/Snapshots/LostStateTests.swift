@@ -147,7 +147,7 @@ struct LostStateTests {
         // Without the segment's table the start reads it all, and finds both; else apply finds the one.
         if later > 0 { machine.disk.flip(.segment(1), at: -1) }
         machine.log = []
-        if later > 0 { cluster.cut = Set(cluster.machines.map { [$0.node, victim].sorted() }) }
+        if later > 0 { cluster.partitions = Set(cluster.machines.map { [$0.node, victim].sorted() }) }
         cluster.start(victim)
         if later > 0 {
             // A peer gives the first one and is gone.
@@ -155,7 +155,7 @@ struct LostStateTests {
             peer.send(.repairReply, entry)
             #expect(machine.engine?.metrics.repairedEntries == 1 && machine.engine?.repairs.isEmpty == false)
             peer.leave()
-            cluster.cut = []
+            cluster.partitions = []
         }
         let level = cluster.reaches(cluster.isLevel && machine.engine?.repairs.isEmpty == true, within: 30_000)
         #expect(level && machine.has(.damagedRecords) && machine.has(.snapshotApplied) && cluster.hashesAgree)

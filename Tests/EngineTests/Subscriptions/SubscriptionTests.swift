@@ -213,18 +213,18 @@ struct SubscriptionTests {
         #expect(!whole.missesSome && whole.lines == listener.lines)
     }
 
-    enum Cut: CaseIterable { case follower, leader, followerFromLeader }
+    enum Partition: CaseIterable { case follower, leader, followerFromLeader }
 
-    @Test("is left by a replica that is partitioned, while a bank still has time to respond", arguments: Cut.allCases)
-    func cutOff(_ cut: Cut) throws {
+    @Test("is left by a replica that is partitioned, while a bank still has time to respond", arguments: Partition.allCases)
+    func cutOff(_ partitions: Partition) throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         let leader = try #require(cluster.leader(of: shard))
-        let node = cut == .leader ? leader : try SnapshotTests.follower(cluster)
+        let node = partitions == .leader ? leader : try SnapshotTests.follower(cluster)
         let listener = Listener(scenario, [.regulator("r")], from: Subscribe.now, at: node)
         cluster.run(milliseconds: 3_000)
         #expect(listener.refusal == nil && listener.frames > 2)
-        let others = cut == .followerFromLeader ? [leader] : cluster.machines.map(\.node).filter { $0 != node }
+        let others = partitions == .followerFromLeader ? [leader] : cluster.machines.map(\.node).filter { $0 != node }
         cluster.silent = Set(others.map { [$0, node].sorted() })
         cluster.expect(listener.refusal?.code == .unavailable, within: 460)
         // It takes nobody else, also just after it has stepped down as the leader.
