@@ -30,7 +30,7 @@ struct ClientReachTests {
 
     /// Each client sends a request to its node five times a second. Returns how often the shard got another leader.
     @discardableResult
-    private func ask(_ clients: [TestClient], seconds: Int) -> Int {
+    private func sendRequest(_ clients: [TestClient], seconds: Int) -> Int {
         var moves = 0
         for _ in 0..<seconds * 5 {
             let before = cluster.leader(of: shard)
@@ -50,17 +50,17 @@ struct ClientReachTests {
         let stuck = clients(1, 2, 3, at: follower)
         // One that gets through cannot keep the others out.
         let all = stuck + clients(4, at: leader)
-        ask(all, seconds: 4)
+        sendRequest(all, seconds: 4)
         #expect(cluster.leader(of: shard) == follower && cluster.machine(leader).has(.unreachedByClients))
-        #expect(ask(all, seconds: 15) == 0)
+        #expect(sendRequest(all, seconds: 15) == 0)
         _ = clients(1, 2, 3, at: leader)
         cluster.expect(cluster.leader(of: shard) == leader)
     }
 
     @Test("is not one that is idle, or that hears as many participants as it misses")
     func stays() {
-        #expect(ask([], seconds: 4) == 0)
-        #expect(ask(clients(1, 1, 1, 1, at: follower) + clients(2, at: leader), seconds: 5) == 0)
+        #expect(sendRequest([], seconds: 4) == 0)
+        #expect(sendRequest(clients(1, 1, 1, 1, at: follower) + clients(2, at: leader), seconds: 5) == 0)
     }
 
     @Test("is not one whose clients try a follower first, and leave after the reply")
@@ -81,10 +81,10 @@ struct ClientReachTests {
 
     @Test("follows one participant alone only once in a minute")
     func loneParticipant() throws {
-        #expect(ask(clients(1, at: follower), seconds: 4) == 1)
+        #expect(sendRequest(clients(1, at: follower), seconds: 4) == 1)
         _ = clients(1, at: leader)
         try cluster.require(cluster.leader(of: shard) == leader, within: 15_000)
-        #expect(ask(clients(1, at: follower), seconds: 6) == 0)
+        #expect(sendRequest(clients(1, at: follower), seconds: 6) == 0)
     }
 
     @Test("gets no shard back after its restart, while clients use others and have not found it")
@@ -93,9 +93,9 @@ struct ClientReachTests {
         try cluster.require(cluster.allGroupsAreLed)
         cluster.start(leader)
         let busy = clients(1, at: try #require(cluster.leader(of: shard)))
-        #expect(ask(busy, seconds: 13) == 0)
+        #expect(sendRequest(busy, seconds: 13) == 0)
         _ = clients(1, at: leader)
-        ask(busy, seconds: 3)
+        sendRequest(busy, seconds: 3)
         #expect(cluster.leader(of: shard) == leader)
     }
 }

@@ -107,18 +107,18 @@ struct SecretTests {
                 let client = TestClient([role])
                 clients.append(client)
                 cluster.connect(client, to: machine.node)
-                func ask(_ message: some ClientMessage) {
+                func sendRequest(_ message: some ClientMessage) {
                     var writer = WireWriter()
                     message.encode(request: 5, into: &writer)
                     cluster.send(writer.bytes, from: client)
                 }
-                ask(ClusterRequest())
-                ask(DirectoryListRequest(.participants))
-                ask(DirectoryListRequest(.permissions))
-                ask(DirectoryChangeRequest(changes: [.participant(bank(1))]))
-                ask(PositionRequest(participant: payment.id.debtor))
+                sendRequest(ClusterRequest())
+                sendRequest(DirectoryListRequest(.participants))
+                sendRequest(DirectoryListRequest(.permissions))
+                sendRequest(DirectoryChangeRequest(changes: [.participant(bank(1))]))
+                sendRequest(PositionRequest(participant: payment.id.debtor))
                 for shard in [ShardID(1), ShardID(2)] {
-                    ask(Subscribe(shard: shard, cluster: cluster.topology.cluster, next: .zero))
+                    sendRequest(Subscribe(shard: shard, cluster: cluster.topology.cluster, next: .zero))
                 }
                 cluster.run(milliseconds: 50)
             }

@@ -60,16 +60,16 @@ public final class Scenario {
 
     /// Sends a request to the leader of the id's shard, following leadership, until there is a reply.
     public func decide(_ instruction: Instruction, atMost milliseconds: Int = 5_000) -> Decision? {
-        ask(cluster.topology.slots.route(instruction.id), atMost: milliseconds) { submit(instruction) }
+        sendRequest(cluster.topology.slots.route(instruction.id), atMost: milliseconds) { submit(instruction) }
     }
 
     /// What is known of an id, queried in the same way.
     public func query(_ id: TransactionID) -> Decision? {
         let shard = cluster.topology.slots.route(id)
-        return ask(shard, atMost: 5_000) { send { Query.encode(request: $0, shard: shard, [id], into: &$1) } }
+        return sendRequest(shard, atMost: 5_000) { send { Query.encode(request: $0, shard: shard, [id], into: &$1) } }
     }
 
-    private func ask(_ shard: ShardID, atMost milliseconds: Int, _ send: () -> UInt64) -> Decision? {
+    private func sendRequest(_ shard: ShardID, atMost milliseconds: Int, _ send: () -> UInt64) -> Decision? {
         var waited = 0
         while waited < milliseconds {
             guard let leader = cluster.leader(of: shard) else {

@@ -74,17 +74,17 @@ struct CreditRestartTests {
         for node in try #require(cluster.topology.placement(of: destination)).nodes { cluster.kill(node) }
         #expect(scenario.decide(scenario.payment(1, from: 0, to: creditor))?.outcome == .accepted)
         cluster.run(milliseconds: 50)
-        func ask() throws -> OperateReply.Result {
+        func sendRequest() throws -> OperateReply.Result {
             try perform(from: source, to: destination, ticket: 7, scenario).result
         }
-        #expect(try ask() == .started)
+        #expect(try sendRequest() == .started)
         if let milliseconds {
             cluster.run(milliseconds: .init(milliseconds))
             cluster.kill(try #require(cluster.leader(of: source)))
             try cluster.require(cluster.leader(of: source) != nil)
         }
-        for _ in 0..<30 where try ask() != .done { cluster.run(milliseconds: 100) }
-        #expect(try ask() == .done)
+        for _ in 0..<30 where try sendRequest() != .done { cluster.run(milliseconds: 100) }
+        #expect(try sendRequest() == .done)
         // Each leader restarts the credits once at most, however often it gets the command.
         let restarts: UInt32 = milliseconds == 1_500 ? 2 : 1
         #expect(cluster.confirmedBatches(from: source, to: destination) == BatchNumber.start(of: restarts).rawValue)

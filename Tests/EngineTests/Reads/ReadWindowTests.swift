@@ -112,11 +112,11 @@ struct ReadWindowTests {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         let id = try scenario.pay(1...1)[0].0.id
-        func refusal(_ role: CertificateHolder, of node: NodeID, _ ask: (inout WireWriter) -> Void) -> RefusalCode? {
+        func refusal(_ role: CertificateHolder, of node: NodeID, _ sendRequest: (inout WireWriter) -> Void) -> RefusalCode? {
             let client = TestClient([role])
             cluster.connect(client, to: node)
             var writer = WireWriter()
-            ask(&writer)
+            sendRequest(&writer)
             cluster.send(writer.bytes, from: client)
             cluster.run(milliseconds: 10)
             return client.refusals[5]?.code

@@ -159,8 +159,8 @@ struct RepairTests {
         let own = applied()
         try #require(own > .zero && engine.term(of: shard, at: own + 2) != nil, "nothing is obsolete")
 
-        let asker = try #require(others.first { $0 != cluster.leader(of: shard) })
-        let peer = TestPeer(cluster.machine(asker).replica, of: machine, cluster).client
+        let requester = try #require(others.first { $0 != cluster.leader(of: shard) })
+        let peer = TestPeer(cluster.machine(requester).replica, of: machine, cluster).client
         func writeRequest(of shard: ShardID, from index: LogIndex, to writer: inout WireWriter) {
             writer.frame(.repairRequest, request: 0) {
                 $0.id(shard)
@@ -175,7 +175,7 @@ struct RepairTests {
             writeRequest(of: ShardID(999), from: own, to: &writer)
             cluster.send(writer.bytes, from: peer)
         }
-        func ask(from index: LogIndex) {
+        func sendRequest(from index: LogIndex) {
             var writer = WireWriter()
             writeRequest(of: shard, from: index, to: &writer)
             for ordinal in UInt64(0)..<20 {
@@ -188,8 +188,8 @@ struct RepairTests {
             cluster.send(writer.bytes, from: peer)
         }
         machine.holdsDisk = true
-        if isRequestedBefore { ask(from: own) }
-        cluster.partitions = [[asker, node].sorted()]
+        if isRequestedBefore { sendRequest(from: own) }
+        cluster.partitions = [[requester, node].sorted()]
         var reads: [DiskOperation] = []
         for _ in 0..<4_000 where applied() == own {
             staySpeaking()
@@ -200,7 +200,7 @@ struct RepairTests {
         }
         try #require(applied() > own + 2, "no snapshot came")
         // In this very loop iteration the log's new start is not written yet.
-        if !isRequestedBefore { ask(from: own.next) }
+        if !isRequestedBefore { sendRequest(from: own.next) }
         machine.heldOperations += reads
         machine.holdsDisk = false
         cluster.releaseDisk(machine)
@@ -231,10 +231,10 @@ struct RepairTests {
         let (hole, front) = (damaged.hole, damaged.front)
         #expect(damaged.repairs(behind: nil) == 0)
         #expect(damaged.repairs(behind: Term(front.rawValue - 1)) == 0)
-        damaged.cluster.expect(damaged.asked() == hole.previous, "the entry in front is requested")
+        damaged.cluster.expect(damaged.lastRequested() == hole.previous, "the entry in front is requested")
         // It may be all that fits a reply.
         #expect(damaged.repairs(behind: front, withIt: false) == 0)
-        damaged.cluster.expect(damaged.asked() == hole, within: 100, "what is behind it is requested at once")
+        damaged.cluster.expect(damaged.lastRequested() == hole, within: 100, "what is behind it is requested at once")
         #expect(damaged.repairs(behind: nil) == 1)
     }
 
@@ -242,12 +242,12 @@ struct RepairTests {
     func startInFront() throws {
         let damaged = try DamagedEnd()
         let cluster = damaged.cluster
-        cluster.expect(damaged.asked() == damaged.hole.previous, "the entry in front is requested")
+        cluster.expect(damaged.lastRequested() == damaged.hole.previous, "the entry in front is requested")
         #expect(damaged.repairs(behind: nil, withIt: false, startingWith: damaged.front.next) == 0)
         cluster.run(milliseconds: 50)
-        #expect(damaged.asked() == damaged.hole.previous, "another entry confirms nothing")
+        #expect(damaged.lastRequested() == damaged.hole.previous, "another entry confirms nothing")
         #expect(damaged.repairs(behind: nil, withIt: false, startingWith: damaged.front) == 0)
-        cluster.expect(damaged.asked() == damaged.hole, within: 100, "what is behind it is requested at once")
+        cluster.expect(damaged.lastRequested() == damaged.hole, within: 100, "what is behind it is requested at once")
         #expect(damaged.repairs(behind: nil) == 1)
     }
 }
@@ -290,7 +290,7 @@ private final class DamagedEnd {
     }
 
     /// What the replica last requested from the peer.
-    func asked() -> LogIndex? {
+    func lastRequested() -> LogIndex? {
         peer.client.frames.last { $0.0.type == .repairRequest }?.1.withUnsafeBytes {
             LogIndex($0.loadUnaligned(fromByteOffset: 2, as: UInt64.self))
         }
