@@ -48,15 +48,15 @@ struct DialTests {
                 for engine in [low, high] {
                     let effects = engine.takeEffects()
                     events += effects.events.map(\.kind)
-                    for (place, end) in ends.enumerated() where end.engine === engine && end.isOpen {
-                        ends[place ^ 1].arriving += engine.takeOutput(end.id).map { part in
+                    for (position, end) in ends.enumerated() where end.engine === engine && end.isOpen {
+                        ends[position ^ 1].arriving += engine.takeOutput(end.id).map { part in
                             switch part {
                             case .bytes(let bytes): bytes
                             case .slab(let slab): Array(slab.bytes)
                             }
                         }
                         guard effects.close.contains(end.id) else { continue }
-                        ends[place ^ 1].arriving.append(nil)
+                        ends[position ^ 1].arriving.append(nil)
                         end.close()
                     }
                 }

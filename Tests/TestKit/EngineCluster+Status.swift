@@ -83,8 +83,8 @@ extension EngineCluster {
     /// Replicas that applied the same index of a group hold the same state.
     public var hashesAgree: Bool {
         let all = Set(running.flatMap { $0.engine!.stateHashes() })
-        let places = Set(all.map { [UInt64($0.shard.rawValue), $0.index.rawValue] })
-        return all.count == places.count
+        let positions = Set(all.map { [UInt64($0.shard.rawValue), $0.index.rawValue] })
+        return all.count == positions.count
     }
 
     /// Every replica of every group has applied the same index.

@@ -55,9 +55,9 @@ public struct PageTags {
     private static func tag(_ text: Substring) -> Tag {
         let parts = text.split(separator: "'", omittingEmptySubsequences: false)
         var tag = Tag(name: String(text.prefix { $0.isLetter || $0.isNumber }))
-        for place in stride(from: 0, to: parts.count - 1, by: 2) {
-            let name = parts[place].split(separator: " ").last ?? ""
-            tag.attributes[String(name.dropLast())] = String(parts[place + 1])
+        for position in stride(from: 0, to: parts.count - 1, by: 2) {
+            let name = parts[position].split(separator: " ").last ?? ""
+            tag.attributes[String(name.dropLast())] = String(parts[position + 1])
         }
         return tag
     }

@@ -10,7 +10,7 @@ struct CheckpointDamageTests {
     }
 
     /// A cluster with a replica that needs a snapshot, and leaders whose newest checkpoint is damaged.
-    private func damaged(at place: Int) throws -> (Scenario, dead: NodeID, kept: [(Instruction, Decision)]) {
+    private func damaged(at position: Int) throws -> (Scenario, dead: NodeID, kept: [(Instruction, Decision)]) {
         let scenario = try Scenario(shards: 1, configure: SnapshotTests.small)
         let cluster = scenario.cluster
         let dead = try SnapshotTests.follower(cluster)
@@ -19,7 +19,7 @@ struct CheckpointDamageTests {
         // The newest one has to hold a part of the index that the one before does not.
         kept += try scenario.pay(1201...1280)
         for machine in cluster.running {
-            machine.disk.flip(try #require(machine.disk.names.last(where: Self.isCheckpoint)), at: place)
+            machine.disk.flip(try #require(machine.disk.names.last(where: Self.isCheckpoint)), at: position)
             machine.log = []
         }
         return (scenario, dead, kept)
@@ -28,8 +28,8 @@ struct CheckpointDamageTests {
     private func finds(_ machine: EngineCluster.Machine) -> Bool { machine.has(.checkpointDamaged) }
 
     @Test("is not continued by the next one: the node starts, and its snapshots are taken", arguments: [4_100, -1])
-    func nextCheckpoint(place: Int) throws {
-        let (scenario, dead, kept) = try damaged(at: place)
+    func nextCheckpoint(position: Int) throws {
+        let (scenario, dead, kept) = try damaged(at: position)
         let cluster = scenario.cluster
         cluster.start(dead)
         try cluster.require(cluster.running.contains(where: finds), within: 10_000)

@@ -128,7 +128,7 @@ struct RepairTests {
         victim.disk.edit(segment) { bytes in
             let blocks = (1..<bytes.count / 4_096).filter { bytes[$0 * 4_096] != 0 }
             // All but the last groups, which say how far the log went.
-            for place in 4_096..<blocks[blocks.count - 6] * 4_096 { bytes[place] = 0 }
+            for position in 4_096..<blocks[blocks.count - 6] * 4_096 { bytes[position] = 0 }
         }
         cluster.start(node)
         try cluster.require(victim.has(.replicaFenced))
@@ -210,10 +210,10 @@ struct RepairTests {
         let count = repair.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 26, as: UInt32.self) }
         #expect(count == (isRequestedBefore ? 1 : 0), "only what was applied from this log")
         let records = peer.frames.filter { $0.0.type == .recordReply }.map(\.1)
-        let places = records.filter { $0.count > 8 }.map { record in
+        let positions = records.filter { $0.count > 8 }.map { record in
             record.withUnsafeBytes { LogIndex($0.loadUnaligned(fromByteOffset: 8, as: UInt64.self)) }
         }
-        #expect(records.count == 20 && places.allSatisfy { $0 <= own }, "records of \(places)")
+        #expect(records.count == 20 && positions.allSatisfy { $0 <= own }, "records of \(positions)")
     }
 
     @Test("a request for a shard that the node does not have gets no reply, and harms nobody")

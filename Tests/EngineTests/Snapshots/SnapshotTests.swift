@@ -207,12 +207,12 @@ struct SnapshotTests {
     }
 
     @Test("are not made from a checkpoint that is damaged", arguments: [4_100, 4_700, -1])
-    func damagedCheckpoint(at place: Int) throws {
+    func damagedCheckpoint(at position: Int) throws {
         let (scenario, cluster, dead, kept) = try Self.lagging()
         for machine in cluster.running {
             let newest = try #require(
                 machine.disk.names.last { if case .checkpoint(ShardID(1), _) = $0 { true } else { false } })
-            machine.disk.flip(newest, at: place)
+            machine.disk.flip(newest, at: position)
             machine.log = []
         }
         cluster.machine(dead).log = []
