@@ -86,8 +86,8 @@ struct AuthorisationTests {
         let listeners = listenAll()
         let request = debit(1)
         let notified = FeedLine(try #require(scenario.decide(request)), request)
-        let answer = request.rejecting(.accountInsufficientFunds)
-        let rejected = FeedLine(try #require(try send(answer, as: payer).decision), answer)
+        let response = request.rejecting(.accountInsufficientFunds)
+        let rejected = FeedLine(try #require(try send(response, as: payer).decision), response)
         #expect(rejected.decision.outcome == .accountInsufficientFunds)
         #expect(listeners.map(\.lines) == [[notified, rejected], [], [rejected]])
     }
@@ -100,8 +100,8 @@ struct AuthorisationTests {
         for (request, notified) in [(toPayer, payer), (toPayee, payee)] {
             #expect(scenario.decide(request)?.outcome == .reserved)
             for other in [payer, payee, institution] where other != notified {
-                for answer in [request.accepting, request.rejecting(.debitDeclined)] {
-                    let reply = try send(answer, as: other)
+                for response in [request.accepting, request.rejecting(.debitDeclined)] {
+                    let reply = try send(response, as: other)
                     #expect(reply.refusal == .unauthorised && reply.decision == nil)
                 }
             }
@@ -122,9 +122,9 @@ struct AuthorisationTests {
     func altered() throws {
         let request = debit(1)
         #expect(scenario.decide(request)?.outcome == .reserved)
-        var answer = request.accepting
-        answer.amount += 1
-        let decision = try #require(try send(answer, as: payer).decision)
+        var response = request.accepting
+        response.amount += 1
+        let decision = try #require(try send(response, as: payer).decision)
         #expect(decision.outcome == .reserved && decision.status == .idConflict)
         #expect(try send(request.accepting, as: payer).decision?.outcome == .accepted)
     }

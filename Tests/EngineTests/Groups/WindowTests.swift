@@ -157,7 +157,7 @@ struct WindowTests {
     // MARK: - Rights
 
     /// What the leader of a group replies to a request with number 5.
-    private func answer(
+    private func response(
         _ cluster: EngineCluster, _ shard: ShardID, to holder: CertificateHolder, _ request: (inout WireWriter) -> Void
     ) throws -> TestClient {
         let client = TestClient([holder])
@@ -177,7 +177,7 @@ struct WindowTests {
         scenario.change([.participant(agent)])
         try cluster.require(cluster.directoryReached(UInt64(scenario.participants.count) + 1))
         func result(_ perform: WindowOperation?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
-            let client = try answer(cluster, .directory, to: holder) {
+            let client = try response(cluster, .directory, to: holder) {
                 WindowRequest(perform).encode(request: 5, into: &$0)
             }
             #expect(client.refusals[5].map { $0.code == .unauthorised } ?? true)
@@ -226,7 +226,7 @@ struct WindowTests {
         #expect(try seen(by: .participant(ParticipantID(1))) == [indirect])
         #expect(try seen(by: .participant(ParticipantID(4))).isEmpty)
 
-        let client = try answer(cluster, shard, to: .operator("test")) {
+        let client = try response(cluster, shard, to: .operator("test")) {
             ReportRequest(shard: shard, window: WindowID(1), after: ParticipantID(2)).encode(request: 5, into: &$0)
         }
         let reply: ReportReply? = client.reply(to: 5)
@@ -248,7 +248,7 @@ struct WindowTests {
         ) throws -> Outcome? {
             let id = TransactionID(debtor: ParticipantID(1), instructing: sender, day: scenario.day, sequence: number)
             let record = Instruction(id: id, kind: kind, amount: amount, currency: 156, creditor: .none)
-            let client = try answer(cluster, shard, to: .participant(sender)) {
+            let client = try response(cluster, shard, to: .participant(sender)) {
                 Submit.encode(request: 5, shard: shard, record, into: &$0)
             }
             return client.decisions[5]?.first?.outcome
@@ -257,7 +257,7 @@ struct WindowTests {
         #expect(try outcome(.deposit, 500, 2, by: agent.id) == .accepted)
         #expect(try outcome(.withdrawal, 501, 3, by: agent.id) == .insufficientFunds)
         #expect(try outcome(.withdrawal, 200, 4, by: agent.id) == .accepted)
-        let client = try answer(cluster, shard, to: .participant(ParticipantID(1))) {
+        let client = try response(cluster, shard, to: .participant(ParticipantID(1))) {
             PositionRequest(participant: ParticipantID(1)).encode(request: 5, into: &$0)
         }
         let reply: PositionReply? = client.reply(to: 5)

@@ -49,8 +49,8 @@ struct LostStateTests {
         scenario.operate(.transferLeadership(shard: ShardID(1), to: victim), shard: ShardID(1))
         cluster.expect(cluster.leader(of: ShardID(1)) == victim)
         for (payment, decision) in kept.suffix(5) + missed.suffix(5) + more.suffix(5) {
-            let answer = scenario.decide(payment)
-            #expect(answer?.status == .duplicate && answer?.index == decision.index)
+            let response = scenario.decide(payment)
+            #expect(response?.status == .duplicate && response?.index == decision.index)
         }
     }
 
