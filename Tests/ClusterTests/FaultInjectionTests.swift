@@ -26,7 +26,7 @@ extension RealProcesses {
         try eventually("the new process has the fault too") { try report()?.revision ?? 0 > 0 }
         #expect(try cluster.awaitLeader(of: 1) != victim)
         let status = try cluster.run("cluster", "status")
-        #expect(status.out.contains("fault injection, cut between"), "\(status)")
+        #expect(status.out.contains("fault injection, partition between"), "\(status)")
 
         let heal = try cluster.mustRun(["cluster", "heal"])
         #expect(heal.out.contains("ended: partition between"), "\(heal)")

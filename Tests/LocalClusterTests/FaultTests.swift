@@ -125,7 +125,7 @@ struct FaultTests {
         status.nodes[1].state = .paused
         let text = """
             degraded: node 2 is paused: suanpan cluster unpause 2
-            fault injection, freeze of node 2: suanpan cluster heal
+            fault injection, pause of node 2: suanpan cluster heal
 
             """
         #expect(status.health.text(in: Workspace()) == text)
