@@ -40,11 +40,11 @@ struct DuplicateCheckTests {
 
     /// Payments get the outcomes and positions of their originals.
     private func expect(
-        _ answer: SubmitStatus, _ decisions: [Decision], like originals: some Sequence<Decision>,
+        _ status: SubmitStatus, _ decisions: [Decision], like originals: some Sequence<Decision>,
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
         let isSame = decisions.elementsEqual(originals) { new, original in
-            new.status == answer && new.outcome == .accepted && new.index == original.index && new.slot == original.slot
+            new.status == status && new.outcome == .accepted && new.index == original.index && new.slot == original.slot
         }
         #expect(isSame, sourceLocation: sourceLocation)
     }
