@@ -129,7 +129,7 @@ struct FaultTests {
     func noQuorum() throws {
         let cluster = try Scenario().cluster
         let machine = cluster.machine(NodeID(1))
-        func told() -> [[String]] {
+        func reported() -> [[String]] {
             machine.log.filter { $0.kind == .noLeader }.map { event in event.fields.map(\.value) }
         }
         cluster.run(milliseconds: 6_000)
@@ -137,12 +137,12 @@ struct FaultTests {
         cluster.kill(NodeID(3))
         machine.engine?.notReached(NodeID(3), why: "no process listens there")
         cluster.run(milliseconds: 4_000)
-        #expect(told().isEmpty)
+        #expect(reported().isEmpty)
         cluster.run(milliseconds: 20_000)
         let report = ["directory 1 2", "node 2: connection lost; node 3: no process listens there"]
-        #expect(told() == [report])
+        #expect(reported() == [report])
         cluster.run(milliseconds: 60_000)
-        #expect(told() == [report, report])
+        #expect(reported() == [report, report])
         #expect(!machine.has(.leadersRestored))
         #expect(machine.engine?.notVoting(ShardID(1))?.why == "it has no leader")
         cluster.start(NodeID(2))
