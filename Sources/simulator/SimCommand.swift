@@ -10,16 +10,15 @@ struct SimCommand: ParsableCommand {
         commandName: "simulator",
         abstract: "Run the real engine, log, ledger and client in a deterministic world full of faults.",
         discussion: """
-            With --seed: one world; the last line on stdout is 'hash …' over everything that went in and came out, and the same \
-            seed always gives the same hash. With --count: a sweep over that many seeds, in child processes, so that a broken \
-            invariant of the system itself is reported with its seed like any other violation. Without --standard everything \
-            (sizes, speeds, which faults exist) is drawn from the seed.
+            With --seed: one world. The last line on stdout is a hash of all inputs and outputs, and the same seed \
+            always gives the same hash. With --count: a sweep over that many seeds, in child processes, so that a \
+            crash is reported with its seed like any other violation. Without --standard, the seed decides sizes, \
+            speeds and the kinds of faults.
 
-            With --scenario: the cluster and the faults come from a file that 'suanpan chaos run' reads too. Without --seed, the \
-            seed is 1. The simulator first says which faults mean something else here.
+            With --scenario: the cluster and the faults come from a file that 'suanpan chaos run' reads too. The \
+            default seed is then 1. The simulator first says which faults mean something else here.
 
-            Exit codes: 0 no violation, 1 a violation, 2 something could not be decided, 78 a mistake in the scenario file, \
-            130 interrupted.
+            Exit codes: 0 no violation, 1 a violation, 2 inconclusive, 78 invalid scenario file, 130 interrupted.
             """)
 
     @Option(help: "The seed of one world.")
