@@ -22,7 +22,7 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// A wall clock jumped further than a correction may go, and the node ignored the jump.
     case clockLeapt
     /// A group started for the first time: every replica had said that its disk is new.
-    case groupBegan
+    case groupBootstrapped
     /// A replica came back under its old name with an empty disk.
     case cameBackEmpty
     /// A node closed a link to another node because nothing arrived on it.
@@ -37,7 +37,7 @@ public enum RareEvent: Int, CaseIterable, Sendable {
     /// A write batch's header was lost, but recovery found the batch's records.
     case recordsSalvaged
     /// Damage may cover a shard's hard state, so the replica does not vote.
-    case voteInDoubt
+    case voteFenced
     /// Data that was durable cannot be read any more.
     case damageFound
     /// The table of a sealed segment was lost and was rebuilt from the segment's write batches.

@@ -109,7 +109,7 @@ extension RaftReplica {
     private mutating func completeBootstrap(_ effects: inout [RaftEffect]) {
         guard memberships.current.isVoter(me), let others = bootstrap.close(otherVoters, and: nonce) else { return }
         fence.remove(.noVote)
-        RareEvent.groupBegan.happened()
+        RareEvent.groupBootstrapped.happened()
         for other in others { send(.allDisksNew(other.start), to: other.replica, &effects) }
     }
 

@@ -34,7 +34,7 @@ extension RaftReplica {
         fence.insert(.noVote)
         let first = max(range.lowerBound, commit.next)
         matched = min(matched, first.previous)
-        RareEvent.voteInDoubt.happened()
+        RareEvent.voteFenced.happened()
         truncate(from: first, &effects)
     }
 

@@ -59,7 +59,7 @@ struct ReportTests {
     func coverage() {
         var world = SweepCoverage()
         world.checks = [("VoteOnce", 3), ("LogMatching", 0)]
-        world.rareEvents = [("tornTailCut", 0), ("voteInDoubt", 1)]
+        world.rareEvents = [("tornTailCut", 0), ("voteFenced", 1)]
         world.faults = [("kill", 1), ("wipe", 0)]
         var sum = SweepCoverage()
         sum.add(world)

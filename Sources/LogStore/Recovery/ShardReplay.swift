@@ -236,7 +236,7 @@ struct ShardReplay {
         // A vote depends on the hard state and on the end of the log. If one of them is suspect, the replica must not
         // vote.
         if isEndSuspect || isHardStateSuspect {
-            RareEvent.voteInDoubt.happened()
+            RareEvent.voteFenced.happened()
             tail.fence.insert(.noVote)
             tail.fenceTerm = max(tail.hard.term, tail.lastTerm)
         }
