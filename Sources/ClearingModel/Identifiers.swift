@@ -126,7 +126,7 @@ public struct DirectoryVersion: Identifier {
     @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// The random 128-bit id of a cluster. Log groups and hello messages contain it, so nodes refuse data of others.
+/// The random 128-bit id of a cluster. Write batches and hello messages contain it, so nodes refuse data of others.
 public struct ClusterID: Hashable, Sendable, CustomStringConvertible {
     public var high: UInt64
     public var low: UInt64

@@ -68,8 +68,8 @@ extension Engine {
         return nil
     }
 
-    /// The failover time of a shard that this node has taken over: from the previous leader's last message, until
-    /// this node was ready. `nil` = there was no previous leader, or this node does not lead.
+    /// The failover time of a shard that this node has taken over: from the previous leader's last message, until this
+    /// node was ready. `nil` = there was no previous leader, or this node does not lead.
     public func failoverTime(of shard: ShardID) -> MonotonicTime.Span? {
         groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
     }

@@ -21,8 +21,8 @@ import Wire
 ///                            ▼                           ▼
 ///                 output of each connection     log thread, read thread
 /// ```
-/// In each iteration of the event loop, the node passes on everything that has arrived, calls `endIteration`, and
-/// then carries out the `effects`. Nothing here waits. Each payment costs only a check, one copy, its decision and its
+/// In each iteration of the event loop, the node passes on everything that has arrived, calls `endIteration`, and then
+/// carries out the `effects`. Nothing here waits. Each payment costs only a check, one copy, its decision and its
 /// reply.
 public final class Engine {
     public let configuration: EngineConfiguration

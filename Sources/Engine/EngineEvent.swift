@@ -82,8 +82,8 @@ public struct EngineEvent: Sendable {
         // Snapshots
         case stateLost = "state_lost"
         case stateRestored = "state_restored"
-        /// Emitted by the sender of a snapshot. After the start, either the receiver has installed the snapshot, or
-        /// the transfer was aborted.
+        /// Emitted by the sender of a snapshot. After the start, either the receiver has installed the snapshot, or the
+        /// transfer was aborted.
         case snapshotBegins = "snapshot_started"
         case snapshotInstalled = "snapshot_sent"
         case snapshotEnded = "snapshot_aborted"

@@ -3,8 +3,8 @@ import Wire
 
 /// Reports why settlement windows do not close on the shards that this node leads, and why there are no more cut-offs.
 ///
-/// A window closes when the credits of all shards have arrived. So one shard without a leader blocks all others, and
-/// so do credits that have stopped between two shards. If nobody settles the windows, the cut-offs end. Payments go on.
+/// A window closes when the credits of all shards have arrived. So one shard without a leader blocks all others, and so
+/// do credits that have stopped between two shards. If nobody settles the windows, the cut-offs end. Payments go on.
 final class WindowWatch {
     /// How long credits may be missing before this node reports them. A shard finds a new leader sooner.
     static let timeout = MonotonicTime.Span.seconds(5)

@@ -116,8 +116,8 @@ public struct NodeLog {
     /// The entries above the log's start that cannot be read, in ascending order.
     public func holes(of shard: ShardID) -> [IndexRange] { logs[slot(shard)].holes }
 
-    /// The last entry that no staged truncation removes. The written log may have holes above this entry. They do
-    /// not matter, because the missing entries are truncated.
+    /// The last entry that no staged truncation removes. The written log may have holes above this entry. They do not
+    /// matter, because the missing entries are truncated.
     private func lastKept(of shard: ShardID) -> LogIndex {
         min(lastIndex(of: shard), staged.firstTruncated(of: shard)?.previous ?? LogIndex(.max))
     }

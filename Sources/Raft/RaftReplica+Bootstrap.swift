@@ -17,9 +17,9 @@ import ClearingModel
 // Nothing that the group decided before that moment is on any of them. Without the sum, this could happen: 1 says that
 // its disk is new and then decides something with 3. Then 3 loses its disk, and only after that 2 hears from 3.
 //
-// A quorum of new disks proves nothing: two of three disks may be lost, and the third one, which has all the data,
-// may start last. So a group starts only when all its replicas have met. If the disks of a quorum are lost, the group
-// waits until an operator decides (`RaftReplica.recoverUnsafely`).
+// A quorum of new disks proves nothing: two of three disks may be lost, and the third one, which has all the data, may
+// start last. So a group starts only when all its replicas have met. If the disks of a quorum are lost, the group waits
+// until an operator decides (`RaftReplica.recoverUnsafely`).
 
 /// What a replica on a new disk has heard from the other voters.
 struct Bootstrap: Sendable {

@@ -15,8 +15,8 @@ extension RaftReplica {
 
     // MARK: - Time
 
-    /// The preferred leader always has a shorter timeout than the others. So it usually wins when a group starts or
-    /// its leader is silent, and no transfer is needed later. Timeouts do not affect safety (Raft §5.6).
+    /// The preferred leader always has a shorter timeout than the others. So it usually wins when a group starts or its
+    /// leader is silent, and no transfer is needed later. Timeouts do not affect safety (Raft §5.6).
     mutating func resetElectionDeadline() {
         let width = Limits.electionTimeoutMaximum.nanoseconds - Limits.electionTimeoutMinimum.nanoseconds
         let split = preferred == nil ? 0 : width / 4
@@ -97,8 +97,7 @@ extension RaftReplica {
         case .append, .heartbeat:
             let report = RaftMessage.FollowerReport(sequence: 0, matched: .zero, lastIndex: log.lastIndex)
             send(.heartbeatReply(match: .zero, wall: wall, report), to: message.from, &effects)
-            // The reply ends that leadership. While it lasted, the old leader ignored this candidate: repeat the
-            // request.
+            // The reply ends that leadership. While it lasted, the old leader ignored this candidate: retry.
             if role == .candidate, hasRequestedVotes { requestVote(of: message.from, &effects) }
         default: break
         }
@@ -211,8 +210,7 @@ extension RaftReplica {
             send(.preVoteReply(granted: false), to: message.from, &effects)
             if leaderIsLive, role == .follower { refusedPreVote = (message, candidacy, now) }
             overtake(candidacy)
-            // The rival may have refused before, because it still heard the leader. Now it would agree: repeat the
-            // request.
+            // The rival may have refused before, because it still heard the leader. Now it would agree: retry.
             if isRival(message, candidacy) {
                 electionDeadline = min(electionDeadline, now + Limits.disconnectElectionDelayMaximum)
             }

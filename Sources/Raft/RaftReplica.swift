@@ -13,7 +13,7 @@ import ClearingModel
 ///     |   Durability   requested and completed writes; votes that wait for the disk                 |
 ///     |   Membership   the newest one in the log is in force                                        |
 ///     |   Reads        one round of heartbeats at a time                                            |
-///     |   Recovering   no votes while a disk may have lost promises                                  |
+///     |   Recovering   no votes while a disk may have lost promises                                 |
 ///     |   Clocks       the leader's clock compared with its voters' clocks                          |
 ///     +---------------------------------------------------------------------------------------------+
 ///          |                    |                   |                  |                 ^

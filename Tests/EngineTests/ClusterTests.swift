@@ -240,7 +240,7 @@ struct ClusterTests {
         #expect(refusal([.participant(payment.id.debtor)], flagged, shard: shard) == .malformed)
         let kinds: [(UInt8, RefusalCode, String)] = [
             (34, .notSupported, "no kind 34"), (33, .malformed, "the highest bit"),
-            (2 << 5 | 1, .malformed, "nobody can answer it"),
+            (2 << 5 | 1, .malformed, "takes no response"),
         ]
         for (kind, code, text) in kinds {
             var other = payment

@@ -264,7 +264,7 @@ struct FaultTests {
     }
 
     @Test(
-        "end with an error that another start may cure where the disk was full, and with one that it cannot where it is read-only"
+        "end with a temporary error if the disk is full, and with a permanent one if it is read-only"
     )
     func startFails() throws {
         let scenario = try Scenario(shards: 1)

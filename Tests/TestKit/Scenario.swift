@@ -150,7 +150,9 @@ public final class Scenario {
     // MARK: - Windows
 
     /// Requests a window operation, and repeats it until there is a reply.
-    public func perform(_ perform: WindowOperation) -> WindowReply? { reply(to: WindowRequest(perform), from: .directory) }
+    public func perform(_ operation: WindowOperation) -> WindowReply? {
+        reply(to: WindowRequest(operation), from: .directory)
+    }
 
     /// Cuts off the first window and settles it. The days of its payments may be forgotten then.
     public func settleFirstWindow() throws {

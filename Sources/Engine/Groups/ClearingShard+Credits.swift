@@ -174,9 +174,9 @@ extension ClearingShard {
 
     /// Whether the shard has the calendar that was the newest one when the check of the markers became due.
     ///
-    /// While the shard had no leader, operators may have extended a business day. If the shard closed the day
-    /// before it has this change, the day would be closed for good. The check waits neither for later changes of the
-    /// directory, nor for a version that no connected node has any more.
+    /// While the shard had no leader, operators may have extended a business day. If the shard closed the day before it
+    /// has this change, the day would be closed for good. The check waits neither for later changes of the directory,
+    /// nor for a version that no connected node has any more.
     private func hasCalendar(_ newest: DirectoryVersion) -> Bool {
         let awaited = min(awaitedCalendar ?? newest, newest)
         awaitedCalendar = ledger.newestDirectory < awaited ? awaited : nil

@@ -42,8 +42,7 @@ final class ClearingShard {
     /// True if a tick found this shard at rest, and nothing has arrived or was applied since. Then the end of a loop
     /// iteration has nothing to do for this shard.
     var isQuiet = false
-    /// Whether this leader has records in flight that end overdue payments, and when it last checked for such
-    /// payments.
+    /// Whether this leader has records in flight that end overdue payments, and when it last checked for such payments.
     var isEndingOverdue = false
     var overdueCheckedAt = MonotonicTime(0)
     var decisions: [Decision] = []

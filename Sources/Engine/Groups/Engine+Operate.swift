@@ -73,8 +73,9 @@ extension Engine {
             return OperateReply(
                 .unknownNode,
                 message:
-                    "incarnation \(replica.incarnation) of node \(replica.node) is older than \(newer.incarnation), which the "
-                    + "shard knows: empty its disk and format it as \(newer.incarnation.rawValue + 1)")
+                    "incarnation \(replica.incarnation) of node \(replica.node) is older than "
+                    + "\(newer.incarnation), which the shard knows: empty its disk and format it as "
+                    + "\(newer.incarnation.rawValue + 1)")
         }
         // The old replica is removed before the new replica is added. If the new replica did not exist, the group would
         // lose a healthy replica and get nothing in return. So the new replica must be connected now.

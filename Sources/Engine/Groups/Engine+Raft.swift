@@ -22,8 +22,7 @@ extension Engine {
         case .persistEntries(let entries, let sequence):
             persists.add(sequence, of: group, at: log.append(entries, shard: group.shard), now: now)
         case .persistTruncate(let from, let term, let sequence):
-            // Removing these entries may set `Fence.noVote`. The fence must be on disk before the entries are
-            // gone.
+            // Removing these entries may set `Fence.noVote`. The fence must be on disk before the entries are gone.
             saveFence(of: group)
             let logSequence = log.appendTruncate(shard: group.shard, from: from, term: term)
             persists.add(sequence, of: group, at: logSequence, now: now)

@@ -61,8 +61,8 @@ struct ClientReach {
     }
 }
 
-/// The accounts that this node sends to one peer, because that peer leads. A client that reaches the peer comes back
-/// no more. One that does not retries again and again.
+/// The accounts that this node sends to one peer, because that peer leads. A client that reaches the peer comes back no
+/// more. One that does not retries again and again.
 struct Redirects {
     /// In one notice.
     static let most = 256

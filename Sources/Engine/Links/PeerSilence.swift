@@ -2,8 +2,8 @@ import ClearingModel
 
 /// An adaptive failure detector: notices that another node is silent, long before its connection ends.
 ///
-/// A process that works, or that waits for a CPU, is silent for a moment too. So the timeout for a node depends
-/// on what was usual in the last 5 to 10 seconds: it is half as long again as the longest silence, and never less than
+/// A process that works, or that waits for a CPU, is silent for a moment too. So the timeout for a node depends on what
+/// was usual in the last 5 to 10 seconds: it is half as long again as the longest silence, and never less than
 /// `Limits.minimumTimeout`.
 ///
 ///     bytes arrive   │ ││  │ │││ │                 │ ││ │  │

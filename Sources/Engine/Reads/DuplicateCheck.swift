@@ -183,8 +183,8 @@ final class DuplicateCheck {
 
     // MARK: Requests from peers
 
-    /// A peer requests records. This node sends only records that it has applied. Later entries in its log may
-    /// never become committed.
+    /// A peer requests records. This node sends only records that it has applied. Later entries in its log may never
+    /// become committed.
     func receiveRequest(_ reader: inout WireReader, from node: NodeID, in engine: Engine) throws(WireError) {
         let shard: ShardID = try reader.id()
         let inquiry = (node: node, token: try reader.u64())

@@ -99,8 +99,8 @@ final class Queries {
 
     // MARK: Replies
 
-    /// A quorum has confirmed that this replica still leads. `index` is the commit index that this read must wait
-    /// for. Only this read is served here: one round confirms thousands of reads, and each of them gets its own call.
+    /// A quorum has confirmed that this replica still leads. `index` is the commit index that this read must wait for.
+    /// Only this read is served here: one round confirms thousands of reads, and each of them gets its own call.
     func confirmed(_ token: UInt64, at index: LogIndex, _ group: Group, in engine: Engine) {
         waiting[Int(group.shard.rawValue)][token]?.index = index
         if let shard = group.clearing { serve(token, shard, in: engine) }

@@ -33,8 +33,8 @@ struct Audiences {
 
     init(_ secret: ClusterSecret) { factor = SipHash.factor(.audiences, of: secret) }
 
-    /// The number of the audience with these members. An empty list means everybody. `nil` = the account has
-    /// added too many audiences.
+    /// The number of the audience with these members. An empty list means everybody. `nil` = the account has added too
+    /// many audiences.
     mutating func number(of members: [ParticipantID], for account: Account) -> Int? {
         if members.isEmpty { return Self.everybody }
         if let known = numbers[members] { return known }

@@ -91,8 +91,8 @@ final class ShardFeeds {
     private(set) var count = 0
     /// The feeds that the last payment concerns, and what it is for them.
     private(set) var found: [(feed: Feed, events: FeedFilter)] = []
-    /// The entries that were applied since the present backlog read began; `nil` = there is no read, or there were
-    /// too many. With them a feed that has read everything becomes live at once.
+    /// The entries that were applied since the present backlog read began; `nil` = there is no read, or there were too
+    /// many. With them a feed that has read everything becomes live at once.
     private var newest: [RaftEntry]?
     private var newestBytes = 0
 

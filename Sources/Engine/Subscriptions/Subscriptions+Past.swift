@@ -177,7 +177,7 @@ extension Subscriptions {
     }
 
     /// Whether new payments come before a feed that stands here: the node is busy, and the feed misses much. Feeds that
-    /// miss little do not wait. After a failure, banks must soon get new authorisation requests again.
+    /// miss little do not wait. After a failure, banks must soon get authorisation requests again.
     private func mayWait(from next: Ordinal, of shard: ClearingShard, in engine: Engine) -> Bool {
         engine.backfill.isBusy && shard.ledger.nextOrdinal.rawValue - next.rawValue > Limits.feedShortGap
     }

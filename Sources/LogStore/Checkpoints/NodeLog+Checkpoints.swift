@@ -30,8 +30,8 @@ extension NodeLog {
     /// `.checkpointDurable` or `.checkpointFailed`.
     ///
     /// Section 0 is the whole state after the entry at `index`. Section 1 is what the index of payments gained since
-    /// the previous checkpoint. If `isFull` is true, section 1 is the whole index of payments, so the checkpoint
-    /// needs no earlier one. Afterwards the log removes the checkpoint files that no chain needs.
+    /// the previous checkpoint. If `isFull` is true, section 1 is the whole index of payments, so the checkpoint needs
+    /// no earlier one. Afterwards the log removes the checkpoint files that no chain needs.
     /// - Precondition: no other checkpoint of this shard is being written. `index` is above the newest checkpoint, and
     ///   all entries up to `index` are committed.
     public mutating func writeCheckpoint(
@@ -108,8 +108,8 @@ extension NodeLog {
         snapshot?.append(bytes, &disk)
     }
 
-    /// Turns the complete snapshot into a full checkpoint. Ends with the event
-    /// `.checkpointDurable` or `.checkpointFailed`.
+    /// Turns the complete snapshot into a full checkpoint. Ends with the event `.checkpointDurable` or
+    /// `.checkpointFailed`.
     /// - Precondition: as for `writeCheckpoint`.
     public mutating func finishSnapshot(term: Term, membership: Membership, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }

@@ -1,8 +1,8 @@
 import ClearingModel
 import Wire
 
-/// The whole entries that were read and checked last. Banks resubmit whole requests, so many requests may want payments
-/// of the same entry, one soon after the other.
+/// The whole entries that were read and checked last. Banks resubmit many payments together, so many reads may want
+/// payments of the same entry, one soon after the other.
 struct CheckedEntries {
     /// An entry has at most `Limits.maximumEntryBytes`, so all of them together have at most 10 MB.
     private static let capacity = 8

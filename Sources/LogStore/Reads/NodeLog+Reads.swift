@@ -13,8 +13,8 @@ extension NodeLog {
     /// Reads whole entries, beginning with the entry `from`. Ends with the event `.entries` or `.readFailed`.
     ///
     /// The event brings at least one entry, and further entries only up to `maxBytes` of payload. It may bring fewer
-    /// entries, so request the entries after the last one. The log checks the checksums, and leaves out entries
-    /// that were truncated during the read.
+    /// entries, so request the entries after the last one. The log checks the checksums, and leaves out entries that
+    /// were truncated during the read.
     public mutating func read(
         shard: ShardID, from: LogIndex, maxBytes: Int, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]

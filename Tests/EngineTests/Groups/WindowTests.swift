@@ -86,14 +86,16 @@ struct WindowTests {
     }
 
     /// Sends a command, and kills the leader of a group some time later. The command is then repeated.
-    private func perform(_ perform: WindowOperation, _ scenario: Scenario, killing shard: ShardID, at step: Int) throws {
+    private func perform(_ operation: WindowOperation, _ scenario: Scenario, killing shard: ShardID, at step: Int)
+        throws
+    {
         let cluster = scenario.cluster
         // In step 0, the command is on its way to the disks when the leader dies.
         for machine in cluster.machines { machine.holdsDisk = step == 0 }
         let client = TestClient([.operator("test")])
         cluster.connect(client, to: try #require(cluster.leader(of: .directory)))
         var writer = WireWriter()
-        WindowRequest(perform).encode(request: 1, into: &writer)
+        WindowRequest(operation).encode(request: 1, into: &writer)
         cluster.send(writer.bytes, from: client)
         cluster.run(milliseconds: 5 * max(1, step))
         let victim = try #require(cluster.leader(of: shard))
@@ -102,7 +104,7 @@ struct WindowTests {
             machine.holdsDisk = false
             cluster.releaseDisk(machine)
         }
-        #expect(scenario.perform(perform)?.result == .done)
+        #expect(scenario.perform(operation)?.result == .done)
         cluster.start(victim)
     }
 
@@ -176,9 +178,9 @@ struct WindowTests {
         let agent = Participant(id: ParticipantID(900), kind: .settlementAgent, currency: 156, netDebitCap: 0)
         scenario.change([.participant(agent)])
         try cluster.require(cluster.directoryReached(UInt64(scenario.participants.count) + 1))
-        func result(_ perform: WindowOperation?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
+        func result(_ operation: WindowOperation?, _ holder: CertificateHolder) throws -> WindowReply.Result? {
             let client = try response(cluster, .directory, to: holder) {
-                WindowRequest(perform).encode(request: 5, into: &$0)
+                WindowRequest(operation).encode(request: 5, into: &$0)
             }
             #expect(client.refusals[5].map { $0.code == .unauthorised } ?? true)
             let reply: WindowReply? = client.reply(to: 5)

@@ -112,7 +112,9 @@ struct ReadWindowTests {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         let id = try scenario.pay(1...1)[0].0.id
-        func refusal(_ role: CertificateHolder, of node: NodeID, _ sendRequest: (inout WireWriter) -> Void) -> RefusalCode? {
+        func refusal(_ role: CertificateHolder, of node: NodeID, _ sendRequest: (inout WireWriter) -> Void)
+            -> RefusalCode?
+        {
             let client = TestClient([role])
             cluster.connect(client, to: node)
             var writer = WireWriter()

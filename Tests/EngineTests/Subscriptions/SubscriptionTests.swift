@@ -215,16 +215,18 @@ struct SubscriptionTests {
 
     enum Partition: CaseIterable { case follower, leader, followerFromLeader }
 
-    @Test("is left by a replica that is partitioned, while a bank still has time to respond", arguments: Partition.allCases)
-    func cutOff(_ partitions: Partition) throws {
+    @Test(
+        "is left by a replica that is partitioned, while a bank still has time to respond",
+        arguments: Partition.allCases)
+    func partitioned(_ partition: Partition) throws {
         let scenario = try Scenario(shards: 1)
         let cluster = scenario.cluster
         let leader = try #require(cluster.leader(of: shard))
-        let node = partitions == .leader ? leader : try SnapshotTests.follower(cluster)
+        let node = partition == .leader ? leader : try SnapshotTests.follower(cluster)
         let listener = Listener(scenario, [.regulator("r")], from: Subscribe.now, at: node)
         cluster.run(milliseconds: 3_000)
         #expect(listener.refusal == nil && listener.frames > 2)
-        let others = partitions == .followerFromLeader ? [leader] : cluster.machines.map(\.node).filter { $0 != node }
+        let others = partition == .followerFromLeader ? [leader] : cluster.machines.map(\.node).filter { $0 != node }
         cluster.silent = Set(others.map { [$0, node].sorted() })
         cluster.expect(listener.refusal?.code == .unavailable, within: 460)
         // It takes nobody else, also just after it has stepped down as the leader.

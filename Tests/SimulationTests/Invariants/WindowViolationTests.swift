@@ -112,7 +112,7 @@ struct WindowViolationTests {
                 let sequence = UInt64(window.rawValue) * 100 + number
                 payments.decide(payments.payment(sequence, from: Int(number % 4), to: Int(4 + number % 8)))
             }
-            checker.observed(try #require(scenario.order(.cutOff(window.next))))
+            checker.observed(try #require(scenario.perform(.cutOff(window.next))))
             payments.cluster.run(milliseconds: 500)
             var hashes = WireWriter()
             for shard in (UInt16(1)...3).map({ ShardID($0) }) {
@@ -125,7 +125,7 @@ struct WindowViolationTests {
             let key = SipHash(cluster: payments.cluster.topology.cluster)
             let digest = hashes.bytes.withUnsafeBytes { key.hash($0) }
             checker.settles(window, digest: digest)
-            checker.observed(try #require(scenario.order(.settled(window, digest: digest))))
+            checker.observed(try #require(scenario.perform(.settled(window, digest: digest))))
             for (owner, balance) in zip(payments.participants, money) {
                 checker.account(of: [owner], has: balance, underWay: 0, settled: window)
             }
