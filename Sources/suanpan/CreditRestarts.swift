@@ -4,7 +4,7 @@ import CommandSupport
 import LocalCluster
 import Wire
 
-/// Lets credits between shards begin again after a loss (docs/internals/decisions/0015-credits-start-again.md).
+/// Lets credits between shards begin again after a loss (docs/internals/decisions/0015-credit-stream-restart.md).
 struct CreditRestarts {
     struct Stream: Hashable {
         var source: ShardID

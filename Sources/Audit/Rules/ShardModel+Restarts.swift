@@ -1,6 +1,6 @@
 import ClearingModel
 
-// Restarts of credit streams (docs/internals/decisions/0015-credits-start-again.md).
+// Restarts of credit streams (docs/internals/decisions/0015-credit-stream-restart.md).
 
 extension ShardModel.Outgoing {
     /// Begins again. The credits of unconfirmed batches are resent after the totals, so they are not in the totals.

@@ -9,7 +9,7 @@ import ClearingModel
 ///   follower ───────┘
 /// ```
 /// An account is the first participant of a certificate, and `none` stands for all operators and regulators. So more
-/// connections give nobody more weight. docs/internals/decisions/0021-reaching-a-node.md has the reasons.
+/// connections give nobody more weight. docs/internals/decisions/0021-partial-reachability.md has the reasons.
 struct ClientReach {
     /// An account counts as heard for this long after its last bytes.
     private static let memory = MonotonicTime.Span.seconds(2)

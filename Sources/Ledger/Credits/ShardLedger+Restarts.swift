@@ -2,7 +2,7 @@ import ClearingModel
 import Wire
 
 // How a stream begins again after one of its shards has lost entries
-// (docs/internals/decisions/0015-credits-start-again.md):
+// (docs/internals/decisions/0015-credit-stream-restart.md):
 //
 //     source         creditRestart ──▶ batches of totals ──▶ batches of new credits
 //     destination                      corrects what it has credited, and then continues as before

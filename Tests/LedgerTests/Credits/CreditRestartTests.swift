@@ -4,7 +4,7 @@ import TestKit
 import Testing
 import Wire
 
-/// docs/internals/decisions/0015-credits-start-again.md.
+/// docs/internals/decisions/0015-credit-stream-restart.md.
 @Suite("Credits that begin again")
 struct CreditRestartTests {
     @Test(
