@@ -1,6 +1,6 @@
 # `make demo` and `make test` are enough by themselves on a fresh machine; `make verify` never writes to the sources.
 .PHONY: demo test test-clusters verify sim sweep soak chaos trials console-test monitoring-test microbench
-.PHONY: bench lint fix build release clean
+.PHONY: bench docs lint fix build release clean
 
 # `make demo CONSOLE=1` also shows the cluster in the browser, and keeps it until Ctrl-C.
 demo: build
@@ -39,7 +39,7 @@ chaos:
 console-test:
 	@scripts/with-console.sh scripts/browser.py
 
-# Tries every alarm with Prometheus' own tools. Then a Prometheus watches real clusters that break. As root, this
+# Tries every alert with Prometheus' own tools. Then a Prometheus watches real clusters that break. As root, this
 # installs Debian's package, which also starts a Prometheus of its own.
 monitoring-test:
 	@scripts/monitoring-test.sh
@@ -56,6 +56,10 @@ microbench:
 # `make bench ARGUMENTS="--case lone --json" > lone.json` for some of it.
 bench:
 	@scripts/bench.sh $(ARGUMENTS)
+
+# Rewrites the references that are generated from the code: commands and metrics.
+docs:
+	@scripts/docs.sh
 
 lint:
 	@scripts/lint.sh

@@ -4,7 +4,7 @@ public enum ExitStatus {
     public static let failed: Int32 = 1
     public static let unknown: Int32 = 2
     public static let inconclusive: Int32 = 3
-    /// `cluster status`: all shards clear payments, but some replicas do not count, or no settlement window closes.
+    /// `cluster status`: all shards clear payments, but some replicas are not voting, or no settlement window closes.
     public static let degraded: Int32 = 4
     /// `cluster status`: some shards clear no payments.
     public static let down: Int32 = 5

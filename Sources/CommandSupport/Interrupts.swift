@@ -2,7 +2,7 @@ import Glibc
 import Synchronization
 
 /// Counts how often the user has pressed Ctrl-C. SIGTERM counts in the same way, and so does a terminal that closes.
-/// After the first time a command stops normally, and after the second time it stops at once.
+/// After the first time a command stops gracefully, and after the second time it stops at once.
 public enum Interrupts {
     private static let counter = Atomic<Int>(0)
 
@@ -17,7 +17,7 @@ public enum Interrupts {
             signal(number) { _ in Interrupts.counter.add(1, ordering: .relaxed) }
             sigaddset(&all, number)
         }
-        // 'nohup' has the command go on without its terminal.
+        // 'nohup' lets the command continue without its terminal.
         if unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) != unsafeBitCast(SIG_IGN, to: Int.self) {
             signal(SIGHUP) { _ in
                 Interrupts.counter.add(1, ordering: .relaxed)

@@ -2,8 +2,8 @@ import Glibc
 import Synchronization
 import Text
 
-/// Writes results to standard output, and all other messages to standard error. On a terminal, no word is torn at the
-/// end of a line.
+/// Writes results to standard output, and all other messages to standard error. On a terminal, lines wrap between
+/// words.
 public enum Terminal {
     public static func out(_ text: String) { write(fitted(text, to: STDOUT_FILENO), to: STDOUT_FILENO) }
     public static func note(_ text: String) { write(fitted(text, to: STDERR_FILENO), to: STDERR_FILENO) }
@@ -69,13 +69,14 @@ public enum Terminal {
             offset += max(count, 0)
             if count >= 0 || errno == EINTR { continue }
             guard errno == EAGAIN else { return failed(descriptor, errno) }
-            // Another program has made the pipe so that it does not wait for its reader.
+            // Another program has made the pipe non-blocking.
             var output = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
             poll(&output, 1, -1)
         }
     }
 
-    /// A command that settles windows, for example, must go on although its messages are lost. So this does not end it.
+    /// A command that settles windows, for example, must continue although its messages are lost. So this does not end
+    /// it.
     private static func failed(_ descriptor: Int32, _ code: Int32) {
         guard descriptor == STDOUT_FILENO, code != EPIPE, !hasFailed.exchange(true, ordering: .relaxed) else { return }
         note("some results are missing, because standard output cannot be written: \(String(cString: strerror(code)))")

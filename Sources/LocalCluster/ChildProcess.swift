@@ -31,7 +31,7 @@ public enum ChildProcess {
         return path.hasSuffix(deleted) ? String(path.dropLast(deleted.count)) : path
     }
 
-    /// Starts a program in its own session. Its output is appended to the file `log`. Returns its process number.
+    /// Starts a program in its own session. Its output is appended to the file `log`. Returns its process id.
     ///
     /// - Parameter input: an open file that becomes its standard input. With `nil`, it reads nothing.
     public static func start(

@@ -4,7 +4,7 @@ import Wire
 /// A program of a cluster. Each one runs in a process of its own.
 public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     case node(NodeID)
-    /// `suanpan simulate bank`, which answers the questions to banks.
+    /// `suanpan simulate bank`, which responds to authorisation requests.
     case banks
 
     public var description: String {
@@ -90,7 +90,7 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     /// - Parameters:
     ///   - parent: the launcher with which the process ends, or `nil` if it continues without the launcher. It really
     ///     ends with the *thread* that started it, so call this on the launcher's main thread.
-    ///   - group: the path of a control group that the process belongs to from its first moment.
+    ///   - group: the path of a cgroup that the process belongs to from its first moment.
     func spawn(
         in directory: Workspace, binary: String, parent: Int32?, group: String?
     ) throws(LaunchError) -> ProcessIdentity {
@@ -112,9 +112,9 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
         let how = ChildProcess.reap(pid)?.description ?? "ended"
         guard case .node(let node) = self else { return .failed("\(self) \(how): see \(log(in: directory))") }
         if let entry = (try? directory.state())?.node(node), let error = directory.mustRejoin(entry) { return error }
-        if let fault = directory.certificates.refusal(of: node) {
+        if let refusal = directory.certificates.refusal(of: node) {
             return .configuration(
-                "node \(node) cannot start, because \(fault.why): '\(fault.advice)\(directory.flag)' makes a new one. "
+                "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(directory.flag)' makes a new one. "
                     + "Then start the node again")
         }
         return .nodeDied(node, how: how, log: directory.logFile(node), tail: directory.logTail(node))

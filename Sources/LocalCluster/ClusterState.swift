@@ -46,7 +46,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
         public var nodeID: NodeID { NodeID(id) }
         public var isRunning: Bool { process?.isAlive ?? false }
         var site: Site { Site(city: city, dataCentre: dataCentre) }
-        /// The places where the node listens: for other nodes and clients, and for the admin port.
+        /// The addresses on which the node listens: for other nodes and clients, and for the admin port.
         var listeners: [Listener] {
             [Listener(address: address, port: port), Listener(address: "127.0.0.1", port: admin)]
         }
@@ -56,7 +56,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
     public struct Banks: Codable, Hashable, Sendable {
         /// The process that was started last; `nil` after the whole cluster was stopped.
         public var process: ProcessIdentity?
-        /// How many participants it answers for. `nil` until the process has told it.
+        /// How many participants it simulates. `nil` until the process has reported it.
         public var answering: Int?
 
         public var isRunning: Bool { process?.isAlive ?? false }
@@ -78,7 +78,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
     public var version = currentVersion
     public var cluster: String
     public var nodes: [Node]
-    /// Whether the nodes accept commands that cause faults for tests.
+    /// Whether the nodes accept commands that inject faults.
     public var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.
     public var participants: Int
@@ -88,17 +88,19 @@ public struct ClusterState: Codable, Hashable, Sendable {
     var centralBankRevision: Int?
     /// `nil` for a cluster without simulated banks (`--no-authorisation`).
     public var banks: Banks?
-    /// The command that has made the cluster, or has claimed it in order to start it. `nil` after another command has
-    /// told the whole cluster to stop, or has started it without a claim.
+    /// The command that has created the cluster, or has claimed it in order to start it. `nil` after another command
+    /// has begun to stop the whole cluster, or has started it without a claim.
     public var owner: ProcessIdentity?
     /// The `cluster up` that runs in the foreground. The nodes and the banks are its child processes and end with it.
     public var launcher: ProcessIdentity?
-    /// How many processors each node may use; `nil` = as many as it needs.
+    /// The console that `cluster up --detach --console` has started last.
+    var console: ProcessIdentity?
+    /// The CPU limit of each node in cores; `nil` = none.
     public var cpus: Double?
     var restart: Restart?
-    /// How often the whole cluster was told to stop, or was claimed for a new start; `nil` = never.
+    /// How often the whole cluster was stopped, or was claimed for a new start; `nil` = never.
     public internal(set) var stops: Int?
-    /// The next step on the way to a new certificate authority; `nil` = there is no new one on its way.
+    /// The next step of a rotation of the certificate authority; `nil` = none is under way.
     var newAuthority: AuthorityStep?
 
     public init(cluster: String, nodes: [Node], allowFaults: Bool, participants: Int) {
@@ -166,7 +168,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
             throw error
         } catch {
             throw .configuration(
-                "\(file) is damaged (\(error)): restore it, or remove the directory once none of its nodes run")
+                "\(file) is damaged (\(error)): restore it, or remove the workspace once none of its nodes run")
         }
     }
 }

@@ -3,11 +3,11 @@ import Glibc
 
 /// Why a command on a local cluster failed. The text says what the user can do next.
 public enum LaunchError: Error, Sendable, CustomStringConvertible {
-    /// The directory contains no cluster (exit code 69).
+    /// The workspace contains no cluster (exit code 69).
     case noCluster(directory: String)
     /// The command needs a running cluster, and the cluster does not run (exit code 69).
     case notRunning(directory: String)
-    /// This command has made or started the cluster, but another command has stopped or claimed it since then.
+    /// This command has created or started the cluster, but another command has stopped or claimed it since then.
     case takenOver(directory: String)
     /// A file is wrong, or the flags contradict the existing cluster (exit code 78).
     case configuration(String)
@@ -45,7 +45,7 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
             "node \(node) cannot start, because \(why): '\(command)' brings it back"
         case .several(let errors): errors.map(\.description).joined(separator: "\n")
         case .interrupted: "interrupted"
-        case .timeout(let what, let seconds, let state): "waited \(seconds) s in vain for \(what): \(state)"
+        case .timeout(let what, let seconds, let state): "timed out after \(seconds) s waiting for \(what): \(state)"
         }
     }
 

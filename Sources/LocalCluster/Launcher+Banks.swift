@@ -1,10 +1,10 @@
 import ClearingModel
 import Glibc
 
-/// The simulated banks of a cluster. One process answers for all participants except FX providers.
+/// The simulated banks of a cluster. One process responds for all participants except FX providers.
 ///
-/// It starts after the first node, and ends with the last one. Nodes work without it, but then payments that ask a bank
-/// end with a time-out.
+/// It starts after the first node, and ends with the last one. Nodes work without it, but then authorisation requests
+/// time out.
 extension Launcher {
     /// Starts the banks, unless they were started since the cluster runs. Banks that have crashed, or that somebody has
     /// killed, do not come back by themselves.
@@ -37,35 +37,36 @@ extension Launcher {
     }
 
     func killBanks(_ process: ProcessIdentity) -> Bool {
-        let isHit = process.signal(SIGKILL)
+        let wasRunning = process.signal(SIGKILL)
         awaitEnd(of: [process], seconds: 5)
-        return isHit
+        return wasRunning
     }
 
-    /// Starts the banks again, also if they run. If they do not answer in time, throws an error.
+    /// Starts the banks again, also if they run. If they are not ready in time, throws an error.
     public func restartBanks() throws(LaunchError) {
         let state = try directory.state()
         guard let banks = state.banks, try !directory.isElsewhere() else {
-            throw .usage("this cluster has no banks of its own: 'suanpan simulate bank\(directory.flag)' simulates some")
+            throw .usage(
+                "this cluster has no banks of its own: 'suanpan simulate bank\(directory.flag)' simulates some")
         }
         guard !state.running.isEmpty else { throw .notRunning(directory: directory.root) }
         try requireNoStop(in: state)
         if let process = banks.process { _ = killBanks(process) }
         try bringUp(.banks)
-        guard try areBanksReady(after: banks.process) else { throw .failed(bankSilence) }
+        guard try areBanksReady(after: banks.process) else { throw .failed(banksNotReady) }
     }
 
-    /// Waits until the banks answer for all generated participants. If they do not, only says so.
+    /// Waits until the banks are ready for all generated participants. If they do not, only says so.
     public func awaitBanks() throws(LaunchError) {
-        if try !areBanksReady() { progress(bankSilence) }
+        if try !areBanksReady() { progress(banksNotReady) }
     }
 
-    private var bankSilence: String {
-        "the simulated banks do not answer yet: see 'suanpan cluster status\(directory.flag)' and \(directory.bankLog)"
+    private var banksNotReady: String {
+        "the simulated banks are not ready yet: see 'suanpan cluster status\(directory.flag)' and \(directory.bankLog)"
     }
 
-    /// Waits until the banks answer for all generated participants. Returns `false` if they do not in time, or if they
-    /// have ended.
+    /// Waits until the banks are ready for all generated participants. Returns `false` if they do not in time, or if
+    /// they have ended.
     ///
     /// - Parameter earlier: a process of the banks that has ended. The wait is for the next one.
     private func areBanksReady(after earlier: ProcessIdentity? = nil) throws(LaunchError) -> Bool {

@@ -3,7 +3,7 @@ import Glibc
 import TLS
 import Wire
 
-/// Changes certificates while the cluster runs. After each change, the nodes read their files again.
+/// Changes certificates while the cluster runs. After each change, the nodes reload their files.
 extension Launcher {
     /// Issues new certificates with new keys.
     ///
@@ -18,7 +18,7 @@ extension Launcher {
             ? certificates.renewable(certificates.entries(cluster: cluster))
             : certificates.entries(names, cluster: cluster)
         try certificates.renew(entries, cluster: cluster)
-        try putInForce(files: "the new certificates and their keys")
+        try activate(files: "the new certificates and their keys")
         return entries.map(\.name)
     }
 
@@ -31,16 +31,16 @@ extension Launcher {
         let entries = try certificates.entries(names, cluster: cluster)
         try certificates.revoke(entries)
         let all = try certificates.entries(cluster: cluster)
-        try tellConsequences(of: entries, in: all)
+        try reportConsequences(of: entries, in: all)
         if certificates.hasAuthorityWithoutKey(all) {
             progress(
                 "certificates of the old authority cannot be revoked any more. The nodes accept them until "
                     + "'\(certificates.replacement)' is complete")
         }
-        try putInForce(files: "revoked.pem")
+        try activate(files: "revoked.pem")
     }
 
-    /// Replaces the certificate authority, and with it all certificates. An interrupted replacement goes on where it
+    /// Replaces the certificate authority, and with it all certificates. An interrupted replacement continues where it
     /// has stopped.
     public func replaceAuthority() throws(LaunchError) {
         let lock = try lockCertificates()
@@ -51,7 +51,7 @@ extension Launcher {
             try directory.update { $0.newAuthority = step }
             progress(step.progress)
             try certificates.carryOut(step, cluster: cluster)
-            let isElsewhere = try putInForce(files: step.files)
+            let isElsewhere = try activate(files: step.files)
             try directory.update { $0.newAuthority = step.next }
             guard let next = step.next else { return }
             if isElsewhere {
@@ -64,7 +64,7 @@ extension Launcher {
     /// Says which command continues a replacement of the authority that is half done. `nil` = there is none.
     public func unfinishedReplacement() throws(LaunchError) -> String? {
         guard let step = try directory.state().newAuthority else { return nil }
-        return "the authority is only half replaced: '\(directory.certificates.replacement)' goes on with step "
+        return "the authority is only half replaced: '\(directory.certificates.replacement)' continues with step "
             + step.progress
     }
 
@@ -98,7 +98,7 @@ extension Launcher {
     /// Says what the cluster cannot do without these certificates.
     ///
     /// - Parameter all: all certificates, as they are now.
-    private func tellConsequences(
+    private func reportConsequences(
         of revoked: [Certificates.Entry], in all: [Certificates.Entry]
     ) throws(LaunchError) {
         func remedy(_ entries: [Certificates.Entry]) -> String {
@@ -106,12 +106,12 @@ extension Launcher {
             return "'suanpan cluster certificates --renew \(names)\(directory.flag)' changes this"
         }
         if revoked.contains(where: { !$0.nodes.isEmpty }) {
-            // Some may have been revoked before. Only all of them together show whether a majority is left.
-            let cut = all.filter { $0.stored.status == .revoked && !$0.nodes.isEmpty }
-            let nodes = cut.flatMap(\.nodes)
+            // Some may have been revoked before. Only all of them together show whether a quorum is left.
+            let isolated = all.filter { $0.stored.status == .revoked && !$0.nodes.isEmpty }
+            let nodes = isolated.flatMap(\.nodes)
             progress(
                 "\(nodes.named) \(nodes.count == 1 ? "is" : "are") cut off from the other nodes and from new clients. "
-                    + "Clients that run already keep their connections. \(remedy(cut))")
+                    + "Clients that run already keep their connections. \(remedy(isolated))")
             let status = try directory.status(directory.topology())
             if let warning = status.warning(without: nodes) { progress(warning) }
         }
@@ -121,18 +121,18 @@ extension Launcher {
         }
     }
 
-    // MARK: - The nodes read their files again
+    // MARK: - Reload
 
     /// Waits until all nodes use the new files. If the nodes run on other machines, says what to do there.
     ///
     /// - Parameter files: what other machines need, for people.
     /// - Returns: whether the nodes run on other machines.
     @discardableResult
-    private func putInForce(files: String) throws(LaunchError) -> Bool {
+    private func activate(files: String) throws(LaunchError) -> Bool {
         guard try !directory.isElsewhere() else {
             progress(
                 "copy \(files) from \(directory.certificates.directory) to the machines that use them, and have all "
-                    + "nodes read their files again: systemctl reload 'suanpan-node@*'")
+                    + "nodes reload them: systemctl reload 'suanpan-node@*'")
             return true
         }
         try reloadNodes()
@@ -148,7 +148,7 @@ extension Launcher {
         if !refused.isEmpty { progress("\(refused.named): nobody accepts the certificate, so the old files stay") }
         var waiting = state.running.filter { !refused.contains($0.nodeID) }
         var reloads: [NodeID: Int] = [:]
-        var faults: [String] = []
+        var errors: [String] = []
         let deadline = Deadline(seconds: startSeconds)
         while true {
             waiting.removeAll { node in
@@ -156,28 +156,28 @@ extension Launcher {
                 guard let status = NodeStatus.ask(node) else { return false }
                 guard let certificates = status.certificates else {
                     let command = "suanpan cluster restart \(node.id)\(directory.flag)"
-                    faults.append("node \(node.id) runs an older program: '\(command)' gives it this one")
+                    errors.append("node \(node.id) runs an older program: '\(command)' gives it this one")
                     return true
                 }
                 guard let before = reloads[node.nodeID] else {
-                    // A node that answers also handles the signal. It would end a node that has only begun to start.
+                    // A node that responds also handles the signal. It would end a node that has only begun to start.
                     reloads[node.nodeID] = certificates.reloads
                     _ = process.signal(SIGHUP)
                     return false
                 }
                 guard certificates.reloads > before else { return false }
-                if let fault = certificates.error { faults.append("node \(node.id) keeps the old files: \(fault)") }
+                if let error = certificates.error { errors.append("node \(node.id) keeps the old files: \(error)") }
                 return true
             }
             if waiting.isEmpty { break }
             try keepWaiting(
                 milliseconds: 5, deadline,
                 orThrow: .timeout(
-                    waitingFor: "a sign that \(waiting.map(\.nodeID).named) read the new certificates",
+                    waitingFor: "the reload of the certificates on \(waiting.map(\.nodeID).named)",
                     seconds: startSeconds,
                     state: "see 'suanpan cluster status\(directory.flag)', then type the same command again"))
         }
-        guard faults.isEmpty else { throw .failed(faults.joined(separator: "\n")) }
+        guard errors.isEmpty else { throw .failed(errors.joined(separator: "\n")) }
     }
 }
 
@@ -190,9 +190,9 @@ extension AuthorityStep {
     /// What is being done, for people.
     fileprivate var progress: String {
         switch self {
-        case .add: "1 of 3: everybody gets to know the new authority"
-        case .issue: "2 of 3: the new authority issues all certificates anew"
-        case .remove: "3 of 3: nobody accepts the old authority any more"
+        case .add: "1 of 3: the new authority is added to ca.pem"
+        case .issue: "2 of 3: the new authority reissues all certificates"
+        case .remove: "3 of 3: the old authority is removed from ca.pem"
         }
     }
 

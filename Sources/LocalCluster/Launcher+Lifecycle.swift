@@ -4,8 +4,8 @@ import Wire
 
 /// Signals, restarts, stops and deletes the nodes of a cluster that was started before.
 extension Launcher {
-    /// The processes that run these nodes now. A command reads them once. If it looked again later, it could find the
-    /// processes that a newer command has started.
+    /// The processes that run these nodes now. A command reads them once. If it read them again later, it could find
+    /// the processes that a newer command has started.
     private func processes(of nodes: [NodeID], in state: ClusterState) -> [ClusterState.Node] {
         nodes.compactMap(state.node).filter(\.isRunning)
     }
@@ -23,19 +23,19 @@ extension Launcher {
     }
 
     private func kill(processes nodes: [ClusterState.Node]) throws(LaunchError) -> [NodeID] {
-        let hit = signal(nodes, SIGKILL)
+        let killed = signal(nodes, SIGKILL)
         try requireEnd(of: nodes, seconds: 5)
         try endBanksWithoutNodes()
-        return hit
+        return killed
     }
 
-    /// Sends SIGSTOP. The processes freeze, and their connections stay open.
+    /// Sends SIGSTOP. The processes pause, and their connections stay open.
     public func pause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
         signal(processes(of: nodes, in: try directory.state()), SIGSTOP)
     }
 
-    /// Sends SIGCONT. Frozen processes continue. The signals that they have missed reach them now.
-    public func resume(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
+    /// Sends SIGCONT. Paused processes continue. The signals that they have missed reach them now.
+    public func unpause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
         signal(processes(of: nodes, in: try directory.state()), SIGCONT)
     }
 
@@ -66,14 +66,14 @@ extension Launcher {
         (FileStore.names(directory.requestDirectory) ?? []).compactMap { ClusterProgram(name: $0.dropFirst(6)) }
     }
 
-    /// Waits until the launcher in the foreground has started what other commands have asked for, at most a second.
+    /// Waits until the launcher in the foreground has started what other commands have requested, at most a second.
     func awaitRequests() throws(LaunchError) {
         let launcher = try directory.state().launcher
         guard launcher != ProcessIdentity.current, launcher?.isAlive == true else { return }
         _ = Deadline(seconds: 1).await(every: 5) { requests.isEmpty ? true : nil }
     }
 
-    /// Starts one node and waits until it answers. Returns `false` if a fault stops the node.
+    /// Starts one node and waits until it responds. Returns `false` if a fault stops the node.
     public func startOne(_ node: NodeID) throws(LaunchError) -> Bool {
         let state = try directory.state()
         // A fault that has just ended may have started the node already.
@@ -91,7 +91,7 @@ extension Launcher {
             try keepWaiting(
                 deadline,
                 orThrow: .timeout(
-                    waitingFor: "an answer of node \(node)", seconds: startSeconds,
+                    waitingFor: "a response from node \(node)", seconds: startSeconds,
                     state: "see \(directory.logFile(node))"))
         }
     }
@@ -102,12 +102,12 @@ extension Launcher {
         let state = try directory.state()
         try requireNoStop(in: state)
         let running = processes(of: nodes, in: state)
-        tellToStop(running)
+        terminate(running)
         try requireEnd(of: running, seconds: stopSeconds, hurry: hurry)
     }
 
-    private func tellToStop(_ nodes: [ClusterState.Node]) {
-        // A frozen process receives SIGTERM only after it continues.
+    private func terminate(_ nodes: [ClusterState.Node]) {
+        // A paused process receives SIGTERM only after it continues.
         signal(nodes, SIGCONT)
         signal(nodes, SIGTERM)
     }
@@ -170,10 +170,12 @@ extension Launcher {
         }
     }
 
-    /// Ends the banks, and forgets the processes that have ended. What newer commands have started stays.
+    /// Ends the console and the banks, and forgets the processes that have ended. What newer commands have started
+    /// stays.
     ///
     /// - Parameter stopped: the result of `beginStop`.
     private func endStop(of stopped: ClusterState) throws(LaunchError) {
+        endConsole(of: stopped)
         try endBanksWithoutNodes()
         // If a full disk cannot take this, the next start does it.
         try? directory.update { state in
@@ -188,7 +190,7 @@ extension Launcher {
     public func down() throws(LaunchError) -> Bool {
         let stopped = try beginStop(onlyOwn: false)
         let running = stopped.running
-        tellToStop(running)
+        terminate(running)
         do throws(LaunchError) {
             try requireEnd(of: running, seconds: stopSeconds, hurry: shouldStop)
         } catch {
@@ -216,23 +218,23 @@ extension Launcher {
     public func drain(onlyOwn: Bool = true, hurry: () -> Bool) throws(LaunchError) -> [NodeID] {
         let stopped = try beginStop(onlyOwn: onlyOwn)
         let running = stopped.running
-        tellToStop(running)
+        terminate(running)
         awaitEnd(of: running.compactMap(\.process), seconds: stopSeconds, hurry: hurry)
         let killed = try kill(processes: running)
         try endStop(of: stopped)
         return killed
     }
 
-    /// Deletes the cluster with its data, also if its making was cut short. Throws an error if a node still runs.
+    /// Deletes the cluster with its data, also if its creation was interrupted. Throws an error if a node still runs.
     ///
     /// - Parameters:
     ///   - onlyOwn: whether this process must be the cluster's owner.
-    ///   - keepsDirectory: whether the cluster's directory stays, even if it is empty.
+    ///   - keepsDirectory: whether the workspace stays, even if it is empty.
     public func purge(onlyOwn: Bool = false, keepsDirectory: Bool = false) throws(LaunchError) {
-        // A cluster that is half made has no owner yet.
+        // A cluster that is half created has no owner yet.
         let wasUnfinished = try onlyOwn ? false : removeUnfinished()
         if !wasUnfinished { try removeFiles(onlyOwn: onlyOwn) }
-        // This removes the directory only if it is empty. Other files of the user stay, for example journals.
+        // This removes the workspace only if it is empty. Other files of the user stay, for example journals.
         if !keepsDirectory { rmdir(directory.root) }
     }
 
@@ -250,6 +252,7 @@ extension Launcher {
                 "still running: \(running.map(\.nodeID).named). 'suanpan cluster down\(directory.flag)' stops them")
         }
         if let banks = state.banks?.process { _ = killBanks(banks) }
+        endConsole(of: state)
         if state.cpus != nil { CPUCgroups.ofThisMachine?.remove(state.cluster) }
         for node in state.nodes { try FileStore.removeAll(directory.nodeDirectory(node.nodeID)) }
         for path in [
@@ -272,14 +275,14 @@ extension Launcher {
 
     // MARK: - In the foreground
 
-    /// Looks once for programs that have ended, and starts those that other commands have requested. Call this a few
+    /// Checks once for programs that have ended, and starts those that other commands have requested. Call this a few
     /// times a second.
     ///
     /// Returns the programs that have ended since the last call, and how each ended.
     public func superviseOnce(
         ended: inout Set<ClusterProgram>
     ) throws(LaunchError) -> [(program: ClusterProgram, how: String)] {
-        var news: [(program: ClusterProgram, how: String)] = []
+        var events: [(program: ClusterProgram, how: String)] = []
         for program in requests {
             var launcher = self
             launcher.stops = FileStore.read(directory.request(program)).flatMap { Int($0) }
@@ -290,7 +293,7 @@ extension Launcher {
                 if case .takenOver = error { break }
                 // Report the error and continue. An error thrown here would end this process, and all other nodes with
                 // it.
-                news.append((program, "was not started: \(error)"))
+                events.append((program, "was not started: \(error)"))
             }
             // Whoever sees no request finds the process in the cluster's state.
             unlink(directory.request(program))
@@ -302,8 +305,8 @@ extension Launcher {
                 continue
             }
             let how = ChildProcess.reap(process.pid)
-            if ended.insert(program).inserted { news.append((program, how?.description ?? "ended")) }
+            if ended.insert(program).inserted { events.append((program, how?.description ?? "ended")) }
         }
-        return news
+        return events
     }
 }

@@ -11,7 +11,7 @@ extension Launcher {
             try requireNoNodes(in: state)
             state.owner = ProcessIdentity.current
             state.stops = (state.stops ?? 0) + 1
-            // A launcher that was killed may have left its shares of the processors.
+            // A launcher that was killed may have left its CPU limits.
             state.removeCPULimits()
         }
     }

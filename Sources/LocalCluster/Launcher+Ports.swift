@@ -27,7 +27,7 @@ extension Launcher {
     /// `changePorts`, or if the user has changed the file.
     func readTopology() throws(LaunchError) {
         let topology = try directory.topology()
-        // The directory may have moved since the cluster was made.
+        // The workspace may have moved since the cluster was created.
         KnownClusters.add(directory, topology.cluster)
         try directory.update { state in
             for node in topology.nodes where state.node(node.id)?.isRunning == false {

@@ -5,19 +5,20 @@ import Wire
 /// Brings a node back with an empty disk.
 ///
 /// ```
-///  check that every shard decides without the node ──▶ move the old data away ──▶ new incarnation and empty disk
+///  check that every shard has a quorum without the node ──▶ move the old data away ──▶ new incarnation and empty disk
 ///      ──▶ start the node ──▶ replace its replicas ──▶ remove the old data
 /// ```
-/// If the check fails, nothing has changed. If the command is interrupted later, the next try continues where it
+/// If the check fails, nothing has changed. If the command is interrupted later, the next attempt continues where it
 /// stopped.
 extension Launcher {
-    /// Waits until all these groups can decide without a node whose process has ended.
+    /// Waits until all these Raft groups have a quorum without a node whose process has ended.
     ///
-    /// A leader without a majority gives up within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
-    /// has a majority, and the ended node is not part of it.
+    /// A leader without a quorum steps down within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
+    /// has a quorum, and the ended node is not part of it.
     public func awaitQuorum(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
         let maximumWait = Deadline(seconds: min(10, deadline.seconds))
-        progress("looking whether every shard decides without node \(node); this takes up to \(maximumWait.seconds) s")
+        progress(
+            "checking that every shard has a quorum without node \(node); this takes up to \(maximumWait.seconds) s")
         let topology = try directory.topology()
         var since: [ShardID: (term: UInt64, at: UInt64)] = [:]
         while true {
@@ -40,7 +41,7 @@ extension Launcher {
                 let down = status.nodes.filter { $0.state != .running && $0.id != node.rawValue }
                     .map { "node \($0.id) is \($0.state.rawValue)" }
                 throw .failed(
-                    "\(ShardList(waiting.map(\.rawValue)).named) cannot decide without node \(node)"
+                    "no quorum for \(ShardList(waiting.map(\.rawValue)).named) without node \(node)"
                         + (down.isEmpty ? "" : " (\(down.joined(separator: ", ")))")
                         + ". Nothing was changed. Bring the other nodes back first. If their data is lost for good, "
                         + "see 'suanpan cluster recover\(directory.flag)'")
@@ -52,8 +53,8 @@ extension Launcher {
     /// Checks whether a node may get an empty disk. Changes nothing. Every error names a command that works.
     ///
     /// - Parameter wipe: whether the data of the node may be removed. Without it, existing data is an error.
-    /// - Returns: whether an earlier try was interrupted after it had given up the old data. Then this try continues
-    ///   it.
+    /// - Returns: whether an earlier attempt was interrupted after it had set the old data aside. Then this attempt
+    ///   continues it.
     public func checkRejoin(_ node: NodeID, wipe: Bool) throws(LaunchError) -> Bool {
         let state = try directory.state()
         guard let entry = state.node(node) else {
@@ -66,7 +67,7 @@ extension Launcher {
             let number = NodeStatus.ask(entry)?.incarnation ?? entry.incarnation
             throw .failed(
                 "node \(node) runs, as incarnation \(number). If its disk was formatted by hand, 'suanpan cluster "
-                    + "rejoin \(node) --incarnation \(number)\(flag)' has every shard take it in. If its disk is lost "
+                    + "rejoin \(node) --incarnation \(number)\(flag)' adds it to its shards. If its disk is lost "
                     + "or useless, type 'suanpan cluster kill \(node)\(flag)', then this command again")
         }
         guard wipe || !hasData else {
@@ -89,8 +90,8 @@ extension Launcher {
         return false
     }
 
-    /// Gives a stopped node an empty disk and a new incarnation, or continues an interrupted earlier try. Afterwards
-    /// the caller starts the node, replaces its replicas in every group, and calls `endRejoin`.
+    /// Gives a stopped node an empty disk and a new incarnation, or continues an interrupted earlier attempt.
+    /// Afterwards the caller starts the node, replaces its replicas in every group, and calls `endRejoin`.
     public func beginRejoin(_ node: NodeID) throws(LaunchError) -> ReplicaID {
         let state = try directory.state()
         guard let entry = state.node(node) else {
@@ -107,7 +108,7 @@ extension Launcher {
             return ReplicaID(node: node, incarnation: Incarnation(entry.incarnation))
         }
         if entry.rejoin == .begun || entry.rejoin == .formatted {
-            // An earlier try has moved the old data away. Without an identity no node can use what is here now.
+            // An earlier attempt has moved the old data away. Without an identity no node can use what is here now.
             try FileStore.removeAll(data)
         } else if directory.hasData(node) {
             try setAside(node)
@@ -176,9 +177,9 @@ extension Launcher {
     /// Marks nodes whose shards continue without them. These nodes must not start with their old data, even if that
     /// data is found again.
     ///
-    /// - Returns: the nodes as they were before, for `takeBack`.
+    /// - Returns: the nodes as they were before, for `unmarkLost`.
     @discardableResult
-    public func giveUp(_ nodes: [NodeID]) throws(LaunchError) -> [ClusterState.Node] {
+    public func markLost(_ nodes: [NodeID]) throws(LaunchError) -> [ClusterState.Node] {
         let before = try directory.state().nodes.filter { nodes.contains($0.nodeID) }
         try directory.update { state in
             for node in nodes { state.update(node) { $0.rejoin = .needed } }
@@ -186,15 +187,15 @@ extension Launcher {
         return before
     }
 
-    /// Undoes `giveUp`, if no shard has continued without these nodes.
-    public func takeBack(_ nodes: [ClusterState.Node]) throws(LaunchError) {
+    /// Undoes `markLost`, if no shard has continued without these nodes.
+    public func unmarkLost(_ nodes: [ClusterState.Node]) throws(LaunchError) {
         try directory.update { state in
             for node in nodes { state.update(node.nodeID) { $0.rejoin = node.rejoin } }
         }
     }
 
-    /// How the nodes come back that were given up: one sentence for each.
-    public func waysBack() throws(LaunchError) -> [String] {
+    /// How to rejoin the nodes that are marked as lost: one sentence for each.
+    public func rejoinAdvice() throws(LaunchError) -> [String] {
         try directory.state().nodes.filter { $0.rejoin == .needed }.compactMap { directory.mustRejoin($0)?.description }
     }
 

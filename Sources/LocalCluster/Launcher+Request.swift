@@ -11,11 +11,13 @@ extension Launcher {
         /// The participants that will be generated; `nil` for an empty directory. The same number always gives the same
         /// participants. So the launcher, the import and the load agree without a file.
         let population: Population?
-        /// Whether the cluster has simulated banks, and larger payments of generated participants must ask them.
+        /// Whether the cluster has simulated banks, and larger payments of generated participants need their
+        /// authorisation.
         let banksAuthorise: Bool
 
         public init(
-            plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text, participants: Int,
+            plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text,
+            participants: Int,
             banksAuthorise: Bool = false
         ) throws(FlagError) {
             let possible = Population.minimumCount...Limits.maximumParticipants

@@ -1,16 +1,17 @@
 import ClearingModel
 
-/// Restarts nodes one after the other, so that a shard is interrupted only for as long as an election takes.
+/// A rolling restart: nodes restart one at a time, so that a shard is interrupted only for as long as an election
+/// takes.
 extension Launcher {
     /// Starts the nodes that do not run, and then restarts the others. A running node stops only after all other nodes
     /// have caught up.
     ///
     /// If a node cannot start, the other stopped nodes are started all the same. But no running node is stopped then,
-    /// because its shards could lose their majority.
+    /// because its shards could lose their quorum.
     ///
     /// Nodes that a fault stops are left alone (`takeFromFaults` frees them first).
     ///
-    /// An interruption never leaves a node stopped that was running: a node that was told to stop is started first.
+    /// An interruption never leaves a node stopped that was running: a node that got SIGTERM is started first.
     ///
     /// If the whole cluster was stopped, the banks start too. The restart ends if another command stops the cluster.
     public func restart(_ nodes: [NodeID]) throws(LaunchError) {
@@ -20,13 +21,13 @@ extension Launcher {
         let running = try directory.state().running.map(\.nodeID)
         var left = nodes.filter { !running.contains($0) } + nodes.filter { running.contains($0) }
         var started: [NodeID] = []
-        var faults: [LaunchError] = []
+        var errors: [LaunchError] = []
         defer { try? directory.update { if $0.restart?.process == ProcessIdentity.current { $0.restart = nil } } }
         do throws(LaunchError) {
             while let node = left.first {
                 if try directory.state().node(node)?.isRunning ?? false {
-                    guard faults.isEmpty else { break }
-                    try launcher.stopInTurn(node)
+                    guard errors.isEmpty else { break }
+                    try launcher.stopAfterCatchUp(node)
                 }
                 left.removeFirst()
                 started.append(node)
@@ -38,25 +39,25 @@ extension Launcher {
                     default: break
                     }
                     started.removeLast()
-                    faults.append(error)
+                    errors.append(error)
                 }
             }
         } catch {
             if case .interrupted = error { try explainRestart(started: started, left: left) }
             throw error
         }
-        guard !faults.isEmpty else { return }
+        guard !errors.isEmpty else { return }
         if !left.isEmpty {
             progress(
                 "not restarted, because another node is missing: \(left.named). To restart anyway: "
                     + "suanpan cluster restart \(left.target)\(directory.flag)")
         }
-        throw .several(faults)
+        throw .several(errors)
     }
 
     /// Waits until all other nodes have caught up, then stops this one. Leaves it alone if a fault stops it, or begins
     /// to during the wait.
-    private func stopInTurn(_ node: NodeID) throws(LaunchError) {
+    private func stopAfterCatchUp(_ node: NodeID) throws(LaunchError) {
         if shouldStop() { throw .interrupted }
         // From now on `cluster status` says that the node is starting, even while it does not run.
         let restart = ProcessIdentity.current.map { ClusterState.Restart(process: $0, node: node.rawValue) }

@@ -1,7 +1,7 @@
 import ClearingModel
 import Glibc
 
-/// Makes and starts a local cluster of real processes. Call it only from the main thread, because processes in the
+/// Creates and starts a local cluster of real processes. Call it only from the main thread, because processes in the
 /// foreground end together with the thread that started them.
 public struct Launcher {
     /// Writes the topology, the node and its incarnation into an empty data directory. Without this identity a node
@@ -27,11 +27,11 @@ public struct Launcher {
         self.progress = progress
     }
 
-    /// Makes a new cluster in the directory: topology, certificates and data directories. Does not start it. This
+    /// Creates a new cluster in the workspace: topology, certificates and data directories. Does not start it. This
     /// process becomes its owner.
     ///
-    /// - Parameter isForHere: whether the nodes will run on this machine. Then nothing is made if they could not listen
-    ///   on their ports.
+    /// - Parameter isForHere: whether the nodes will run on this machine. Then nothing is created if they could not
+    ///   listen on their ports.
     public func create(_ request: Request, isForHere: Bool = true) throws(LaunchError) {
         guard !directory.hasCluster else {
             throw .configuration(
@@ -42,7 +42,7 @@ public struct Launcher {
         let others = ["certificates", "topology.yaml", "central-bank.json", "agreements.csv", "codes"]
         if let rest = names.first(where: { $0.hasPrefix("node-") || others.contains($0) }) {
             throw .configuration(
-                "\(directory.root) has '\(rest)' but no cluster.json: restore that file, remove the directory, "
+                "\(directory.root) has '\(rest)' but no cluster.json: restore that file, remove the workspace, "
                     + "or name another with --dir")
         }
         do {
@@ -53,8 +53,8 @@ public struct Launcher {
         }
     }
 
-    /// Removes the files of a cluster whose making was cut short. Its nodes have never run. Returns whether there was
-    /// one.
+    /// Removes the files of a cluster whose creation was interrupted. Its nodes have never run. Returns whether there
+    /// was one.
     @discardableResult
     func removeUnfinished() throws(LaunchError) -> Bool {
         guard !directory.hasCluster, FileStore.exists(directory.unfinishedFile) else { return false }
@@ -84,7 +84,7 @@ public struct Launcher {
         if request.banksAuthorise { state.banks = ClusterState.Banks() }
         try FileStore.replace(directory.unfinishedFile, with: state.encoded(), mode: 0o600)
         let participants = request.population?.certified ?? []
-        progress("making certificates for every node and \(participants.count) participants")
+        progress("issuing certificates for every node and \(participants.count) participants")
         try directory.certificates.make(
             cluster: topology.cluster, nodes: topology.nodes.map(\.id), participants: participants)
         try FileStore.replace(directory.topologyFile, with: TopologyFile.text(topology))
@@ -154,12 +154,12 @@ public struct Launcher {
         throw error
     }
 
-    /// Starts one node, and does not wait for its first answer.
+    /// Starts one node, and does not wait for its first response.
     public func startNode(_ node: NodeID, foreground: Bool) throws(LaunchError) {
         try launch(.node(node), foreground: foreground)
     }
 
-    /// Starts a program if it does not run. If its process number cannot be saved, for example because the disk is
+    /// Starts a program if it does not run. If its process id cannot be saved, for example because the disk is
     /// full, the process is ended again. Otherwise no command could find it.
     func launch(_ program: ClusterProgram, foreground: Bool) throws(LaunchError) {
         var started: ProcessIdentity?
@@ -203,9 +203,9 @@ public struct Launcher {
             $0.leaderless.isEmpty && $0.withoutDay.isEmpty
         } report: { status in
             if status.leaderless.isEmpty { return status.dayReasons.joined(separator: "; ") }
-            let silent = status.nodes.filter { $0.state != .running }.map { "node \($0.id) is \($0.state.rawValue)" }
+            let absent = status.nodes.filter { $0.state != .running }.map { "node \($0.id) is \($0.state.rawValue)" }
             return "no leader for \(ShardList(status.leaderless.map(\.id)).named)"
-                + (silent.isEmpty ? "" : "; " + silent.joined(separator: ", "))
+                + (absent.isEmpty ? "" : "; " + absent.joined(separator: ", "))
         }
     }
 
@@ -247,7 +247,7 @@ public struct Launcher {
             } else if !status.nodes.contains(where: { $0.state == .unresponsive || $0.state == .starting }) {
                 throw death(of: dead)
             } else if !hasDeaths {
-                // A node that does not answer yet may end too. Wait a moment for it, to name all of them at once.
+                // A node that does not respond yet may end too. Wait a moment for it, to name all of them at once.
                 hasDeaths = true
                 deadline = Deadline(seconds: 2)
             }
@@ -266,7 +266,7 @@ public struct Launcher {
             })
     }
 
-    /// Pauses before the next look in a wait. Ends the wait if the user stops the command, or if the time is over.
+    /// Pauses before the next poll of a wait. Ends the wait if the user stops the command, or if the time is over.
     func keepWaiting(
         milliseconds: Int = 50, _ deadline: Deadline, orThrow error: @autoclosure () -> LaunchError
     ) throws(LaunchError) {

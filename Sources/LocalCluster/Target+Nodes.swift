@@ -4,7 +4,7 @@ import Faults
 extension Target {
     /// The nodes that the target means now. The list is never empty.
     ///
-    /// - Parameter status: who leads now. With `nil`, the nodes are asked.
+    /// - Parameter status: who leads now. With `nil`, the nodes are queried.
     public func nodes(
         state: ClusterState, topology: ClusterTopology, status: ClusterStatus? = nil
     ) throws(LaunchError) -> [NodeID] {
@@ -33,7 +33,7 @@ extension Target {
             }
             let status = status ?? ClusterStatus.take(state: state, topology: topology)
             guard let leader = status.groups.first(where: { $0.id == shard.rawValue })?.leader else {
-                throw .failed("\(ShardList([shard.rawValue]).named) has no leader now: give the number of a node")
+                throw .failed("\(ShardList([shard.rawValue]).named) has no leader now: give a node id")
             }
             return [NodeID(leader)]
         case .busiest:

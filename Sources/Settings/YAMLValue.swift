@@ -49,7 +49,7 @@ public struct YAMLValue {
         }
     }
 
-    /// Makes an error with the place of this value.
+    /// Makes an error with the position of this value.
     public func error(_ problem: String, _ remedy: String) -> ConfigurationError {
         ConfigurationError(
             file: file, line: node.mark?.line, column: node.mark?.column, problem: problem, remedy: remedy)

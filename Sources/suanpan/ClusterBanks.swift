@@ -9,8 +9,8 @@ import Workload
 
 /// The simulated banks that belong to a cluster. They are there as long as one of its nodes runs.
 ///
-/// Participants may be added at any time. Then banks that know them begin to answer, and after that the old banks end.
-/// So no question is missed. For a moment both answer, but a second answer changes nothing.
+/// Participants may be added at any time. Then banks that know them begin to respond, and after that the old banks end.
+/// So no authorisation request is missed. For a moment both respond, but a second response changes nothing.
 struct ClusterBanks {
     /// A restart of the only node takes less time than this.
     private static let secondsWithoutNodes = 20
@@ -21,7 +21,7 @@ struct ClusterBanks {
     func run() -> Never {
         var status = ExitStatus.ok
         do {
-            try answer()
+            try serve()
             Terminal.note("the banks end, because their cluster does not run any more")
         } catch {
             Terminal.note("suanpan: \(error)")
@@ -31,15 +31,15 @@ struct ClusterBanks {
         _exit(status)
     }
 
-    /// Answers as long as the cluster runs.
-    private func answer() throws {
+    /// Responds to authorisation requests as long as the cluster runs.
+    private func serve() throws {
         let cluster = try directory.state().cluster
         let client = try Access.asRegulator(directory, timeoutSeconds: 2)
         var version: DirectoryVersion?
         var shift: BankShift?
         var answering: Int?
         var timeout = Deadline(seconds: Self.secondsWithoutNodes)
-        // If the cluster was removed, the directory may already have another one.
+        // If the cluster was removed, the workspace may already have another one.
         while !timeout.hasPassed, let state = try? directory.state(), state.cluster == cluster {
             if !state.running.isEmpty { timeout = Deadline(seconds: Self.secondsWithoutNodes) }
             if let participants = participants(client, changedSince: &version) {
@@ -52,7 +52,7 @@ struct ClusterBanks {
                 answering = participants.count
             }
             if let error = shift?.error {
-                // For example, a shard was recovered without payments of which these banks had heard.
+                // For example, a shard was recovered without payments of which these banks were notified.
                 Terminal.note("new banks begin, because these have ended: \(error)")
                 (shift, answering, version) = (nil, nil, nil)
             }
@@ -65,8 +65,8 @@ struct ClusterBanks {
         }
     }
 
-    /// The participants for whom the banks answer. `nil` = the directory has not changed since the last look, or it
-    /// does not answer.
+    /// The participants that the banks simulate. `nil` = the directory has not changed since the last poll, or it does
+    /// not reply.
     private func participants(
         _ client: SuanpanClient, changedSince version: inout DirectoryVersion?
     ) -> [ParticipantID]? {
@@ -77,7 +77,7 @@ struct ClusterBanks {
         return contents.banks.sorted()
     }
 
-    /// Starts banks, and waits until they hear all questions.
+    /// Starts banks, and waits until they are subscribed to all authorisation requests.
     private func begin(_ participants: [ParticipantID]) throws -> BankShift {
         var configuration = BankConfiguration(
             topology: try directory.topology(), identities: try Access.bureaus(for: participants, directory),
@@ -85,7 +85,7 @@ struct ClusterBanks {
         configuration.behaviour = behaviour
         configuration.live = { Terminal.note($0) }
         let shift = BankShift(configuration)
-        // If a shard has no leader, the banks hear its questions later.
+        // If a shard has no leader, the banks receive its authorisation requests later.
         _ = try Deadline(seconds: 10).await(every: 20) { () -> Bool? in
             if let error = shift.error { throw error }
             return shift.isReady ? true : nil
@@ -96,7 +96,7 @@ struct ClusterBanks {
     }
 }
 
-/// Banks that answer on a thread of their own, until others take over.
+/// Banks that run on a thread of their own, until others take over.
 private final class BankShift: Sendable {
     private let hasBegun = Atomic<Bool>(false)
     private let isOver = Atomic<Bool>(false)
@@ -112,10 +112,10 @@ private final class BankShift: Sendable {
         }
     }
 
-    /// Whether the banks hear all questions.
+    /// Whether the banks are subscribed to all authorisation requests.
     var isReady: Bool { hasBegun.load(ordering: .relaxed) }
 
-    /// The banks hear no more questions, and end when their last answers have results.
+    /// The banks take no more authorisation requests, and end when their last responses have results.
     func end() { isOver.store(true, ordering: .relaxed) }
 
     /// The error with which the banks have ended; `nil` if there was none.

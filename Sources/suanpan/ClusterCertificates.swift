@@ -8,7 +8,7 @@ import Text
 
 struct ClusterCertificates: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "certificates", abstract: "List certificates, and replace or revoke them while the cluster runs.",
+        commandName: "certificates", abstract: "List, renew or revoke certificates without downtime.",
         usage: """
             suanpan cluster certificates
             suanpan cluster certificates --renew [NAME ...]
@@ -16,20 +16,22 @@ struct ClusterCertificates: ParsableCommand {
             suanpan cluster certificates --new-authority
             """,
         discussion: """
-            After each change, the nodes read their files again, and the command waits for them. Payments continue. \
+            After each change, the nodes reload their files, and the command waits for them. \
             Nodes on other machines need the new files first: docs/operating/runbook.md, "Certificates", says which.
 
-            The column 'authority' tells authorities apart. While one replaces another, there are two of them.
+            The state is 'valid', 'revoked', 'expired' or 'not yet valid' (by this machine's clock), or 'refused': \
+            its certificate authority was replaced.
 
-            A certificate that is not 'valid' is 'revoked' (by --revoke), 'expired' or 'not yet valid' (by the clock \
-            of this machine), or 'refused': its authority was replaced. '--renew NAME' makes a new one.
+            Examples:
+              suanpan cluster certificates
+              suanpan cluster certificates --renew node-3
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "Files without '.pem', as in node-3 or participant-7.", completion: .certificates)
     var names: [String] = []
-    @Flag(help: "Make new certificates with new keys (default: all that are accepted).") var renew = false
+    @Flag(help: "Issue new certificates with new keys (default: all that are accepted).") var renew = false
     @Flag(help: "Nodes refuse these certificates from now on. Their holders need new ones.") var revoke = false
-    @Flag(help: "Replace the certificate authority, and so all certificates.") var newAuthority = false
+    @Flag(help: "Rotate the certificate authority, and so all certificates.") var newAuthority = false
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -48,7 +50,7 @@ struct ClusterCertificates: ParsableCommand {
         }
         let entries = try directory.certificates.entries(cluster: cluster)
         show(changed.isEmpty ? entries : entries.filter { changed.contains($0.name) })
-        // After a step on other machines, the command has just said how to go on.
+        // After a step on other machines, the command has just said how to continue.
         if !newAuthority, let advice = try launcher.unfinishedReplacement() { Terminal.note(advice) }
     }
 

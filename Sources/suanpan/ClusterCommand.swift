@@ -4,20 +4,26 @@ import CommandSupport
 import Faults
 import LocalCluster
 
-/// `suanpan cluster …`: starts, watches, breaks and stops a local cluster.
+/// `suanpan cluster …`: operates a local cluster, and injects faults.
 struct ClusterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cluster", abstract: "Start, watch, break and end a local cluster of real processes.",
+        commandName: "cluster", abstract: "Operate a cluster, and inject faults.",
+        discussion: """
+            Example:
+              suanpan cluster status
+            """,
         subcommands: [
             ClusterUp.self, ClusterCreate.self, ClusterList.self, ClusterStatusCommand.self, ClusterLogs.self,
-            ClusterRestart.self, ClusterRejoin.self, ClusterRecover.self, ClusterCertificates.self, GenerateCommand.self,
+            ClusterRestart.self, ClusterRejoin.self, ClusterRecover.self, ClusterCertificates.self,
+            GenerateCommand.self,
             ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
             CommandGroup(
                 name: "Fault",
                 subcommands: [
-                    ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self, ClusterPartition.self,
+                    ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self,
+                    ClusterPartition.self,
                     ClusterSlow.self, ClusterDisk.self, ClusterClock.self, ClusterFaults.self, ClusterHeal.self,
                 ])
         ])
@@ -50,7 +56,7 @@ struct TargetOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(
         help: """
-            Node numbers (3 or 3,4), 'all', 'site:NAME' (city, data centre or its number), 'leader:SHARD', or \
+            Node ids (3 or 3,4), 'all', 'site:NAME' (city, data centre or its number), 'leader:SHARD', or \
             'leader:busiest'.
             """,
         completion: .targets)
@@ -68,71 +74,110 @@ struct TargetOptions: ParsableArguments {
     /// Whether the process of the simulated banks is meant. Only `kill` and `restart` take it.
     var isBanks: Bool { target == "banks" }
 
-    /// Tells which shards stop if the target's nodes fall silent.
-    func warnOfLostMajorities() throws {
+    /// Warns of the shards that lose their quorum without the target's nodes.
+    func warnOfLostQuorums() throws {
         let directory = location.directory
         let warning = try directory.status(directory.topology()).warning(without: try nodes())
         if let warning { Terminal.note(warning) }
     }
 
-    /// Sends a signal to the target's nodes. Throws an error if none of them runs. From then on, faults that last leave
+    /// Sends a signal to the target's nodes. Throws an error if none of them runs. From then on, active faults leave
     /// these nodes alone.
     func signal(_ verb: String, _ action: (Launcher, [NodeID]) throws -> [NodeID]) throws {
         let launcher = Launcher.local(location.directory)
-        let hit = try action(launcher, try nodes())
-        guard !hit.isEmpty else {
+        let affected = try action(launcher, try nodes())
+        guard !affected.isEmpty else {
             throw LaunchError.failed(
                 "nothing \(verb): no node of '\(target)' runs (see 'suanpan cluster status\(location.directory.flag)')")
         }
-        try launcher.takeFromFaults(hit)
-        Terminal.out("\(verb): \(hit.named)")
+        try launcher.takeFromFaults(affected)
+        Terminal.out("\(verb): \(affected.named)")
     }
 }
 
 struct ClusterKill: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "kill", abstract: "Kill nodes at once (SIGKILL); 'restart' brings them back.",
-        discussion: "'suanpan cluster kill banks' kills the simulated banks. Then payments wait for them in vain.")
+        commandName: "kill", abstract: "Crash nodes (SIGKILL).",
+        discussion: """
+            The target 'banks' kills the simulated banks. Then authorisation requests time out.
+
+            Example:
+              suanpan cluster kill leader:1 --for 2s
+            """)
     @OptionGroup var options: TargetOptions
+    @Option(
+        name: .customLong("for"),
+        help: "Restart them after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster restart').")
+    var duration: DurationOption?
 
     func run() throws {
-        if options.isBanks {
-            let isHit = try Launcher.local(options.location.directory).killBanks()
-            guard isHit else { throw LaunchError.failed("nothing killed: no simulated banks run") }
-            return Terminal.out("killed: the simulated banks")
+        if options.isBanks { return try killBanks() }
+        if let duration {
+            return try Fault.kill(.list(try options.nodes())).inject(for: duration, in: options.location.directory)
         }
-        try options.warnOfLostMajorities()
+        try options.warnOfLostQuorums()
         try options.signal("killed") { try $0.kill($1) }
+    }
+
+    private func killBanks() throws {
+        let launcher = try Launcher.local(options.location.directory).untilStopped()
+        Interrupts.install()
+        guard try launcher.killBanks() else { throw LaunchError.failed("nothing killed: no simulated banks run") }
+        Terminal.out("killed: the simulated banks")
+        guard let duration else { return }
+        duration.wait()
+        try launcher.restartBanks()
+        Terminal.out("restarted: the simulated banks")
+        if Interrupts.count > 0 { throw ExitCode(ExitStatus.interrupted) }
     }
 }
 
 struct ClusterPause: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Freeze nodes (SIGSTOP): their connections stay open and silent.")
+        commandName: "pause", abstract: "Pause nodes (SIGSTOP), with their connections open.",
+        discussion: """
+            Example:
+              suanpan cluster pause 3 --for 2s
+            """)
     @OptionGroup var options: TargetOptions
+    @Option(
+        name: .customLong("for"),
+        help: "Unpause them after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster unpause').")
+    var duration: DurationOption?
 
     func run() throws {
-        try options.warnOfLostMajorities()
+        if let duration {
+            return try Fault.pause(.list(try options.nodes())).inject(for: duration, in: options.location.directory)
+        }
+        try options.warnOfLostQuorums()
         try options.signal("paused") { try $0.pause($1) }
     }
 }
 
 struct ClusterUnpause: ParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "unpause", abstract: "Wake paused nodes (SIGCONT).")
+    static let configuration = CommandConfiguration(
+        commandName: "unpause", abstract: "Unpause nodes (SIGCONT).",
+        discussion: """
+            Examples:
+              suanpan cluster pause 3
+              suanpan cluster unpause 3
+            """)
     @OptionGroup var options: TargetOptions
 
-    func run() throws { try options.signal("resumed") { try $0.resume($1) } }
+    func run() throws { try options.signal("unpaused") { try $0.unpause($1) } }
 }
 
 struct ClusterRestart: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "restart", abstract: "Stop nodes in order where they run, one after the other, and start them.",
+        commandName: "restart", abstract: "Start stopped nodes, and restart running ones one at a time.",
         discussion: """
-            'suanpan cluster restart banks' starts the simulated banks again. Payments that wait for a bank at that \
-            moment get no answer, and end with a time-out.
+            The target 'banks' restarts the simulated banks. Open authorisation requests then time out.
+
+            Example:
+              suanpan cluster restart 3
             """)
     @OptionGroup var options: TargetOptions
-    @Flag(help: "From now on, the nodes take faults of links, disks and clocks.") var allowFaults = false
+    @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
     /// Set if the restart is a fault itself. Then it leaves the nodes alone that another fault stops.
     @Flag(help: .hidden) var asFault = false
 
@@ -153,8 +198,13 @@ struct ClusterRestart: ParsableCommand {
 
 struct ClusterDown: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "down", abstract: "Stop every node in order: leadership handed over, log synced.",
-        discussion: "The simulated banks end with the last node, and so does everything that is broken on purpose.")
+        commandName: "down", abstract: "Stop the cluster gracefully, and keep its data.",
+        discussion: """
+            The simulated banks, the console of 'cluster up' and all injected faults end too.
+
+            Example:
+              suanpan cluster down
+            """)
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
@@ -168,7 +218,12 @@ struct ClusterDown: ParsableCommand {
 
 struct ClusterPurge: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "purge", abstract: "Remove a stopped cluster with all its data.")
+        commandName: "purge", abstract: "Remove a stopped cluster with all its data.",
+        discussion: """
+            Examples:
+              suanpan cluster down
+              suanpan cluster purge
+            """)
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {

@@ -7,12 +7,17 @@ import Text
 struct ClusterCreate: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create",
-        abstract: "Make the topology, certificates and node files of a new cluster, and start nothing.",
-        discussion: "For nodes on several machines, docs/operating/runbook.md says what to copy where.")
+        abstract: "Create a cluster's topology, certificates and node files.",
+        discussion: """
+            It starts nothing. For nodes on several machines, see docs/operating/deployment.md.
+
+            Example:
+              suanpan cluster create --nodes 3 --shards 4 --dir staging
+            """)
 
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
-    @Flag(help: "Only check the topology, and print what it says. Writes nothing.") var check = false
+    @Flag(help: "Only validate and print the topology.") var check = false
 
     func run() throws {
         let request = try cluster.request()
@@ -29,7 +34,7 @@ struct ClusterCreate: ParsableCommand {
         try launcher.create(request, isForHere: false)
         let next =
             try directory.isElsewhere()
-            ? "docs/operating/runbook.md, \"Not on one machine\", says what to copy to which machine"
+            ? "docs/operating/deployment.md says what to copy to which machine"
             : "'suanpan cluster up\(directory.flag)' starts it"
         Terminal.out("the cluster's files are in \(directory.root). \(next)")
     }
@@ -45,18 +50,18 @@ struct NewClusterOptions: ParsableArguments {
     @Option(help: "Closed business days whose payments are kept, 1 to 30 (default 2).") var retainedDays: Int?
     @Option(help: "A topology file instead of these numbers.", completion: .file(extensions: ["yaml"]))
     var topology: String?
-    @Option(help: "Where the ports begin: with 7400, node 3 has 7403 and 7413 (default: a free block).")
+    @Option(help: "The base port: with 7400, node 3 has 7403 and 7413 (default: a free block).")
     var ports: UInt16?
-    @Flag(help: "No simulated banks, and no payment has to ask a bank.") var unasked = false
-    @Flag(help: "The nodes take faults of links, disks and clocks (see 'cluster partition').") var allowFaults = false
+    @Flag(help: "No simulated banks, and no payment needs authorisation.") var noAuthorisation = false
+    @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
     @Option(help: "trace, debug, info, notice, warning, error or critical.", completion: .list(NodeFile.logLevels))
     var logLevel: String?
     @Option(help: "The format of the nodes' logs (default text).") var logFormat: LogFormat?
 
-    /// Whether there is a flag that an existing cluster cannot take. It can take new ports, and learn to take faults.
+    /// Whether there is a flag that an existing cluster cannot take. It can take new ports, and enable fault injection.
     var isForNewOnly: Bool {
         nodes != nil || shards != nil || replicas != nil || sites != nil || participants != nil || topology != nil
-            || retainedDays != nil || unasked || logLevel != nil || logFormat != nil
+            || retainedDays != nil || noAuthorisation || logLevel != nil || logFormat != nil
     }
 
     func request() throws -> Launcher.Request {
@@ -77,7 +82,8 @@ struct NewClusterOptions: ParsableArguments {
             throw FlagError("--log-level '\(logLevel)': choose one of \(NodeFile.logLevels.joined(separator: ", "))")
         }
         return try Launcher.Request(
-            plan: plan, allowFaults: allowFaults, logLevel: logLevel ?? "info", logFormat: logFormat ?? .text, participants: participants ?? 3_000,
-            banksAuthorise: !unasked)
+            plan: plan, allowFaults: allowFaults, logLevel: logLevel ?? "info", logFormat: logFormat ?? .text,
+            participants: participants ?? 3_000,
+            banksAuthorise: !noAuthorisation)
     }
 }

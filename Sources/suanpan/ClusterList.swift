@@ -5,8 +5,13 @@ import Text
 
 struct ClusterList: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "The clusters on this machine that you have made, or that run.",
-        discussion: "'nodes' is how many run, and how many there are.")
+        commandName: "list", abstract: "List the clusters on this machine.",
+        discussion: """
+            These are the clusters that you have created, and those that run. 'nodes' is running/all.
+
+            Example:
+              suanpan cluster list
+            """)
 
     @Flag(help: "Print JSON.") var json = false
 
@@ -14,7 +19,7 @@ struct ClusterList: ParsableCommand {
         let clusters = KnownClusters.all
         if json { return Terminal.out(clusters.map(Self.object).json) }
         guard !clusters.isEmpty else { return Terminal.out("there is no cluster: 'suanpan cluster up' makes one") }
-        Terminal.out(Table(["nodes", "ports", "admin ports", "directory"], rows: clusters.map(Self.row)).text)
+        Terminal.out(Table(["nodes", "ports", "admin ports", "workspace"], rows: clusters.map(Self.row)).text)
     }
 
     private static func object(_ directory: Workspace) -> JSONObject {
@@ -22,7 +27,7 @@ struct ClusterList: ParsableCommand {
         let running: Int? = state?.running.count
         let ports: [UInt16]? = state?.nodes.map(\.port)
         let adminPorts: [UInt16]? = state?.nodes.map(\.admin)
-        return ["directory": directory.root, "running": running, "ports": ports, "adminPorts": adminPorts]
+        return ["workspace": directory.root, "running": running, "ports": ports, "adminPorts": adminPorts]
     }
 
     private static func row(_ directory: Workspace) -> [String] {

@@ -6,14 +6,19 @@ import LocalCluster
 
 struct ClusterLogs: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logs", abstract: "Show the logs of the nodes as one, in the order of time.",
-        discussion: "Each line begins with its node's id, unless it is JSON or you choose one node.")
+        commandName: "logs", abstract: "Show the nodes' logs, merged by time.",
+        discussion: """
+            Each line begins with its node's id, unless it is JSON or you choose one node.
+
+            Example:
+              suanpan cluster logs leader:1 --lines 5
+            """)
 
     @OptionGroup var location: WorkspaceOptions
     @Argument(
         help: "The nodes, as in 'suanpan cluster kill': for example 3, site:Beijing or leader:1.", completion: .targets)
     var target = "all"
-    @Flag(help: "Go on with new lines until Ctrl-C, also when a node starts again.") var follow = false
+    @Flag(help: "Print new lines until Ctrl-C, across restarts.") var follow = false
     @Option(help: "How many of the last lines of each node.") var lines = 20
 
     func run() throws {

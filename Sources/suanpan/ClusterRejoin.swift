@@ -7,19 +7,19 @@ import LocalCluster
 struct ClusterRejoin: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rejoin",
-        abstract:
-            "Bring a node back whose disk is lost: an empty disk, a new incarnation, new replicas in every shard.",
+        abstract: "Replace the replicas of a node whose disk is lost.",
         discussion: """
-            Nothing is changed before every shard has shown that it decides without the node. The same command again \
-            goes on with a try that was cut short.
+            The node gets an empty disk and a new incarnation. Nothing changes before every shard has a quorum \
+            without it. Repeat the command to continue an interrupted attempt.
+
+            Examples:
+              suanpan cluster kill 3
+              suanpan cluster rejoin 3 --wipe
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The node's number.") var node: UInt32
+    @Argument(help: "The node's id.") var node: UInt32
     @Flag(help: "Delete the node's old data, but only when every shard has the new replica.") var wipe = false
-    @Option(
-        help:
-            "The node runs already, on a disk that was formatted as this incarnation: only have every shard take it in."
-    )
+    @Option(help: "The node runs already, on a disk formatted as this incarnation: only add it to its shards.")
     var incarnation: UInt32?
     @Option(help: "How long the whole command may take.") var timeout = DurationOption(seconds: 120)
     /// Set if a fault has ended that had emptied the disk. Then the command leaves the node alone if another one stops
@@ -49,7 +49,7 @@ struct ClusterRejoin: ParsableCommand {
         // With `--incarnation` the node must already run. If the other nodes do not know it, the number is probably
         // wrong.
         try client.replace(replica, in: shards, isStarting: incarnation == nil, deadline)
-        // With `--incarnation` the node may run on another machine. There, the answers of the shards' leaders have to
+        // With `--incarnation` the node may run on another machine. There, the replies of the shards' leaders have to
         // be enough.
         if incarnation == nil { try launcher.awaitReplica(replica, in: shards, deadline) }
         try launcher.endRejoin(replica.node)
@@ -70,29 +70,29 @@ struct ClusterRejoin: ParsableCommand {
         if try launcher.directory.isElsewhere() {
             throw LaunchError.usage(
                 "node \(node) runs on another machine: prepare its new disk there, start it, and give this command its "
-                    + "--incarnation (docs/operating/runbook.md, \"Not on one machine\")")
+                    + "--incarnation (docs/operating/deployment.md)")
         }
-        let goesOn = try launcher.checkRejoin(id, wipe: wipe)
+        let isResumed = try launcher.checkRejoin(id, wipe: wipe)
         if !asFault { try launcher.takeFromFaults([id]) }
         let others = try launcher.directory.state().running.filter { $0.id != node }
         guard !others.isEmpty else { throw LaunchError.notRunning(directory: launcher.directory.root) }
-        if !goesOn { try launcher.awaitQuorum(without: id, in: shards, deadline) }
+        if !isResumed { try launcher.awaitQuorum(without: id, in: shards, deadline) }
         let replica = try launcher.beginRejoin(id)
         Terminal.note("node \(node) has an empty disk, incarnation \(replica.incarnation)")
         if try launcher.directory.state().node(id)?.isRunning != true, try !launcher.startOne(id) {
-            throw LaunchError.failed("node \(node) has to wait until that fault ends: then the same command goes on")
+            throw LaunchError.failed("node \(node) has to wait until that fault ends: then the same command continues")
         }
         return replica
     }
 }
 
 extension SuanpanClient {
-    /// Tells every group to replace the node's old replica by the new one. Repeats this until each leader answers that
-    /// the new replica votes. The repetition is necessary: if a group gets a new leader in between, the new leader does
-    /// not know the order.
+    /// Requests every Raft group to replace the node's old replica by the new one. Repeats this until each leader
+    /// replies that the new replica votes. The repetition is necessary: if a group gets a new leader in between, the
+    /// new leader does not know of the request.
     ///
     /// - Parameter isStarting: whether the node has just started. Then the other nodes may not be connected to it yet,
-    ///   so the answer `notNow` is not an error.
+    ///   so the reply `notNow` is not an error.
     func replace(_ replica: ReplicaID, in shards: [ShardID], isStarting: Bool, _ deadline: Deadline) throws {
         var left = shards
         var reason = ""

@@ -3,43 +3,43 @@ import ClearingModel
 import CommandSupport
 import Glibc
 import LocalCluster
+import Text
 
 struct ClusterUp: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "up",
-        abstract: "Start the cluster in the directory, or make a new one. Wait until it can clear payments.",
+        abstract: "Start the cluster, and create it first if there is none.",
         discussion: """
-            If the directory has a cluster already, the cluster starts as it is. Of the flags for a new cluster, it \
-            takes only --allow-faults and --ports, which gives it new ports.
+            The command waits until the cluster can clear payments. An existing cluster starts as it is: of the flags \
+            for a new cluster, it takes only --allow-faults and --ports.
 
-            Beside the nodes, a process simulates the banks. It says yes or no to payments that ask a bank.
+            Beside the nodes, a process simulates the banks, which approve or decline authorisation requests.
 
-            With --cpus, each node has a fixed share of the processors until the cluster stops. So the others do not \
-            profit when a node is dead. This needs root.
+            With --cpus, each node has a fixed CPU limit, so the others gain no CPU when a node dies. This needs root.
+
+            Examples:
+              suanpan cluster up --detach --console
+              suanpan cluster up --nodes 3 --shards 4 --dir small
             """)
 
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
-    @Option(help: "How many processors each node may use, for example 0.4 (default: no limit).") var cpus: Double?
+    @Option(help: "The CPU limit of each node in cores, as in 0.4 (default: no limit).") var cpus: Double?
     @Flag(help: "Leave the cluster running and return.") var detach = false
     @Flag(help: "Print the status as JSON once the cluster is ready.") var json = false
     @OptionGroup var page: ConsoleOptions
 
     func run() throws {
         try page.check()
-        if detach, page.console {
-            throw FlagError(
-                "--console ends together with this command, so it goes without --detach: start 'suanpan console' later")
-        }
         if let cpus { try CPULimits.check(cpus: cpus) }
         let directory = location.directory
         let launcher = Launcher.interruptible(directory)
-        // Ctrl-C also ends the reader of 'cluster up | tee FILE'. The nodes must stop in order all the same.
+        // Ctrl-C also ends the reader of 'cluster up | tee FILE'. The nodes must stop gracefully all the same.
         if !detach { signal(SIGPIPE, SIG_IGN) }
-        let hadDirectory = FileStore.names(directory.root) != nil
+        let hadWorkspace = FileStore.names(directory.root) != nil
         let isNew = !directory.hasCluster
         let request = isNew ? try cluster.request() : nil
-        // A cluster that keeps its ports waits for nobody.
+        // A cluster that keeps its ports needs no port lock.
         let ports = isNew || cluster.ports != nil ? try PortLock(launcher) : nil
         if let request { try launcher.create(request) } else { try applyFlags(toExisting: launcher) }
         let started = Deadline.now()
@@ -59,7 +59,7 @@ struct ClusterUp: ParsableCommand {
                 }
                 if case LaunchError.interrupted = error {
                     // Nobody has used a new cluster yet. Without it, the user can repeat the same command.
-                    if isNew { try launcher.purge(onlyOwn: true, keepsDirectory: hadDirectory) }
+                    if isNew { try launcher.purge(onlyOwn: true, keepsDirectory: hadWorkspace) }
                     Terminal.note(isNew ? "nothing is left of the new cluster" : "the nodes are stopped again")
                 }
                 throw error
@@ -68,11 +68,12 @@ struct ClusterUp: ParsableCommand {
             // running nodes continue.
             Terminal.note("running: \(running.named). 'suanpan cluster status\(directory.flag)' shows the cluster")
             if detach { throw error }
-            Terminal.note("\(error)")
+            Terminal.note("suanpan: \(error)")
         }
-        if detach { return }
-        page.start(beside: launcher)
-        try launcher.supervise(since: started)
+        page.start(beside: launcher, detached: detach, report: json ? Terminal.note : Terminal.out)
+        let next = json ? nil : try nextCommands()
+        guard detach else { return try launcher.supervise(since: started, next: next) }
+        if let next { Terminal.out(next) }
     }
 
     /// Changes a stopped cluster as the flags say, and claims it. Throws an error if it runs, or if a flag is only for
@@ -98,7 +99,7 @@ struct ClusterUp: ParsableCommand {
         try launcher.start(foreground: !detach)
         try launcher.awaitLeaders()
         try DirectoryImport.generated(in: directory, launcher: launcher, caps: .realistic)
-        // Before that, payments would wait for their banks in vain.
+        // Before that, authorisation requests would time out.
         try launcher.awaitBanks()
         let topology = try directory.topology()
         // The last node may need a moment longer than the leaders.
@@ -107,20 +108,22 @@ struct ClusterUp: ParsableCommand {
             return status.isOperational ? status : nil
         }
         let status = try healthy ?? directory.status(topology)
-        Terminal.out(json ? status.json : "\(status.table(in: directory))\(nextCommands)")
+        Terminal.out(json ? status.json : status.table(in: directory))
     }
 
-    private var nextCommands: String {
-        let dir = location.directory.flag
-        return """
-            Next\(detach ? "" : ", in another terminal"):
-              suanpan console\(dir)
-              suanpan load --rate 1000 --duration 10s\(dir)
-              suanpan cluster kill leader:1\(dir)
-              suanpan cluster status\(dir)
-              suanpan cluster restart all\(dir)
-              suanpan audit\(dir)
-              suanpan cluster down\(dir)
-            """
+    /// Ends with the command that submits a payment. Each line works as printed, also if the program is not in PATH.
+    private func nextCommands() throws -> String {
+        let (program, dir) = (CommandLine.arguments[0].shellWord, location.directory.flag)
+        func line(_ command: String) -> String { "  \(program) \(command)\(dir)" }
+        let useful = (page.console ? [] : ["console"]) + ["cluster status", "cluster kill leader:1 --for 5s"]
+        let place = detach ? "" : ", in another terminal"
+        let last =
+            try location.directory.state().participants == 0
+            ? ["List the participants\(place) ('participants import' adds some):", line("participants list")]
+            : [
+                "Send a payment\(place):",
+                line("pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY"),
+            ]
+        return (["Useful commands:"] + (useful + ["cluster down"]).map(line) + last).joined(separator: "\n")
     }
 }

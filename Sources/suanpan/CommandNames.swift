@@ -26,7 +26,7 @@ enum CommandNames {
 
     private static func advice(_ word: String, _ commands: [CommandConfiguration]) -> String {
         if let meant = Spelling(word).closest(of: paths(commands), name: { $0.last ?? "" }) {
-            return ". Did you mean '\(meant.joined(separator: " "))'?"
+            return ": did you mean '\(meant.joined(separator: " "))'?"
         }
         return ": choose one of \(commands.filter(\.shouldDisplay).map(\.name).joined(separator: ", "))"
     }

@@ -9,13 +9,13 @@ extension CompletionKind {
     static var certificates: CompletionKind { .custom { words, _, _ in cluster(words).certificates.names } }
 }
 
-/// The numbers of the nodes.
+/// The node ids.
 private func nodes(_ words: [String]) -> [String] {
     let state = try? cluster(words).state()
     return state?.nodes.map { "\($0.id)" } ?? []
 }
 
-/// The cluster's directory. `words` is the command that the user is typing, perhaps with `--dir`.
+/// The workspace. `words` is the command that the user is typing, perhaps with `--dir`.
 private func cluster(_ words: [String]) -> Workspace {
     Workspace(path: words.firstIndex(of: "--dir").flatMap { words.dropFirst($0 + 1).first })
 }

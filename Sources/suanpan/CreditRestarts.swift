@@ -4,7 +4,7 @@ import CommandSupport
 import LocalCluster
 import Wire
 
-/// Lets credits between shards begin again after a loss (docs/internals/decisions/0015-credit-stream-restart.md).
+/// Restarts the credit streams between shards after a loss (docs/internals/decisions/0015-credit-stream-restart.md).
 struct CreditRestarts {
     struct Stream: Hashable {
         var source: ShardID
@@ -15,7 +15,7 @@ struct CreditRestarts {
     let directory: Workspace
     let deadline: Deadline
 
-    /// The credits from and to these shards.
+    /// The streams from and to these shards.
     func streams(with shards: [ShardID]) -> [Stream] {
         client.clearingShards.flatMap { source in
             client.clearingShards
@@ -24,16 +24,16 @@ struct CreditRestarts {
         }
     }
 
-    /// The credits that have stopped. Empty if the nodes run on other machines.
+    /// The halted streams. Empty if the nodes run on other machines.
     func stopped() throws -> [Stream] {
         let stopped = try directory.stoppedCredits().map {
             Stream(source: ShardID($0.source), destination: ShardID($0.destination))
         }
-        // Both shards may tell of the same credits.
+        // Both shards may report the same stream.
         return Array(Set(stopped))
     }
 
-    /// Orders the restarts, and waits until no credits are stopped any more. Credits that run are not harmed.
+    /// Requests the restarts, and waits until no stream is halted any more. Streams that run are not harmed.
     func restart(_ streams: [Stream]) throws {
         var left = streams
         var ticket = UInt64.random(in: 0...UInt64.max)
@@ -41,16 +41,16 @@ struct CreditRestarts {
             var failure = ""
             left = try left.filter { stream in
                 do {
-                    return try !order(stream, ticket: ticket)
+                    return try !request(stream, ticket: ticket)
                 } catch let error as ClientError {
                     failure = " (\(error))"
                     return true
                 }
             }
             if left.isEmpty {
-                // A source may have lost an earlier restart, and learns of it only now. Then it needs another order.
-                let timeout = Deadline(seconds: 3)
-                left = try timeout.await { () -> [Stream]? in try stopped().isEmpty ? [] : nil } ?? stopped()
+                // A source may have lost an earlier restart, and learns of it only now. Then it needs another request.
+                let maximumWait = Deadline(seconds: 3)
+                left = try maximumWait.await { () -> [Stream]? in try stopped().isEmpty ? [] : nil } ?? stopped()
                 ticket &+= 1
             }
             if left.isEmpty { return }
@@ -59,14 +59,15 @@ struct CreditRestarts {
                 throw LaunchError.timeout(
                     waitingFor: "the restart of credits", seconds: deadline.seconds,
                     state: "those from shard \(left[0].source) to shard \(left[0].destination) still wait\(failure). "
-                        + "The same command goes on")
+                        + "The same command continues")
             }
             Deadline.pause(milliseconds: 200)
         }
     }
 
-    /// Returns whether the source has committed the restart. Before that, a change of its leader would lose the order.
-    private func order(_ stream: Stream, ticket: UInt64) throws -> Bool {
+    /// Returns whether the source has committed the restart. Before that, a change of its leader would lose the
+    /// request.
+    private func request(_ stream: Stream, ticket: UInt64) throws -> Bool {
         if Interrupts.count > 0 { return false }
         let reply = try client.operate(
             .restartCredits(source: stream.source, destination: stream.destination, ticket: ticket),

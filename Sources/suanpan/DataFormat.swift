@@ -75,6 +75,6 @@ enum DataFormat {
             return "'suanpan cluster rejoin \(node)\(wipe ? " --wipe" : "")\(cluster.flag)' gives the node new replicas"
         }
         return "'suanpan node --config FILE --format --incarnation NEXT' prepares an empty disk for new replicas "
-            + "(docs/operating/runbook.md, \"Not on one machine\")"
+            + "(docs/operating/deployment.md)"
     }
 }

@@ -9,9 +9,12 @@ extension Launcher {
     ///
     /// If another command has stopped the cluster, this one leaves it alone, because it may run again.
     ///
-    /// - Parameter started: when the cluster started.
-    func supervise(since started: UInt64) throws {
+    /// - Parameters:
+    ///   - started: when the cluster started.
+    ///   - next: what the user can type meanwhile. It is printed last.
+    func supervise(since started: UInt64, next: String? = nil) throws {
         Terminal.note("running in the foreground; Ctrl-C stops the cluster")
+        if let next { Terminal.out(next) }
         let killed: [NodeID]
         do throws(LaunchError) {
             try watchUntilInterrupt()
@@ -23,21 +26,21 @@ extension Launcher {
         }
         let seconds = (Deadline.now() - started) / 1_000_000_000
         Terminal.note(
-            "ran \(seconds) s; " + (killed.isEmpty ? "every node stopped in order" : "killed: \(killed.named)"))
+            "ran \(seconds) s; " + (killed.isEmpty ? "every node stopped gracefully" : "killed: \(killed.named)"))
         throw ExitCode(ExitStatus.interrupted)
     }
 
     private func watchUntilInterrupt() throws(LaunchError) {
         var ended: Set<ClusterProgram> = []
         while true {
-            // A fault that has killed all nodes starts them again when it ends. It asks for them, and then it leaves
-            // the list. So this has to look at the list before it looks for requests.
+            // A fault that has killed all nodes starts them again when it ends. It requests their start, and then it
+            // leaves the list. So this has to read the list before the requests.
             let wereHeld = areNodesHeld
             for (program, how) in try superviseOnce(ended: &ended) { Terminal.note("\(program) \(how)") }
             let state = try directory.state()
             try requireOwnership(in: state)
             if state.running.isEmpty, !state.isRestarting, !wereHeld, !areNodesHeld {
-                // Without an owner, the nodes have ended because another command has told them to.
+                // Without an owner, the nodes have ended because another command has stopped them.
                 guard state.owner != nil else { throw .takenOver(directory: directory.root) }
                 _ = try drain { true }
                 throw .failed("no node runs any more: 'suanpan cluster logs\(directory.flag)' shows why")

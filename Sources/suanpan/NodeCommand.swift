@@ -13,7 +13,12 @@ extension LogFormat: ExpressibleByArgument {}
 
 struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "node", abstract: "Run one node in the foreground, as systemd or Kubernetes would.")
+        commandName: "node", abstract: "Run one node in the foreground, as systemd or Kubernetes would.",
+        discussion: """
+            Examples:
+              suanpan cluster create --nodes 1 --shards 1 --replicas 1 --dir single
+              suanpan node --config single/node-1/node.yaml
+            """)
 
     @Option(help: "The node's file (node.yaml).", completion: .file(extensions: ["yaml"])) var config: String
     @Flag(help: "Give the node's empty data directory its identity, then exit.") var format = false

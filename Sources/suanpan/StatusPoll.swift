@@ -5,24 +5,24 @@ import Wire
 
 /// What the nodes report about themselves.
 struct StatusPoll {
-    struct Copy {
+    struct Replica {
         var node: NodeID
         var status: GroupStatus
     }
 
-    /// The nodes that answer, with their current incarnations.
+    /// The nodes that reply, with their current incarnations.
     private(set) var replicas: [ReplicaID] = []
-    private(set) var silent: [NodeID] = []
-    private var copies: [Copy] = []
+    private(set) var unresponsive: [NodeID] = []
+    private var survivors: [Replica] = []
     private var learners: [(replica: ReplicaID, shard: ShardID)] = []
-    /// Groups without a leader among the nodes that answer.
+    /// Groups without a leader among the nodes that reply.
     var leaderless: [ShardID]
 
     init(_ client: SuanpanClient, _ nodes: [NodeID]) {
         var leaderless = Set(client.topology.placements.map(\.shard))
         for node in nodes {
             guard let reply = try? client.cluster(node: node) else {
-                silent.append(node)
+                unresponsive.append(node)
                 continue
             }
             replicas.append(reply.replica)
@@ -31,14 +31,14 @@ struct StatusPoll {
                     leaderless.remove(group.shard)
                     for one in group.replicas where one.part == .learner { learners.append((one.replica, group.shard)) }
                 }
-                // A replica on a new disk still has term zero. It has no data, so it does not count as a copy.
-                if group.part != .none, group.term > .zero { copies.append(Copy(node: node, status: group)) }
+                // A replica on a new disk still has term zero. It has no data, so it is no survivor.
+                if group.part != .none, group.term > .zero { survivors.append(Replica(node: node, status: group)) }
             }
         }
         self.leaderless = leaderless.sorted()
     }
 
-    func copies(of shard: ShardID) -> [Copy] { copies.filter { $0.status.shard == shard } }
+    func survivors(of shard: ShardID) -> [Replica] { survivors.filter { $0.status.shard == shard } }
 
     /// Replicas that run but do not vote in all their groups yet, each with the groups in which it does not vote.
     var waiting: [(replica: ReplicaID, shards: [ShardID])] {
@@ -50,22 +50,22 @@ struct StatusPoll {
 
     /// For each group without a leader, finds the replica that has to continue. This is the replica with the newest
     /// last entry: it has every committed entry that any of the other remaining replicas has.
-    func best(_ topology: ClusterTopology) throws -> [(shard: ShardID, copy: Copy)] {
+    func best(_ topology: ClusterTopology) throws -> [(shard: ShardID, replica: Replica)] {
         try leaderless.map { shard in
-            let copies = copies(of: shard)
-            let best = copies.max {
+            let survivors = survivors(of: shard)
+            let best = survivors.max {
                 ($0.status.lastTerm, $0.status.lastIndex, $0.status.term)
                     < ($1.status.lastTerm, $1.status.lastIndex, $1.status.term)
             }
             let isWhole = topology.placement(of: shard)!.nodes.allSatisfy { node in
                 replicas.contains { $0.node == node }
             }
-            // If no replica has an entry, but all nodes of the group answer, the group has never really started. Then
+            // If no replica has an entry, but all nodes of the group reply, the group has never really started. Then
             // it can start now.
             guard let best, best.status.lastIndex > .zero || isWhole else {
                 throw LaunchError.failed(
                     (shard.isDirectory ? "the directory" : "shard \(shard)")
-                        + ": no node that answers has anything of it. "
+                        + ": no reachable node has any of its log. "
                         + "Bring one of its disks back: without any, its payments are gone for good")
             }
             return (shard, best)

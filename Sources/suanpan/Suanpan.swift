@@ -4,16 +4,18 @@ import LocalCluster
 struct Suanpan: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "suanpan",
-        abstract: "A payment-clearing cluster: launch it, load it, break it on purpose, audit it.",
+        abstract: "Run, load, fault-test and audit a payment-clearing cluster.",
         discussion: """
-            Every command that shows data prints it as JSON with --json: 'suanpan audit --json > audit.json'.
+            Commands that show data print JSON with --json. Durations have a unit: 200ms, 5s, 2m, 1h.
 
-            In bash, this line lets the Tab key complete commands (docs/operating/runbook.md has it for zsh):
-              source <(suanpan --generate-completion-script bash)
+            Completion in bash: source <(suanpan --generate-completion-script bash)
 
-            Exit codes: 0 ok or valid, 1 failed or invalid, 2 unknown, 3 void (the generator was the limit), \
-            4 some replicas do not count, 5 some shards clear no payments, 64 usage, 69 no cluster, 78 configuration, \
-            130 interrupted.
+            Exit codes: 0 ok or valid, 1 failed or invalid, 2 unknown, 3 inconclusive (the load generator was the \
+            bottleneck), 4 degraded, 5 down, 64 usage, 69 no cluster, 78 configuration, 130 interrupted.
+
+            Examples:
+              suanpan cluster up --detach
+              suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
             """,
         version: "0.1.0",
         subcommands: [DemoCommand.self],
@@ -38,7 +40,7 @@ struct Suanpan: ParsableCommand {
 }
 
 struct WorkspaceOptions: ParsableArguments {
-    @Option(help: "The cluster's directory. Default: $SUANPAN_DIR, then ./.suanpan", completion: .directory)
+    @Option(help: "The cluster's workspace (default: $SUANPAN_DIR, or ./.suanpan).", completion: .directory)
     var dir: String?
 
     var directory: Workspace { Workspace(path: dir) }

@@ -6,7 +6,7 @@ extension RealProcesses {
     @Test func anAgreementFromSigningToItsEnd() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        let bank = try cluster.startBanks("--latency", "0", "--reject", "0")
+        let bank = try cluster.startBanks("--latency", "0", "--decline", "0")
 
         let signing = [
             "agreement", "sign", "--debtor", "17", "--instructing", "1", "--amount", "2500", "--maximum", "5000",
@@ -44,7 +44,7 @@ extension RealProcesses {
         bank.signal(SIGINT)
         _ = try bank.wait()
         try cluster.mustRun(["agreement", "rescind", "\(number)"])
-        _ = try cluster.startBanks("--latency", "0", "--reject", "0")
+        _ = try cluster.startBanks("--latency", "0", "--decline", "0")
         #expect(try debit(1, by: number) == "agreementMissing")
         let shown = try cluster.mustRun(["agreement", "show"])
         #expect(shown.out.hasSuffix("  rescinded\n") && shown.out.contains("\n\(number)  "), "\(shown)")
@@ -69,14 +69,14 @@ extension RealProcesses {
     @Test func aFailedSigningLeavesNoAgreement() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        let bank = try cluster.startBanks("--latency", "1m", "--reject", "0")
+        let bank = try cluster.startBanks("--latency", "1m", "--decline", "0")
         let signing = try cluster.start(
             "agreement", "sign", "--debtor", "17", "--instructing", "1", "--wait", "20s", "--json")
         func isKept() throws -> Bool { try cluster.mustRun(["agreement", "show"]).out.contains("  signing\n") }
         try eventually("the bank has stored the agreement", isKept)
         bank.signal(SIGKILL)
         _ = try bank.wait()
-        _ = try cluster.startBanks("--latency", "0", "--reject", "0")
+        _ = try cluster.startBanks("--latency", "0", "--decline", "0")
         let signed = try signing.wait()
         #expect(signed.code == 1 && signed.json["outcome"] as? String == "debtorTimeout", "\(signed)")
         try eventually("no bank keeps the agreement") { try !isKept() }

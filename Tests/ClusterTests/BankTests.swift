@@ -96,7 +96,8 @@ extension RealProcesses {
         for bank in banks { #expect(bank.isRunning) }
 
         // A permission that a person writes asks the bank, unless it says something else.
-        let permission = try cluster.file("m.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,18,payments,9000\n")
+        let permission = try cluster.file(
+            "m.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,18,payments,9000\n")
         try cluster.mustRun(["participants", "import", permission])
         let unasked = try submit(Payment(debtor: 18, sequence: 2, creditor: 2))
         #expect(unasked.code == 1 && unasked.json["outcome"] as? String == "confirmationRequired", "\(unasked)")
@@ -134,14 +135,15 @@ extension RealProcesses {
 
         let load = try cluster.run("load", "--rate", "500", "--duration", "2s", "--json")
         #expect(Load.ends.contains(load.code) && load.error.contains("mix: clearing, because"), "\(load)")
-        #expect(load.json["withAuthorisation"] as? Int ?? 0 > 500 && load.json["accepted"] as? Int ?? 0 > 500, "\(load)")
+        #expect(
+            load.json["withAuthorisation"] as? Int ?? 0 > 500 && load.json["accepted"] as? Int ?? 0 > 500, "\(load)")
 
         // Without banks, the nodes go on.
         try cluster.mustRun(["cluster", "kill", "banks"])
         let silent = try cluster.run("load", "--rate", "100", "--duration", "3s")
         #expect(silent.error.contains("no bank responds"), "\(silent)")
         let stopped = try cluster.run("cluster", "status", "--wait", "20s")
-        #expect(stopped.code == 0 && stopped.out.contains(/\nbanks +stopped: /), "\(stopped)")
+        #expect(stopped.code == 0 && stopped.out.contains(/\nbanks +stopped:/), "\(stopped)")
         try cluster.mustRun(["cluster", "restart", "banks"])
         #expect(try cluster.status().banks?.answering == 30)
     }
@@ -178,10 +180,13 @@ extension RealProcesses {
         func add(_ name: String, _ text: String) throws {
             try cluster.mustRun(["participants", "import", try cluster.file(name, text)])
         }
-        try add("first.csv", "id,kind,currency,netDebitCapMinorUnits\n1,paymentInstitution,CNY,500000000\n17,bank,CNY,500000000\n")
+        try add(
+            "first.csv",
+            "id,kind,currency,netDebitCapMinorUnits\n1,paymentInstitution,CNY,500000000\n17,bank,CNY,500000000\n")
         try eventually("two participants answer") { try cluster.status().banks?.answering == 2 }
         try add("second.csv", "id,kind,currency,netDebitCapMinorUnits\n18,bank,CNY,500000000\n")
-        try add("permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,every bank,payments,500000000\n")
+        try add(
+            "permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,every bank,payments,500000000\n")
         try eventually("three participants answer") { try cluster.status().banks?.answering == 3 }
         try cluster.mustRun(["participants", "set", "1", "--certificate"])
         let load = try cluster.run("load", "--rate", "200", "--duration", "2s", "--json")

@@ -5,8 +5,8 @@ extension TimedProcesses {
     @Test func theBenchmark() throws {
         let bench = try DiskPlace()
         defer { bench.end() }
-        let outcome = try bench.start("--case", "batch-64", "--seconds", "1", "--json").wait()
-        // On a busy machine the generator may be the limit.
+        let outcome = try bench.start("--case", "batch-64", "--duration", "1s", "--json").wait()
+        // On a busy machine the generator may be the bottleneck.
         #expect(Load.ends.contains(outcome.code), "\(outcome)")
         let manifest = try #require(outcome.json["manifest"] as? [String: Any], "\(outcome)")
         #expect(manifest["shards"] as? Int == 6 && manifest["seconds"] as? Double == 1)
@@ -34,7 +34,7 @@ extension TimedProcesses {
     @Test func anInterruptedBenchmark() throws {
         let bench = try DiskPlace()
         defer { bench.end() }
-        let child = try bench.start("--case", "lone", "--seconds", "60", "--verbose")
+        let child = try bench.start("--case", "lone", "--duration", "60s", "--verbose")
         try eventually("a second of the load") { child.error.contains(" 1 s:") }
         child.signal(SIGINT)
         let outcome = try child.wait()
@@ -46,7 +46,7 @@ extension TimedProcesses {
         let bench = try DiskPlace()
         defer { bench.end() }
         for (arguments, says) in [
-            (["--case", "quick"], "choose of single-max"), (["--seconds", "0"], "--seconds '0'"),
+            (["--case", "quick"], "choose one of single-max"), (["--duration", "0"], "--duration '0'"),
             (["--compare", "nowhere.json"], "cannot be read"),
         ] {
             let outcome = try bench.start(arguments).wait()

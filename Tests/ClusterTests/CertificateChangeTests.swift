@@ -75,7 +75,7 @@ extension TimedProcesses {
         _ = try cluster.changeCertificates("--renew", "participant-7")
         let payment = Payment(instructing: 7, sequence: 1)
         #expect(try cluster.submit(payment).code == 0)
-        try eventually("the subscriber hears of the payment") { subscriber.out.contains("\(payment.id)") }
+        try eventually("the subscriber is notified of the payment") { subscriber.out.contains("\(payment.id)") }
     }
 }
 
@@ -85,7 +85,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let revoked = try cluster.changeCertificates("--revoke", "node-3")
         #expect(revoked.error.contains("node 3 is cut off from the other nodes"), "\(revoked)")
-        try eventually("node 3 hears why") {
+        try eventually("node 3 logs why") {
             cluster.log(of: 3).contains("event=refused_by_peer") && cluster.log(of: 3).contains("was revoked")
         }
         try eventually("the others lead") {

@@ -187,7 +187,7 @@ extension LocalCluster {
         #expect(try report(of: node)?.certificates?.error == nil)
     }
 
-    /// Revokes a certificate that is not in the cluster's directory. Only this node hears of it.
+    /// Revokes a certificate that is not in the workspace. Only this node learns of it.
     func revoke(_ certificate: [UInt8], on node: Int) throws {
         let lists = try CertificateAuthority(stored("ca")).revoke(
             [certificate], after: Array(text("certificates/revoked.pem").utf8),

@@ -16,7 +16,9 @@ extension RealProcesses {
             let refused = try cluster.run(arguments)
             #expect(refused.code == 78 && refused.error.contains("'pins'"), "\(refused)")
         }
-        for command in [["pay"] + payment.arguments, ["participants", "position", "17"], ["audit"]] { try expectRefusal(command) }
+        for command in [["pay"] + payment.arguments, ["participants", "position", "17"], ["audit"]] {
+            try expectRefusal(command)
+        }
         try cluster.down()
         try expectRefusal(["cluster", "up", "--detach"])
         #expect(cluster.processes.isEmpty)

@@ -39,18 +39,18 @@ extension TimedProcesses {
         let chaos = try Chaos()
         defer { chaos.place.end() }
         let outcome = try chaos.child.wait(seconds: 120)
-        // On a busy machine the calm time may not be calm.
+        // On a busy machine the baseline may not be steady.
         #expect(Load.ends.contains(outcome.code), "\(outcome)")
         #expect(outcome.error.contains("fault 2 is over"), "\(outcome)")
         #expect(["run.json", "scenario.yaml", "report.html"].allSatisfy { chaos.hasFile($0) })
         #expect(chaos.place.processes.isEmpty)
-        // A run that is void keeps its cluster.
+        // A run that is inconclusive keeps its cluster.
         if outcome.code == 0 { #expect(!chaos.hasFile("cluster") && !chaos.hasFile("journal.jsonl")) }
 
         let again = try chaos.place.launch([LocalCluster.binary(), "chaos", "check", chaos.run, "--json"]).wait()
         #expect(again.code == outcome.code, "\(again)")
         let faults = try #require(again.json["faults"] as? [[String: Any]], "\(again)")
-        #expect(faults.map { $0["struck"] as? Bool } == [true, true], "\(again)")
+        #expect(faults.map { $0["effective"] as? Bool } == [true, true], "\(again)")
         #expect(again.json["lost"] as? Int == 0 && again.json["duplicated"] as? Int == 0, "\(again)")
     }
 }
@@ -87,7 +87,7 @@ extension RealProcesses {
             (["run", file, "--only", "3"], "--only '3'", 64),
             (["run", "--count", "0"], "--count 0", 64),
             (["run", "--profile", "wild"], "choose one of minority", 64),
-            (["plan", "--duration", "1s"], "10s to 1h", 64),
+            (["preview", "--duration", "1s"], "10s to 1h", 64),
             (["run", file, "--dir", place.directory, "--out", "\(place.root)/run"], "there is no cluster", 69),
             (["check", place.root], "there is no run", 78),
         ]

@@ -16,7 +16,7 @@ extension Outcome: CustomStringConvertible {
     var description: String { "'\(command)' ended with \(code)\n\(out)\(error)" }
 }
 
-/// A process that a test started, with its output in files. It is signalled and reaped by its number, which is its own
+/// A process that a test started, with its output in files. It is signalled and reaped by its id, which is its own
 /// until then.
 final class Child {
     let pid: pid_t
@@ -138,7 +138,7 @@ struct Failure: Error, CustomStringConvertible {
     init(_ description: String) { self.description = description }
 }
 
-/// Looks until the condition is met; an error that names it where that takes too long.
+/// Polls until the condition is met; an error that names it where that takes too long.
 func eventually(_ what: String, seconds: Double = 20, _ condition: () throws -> Bool) throws {
     let deadline = ContinuousClock.now + .seconds(seconds)
     while try !condition() {

@@ -3,31 +3,36 @@ import Testing
 
 /// What the commands say without a cluster: to people who mistype, to scripts and to shells.
 struct CommandTests {
-    private func launch(_ command: [String]) throws -> Outcome {
-        let files = "\(NSTemporaryDirectory())suanpan-\(UUID().uuidString)"
-        try FileManager.default.createDirectory(atPath: files, withIntermediateDirectories: false)
-        defer { try? FileManager.default.removeItem(atPath: files) }
-        return try Child(command, files: files).wait()
-    }
-
-    private func run(_ arguments: [String]) throws -> Outcome { try launch([LocalCluster.binary()] + arguments) }
+    private func run(_ arguments: [String]) throws -> Outcome { try Outcome(of: [LocalCluster.binary()] + arguments) }
 
     @Test(arguments: [
-        (["clutser", "up", "--detach"], "unknown command 'clutser' of 'suanpan'. Did you mean 'cluster'?"),
-        (["cluster", "staus"], "unknown command 'staus' of 'suanpan cluster'. Did you mean 'status'?"),
-        (["participant"], "unknown command 'participant' of 'suanpan'. Did you mean 'participants'?"),
-        (["calendar", "shwo"], "Did you mean 'show'?"), (["help", "cluster", "staus"], "Did you mean 'status'?"),
+        (["clutser", "up", "--detach"], "unknown command 'clutser' of 'suanpan': did you mean 'cluster'?"),
+        (["cluster", "staus"], "unknown command 'staus' of 'suanpan cluster': did you mean 'status'?"),
+        (["participant"], "unknown command 'participant' of 'suanpan': did you mean 'participants'?"),
+        (["calendar", "shwo"], "did you mean 'show'?"), (["help", "cluster", "staus"], "did you mean 'status'?"),
         // The command exists, but below another one.
-        (["status", "--json"], "Did you mean 'cluster status'?"),
+        (["status", "--json"], "did you mean 'cluster status'?"),
+        (["position", "17"], "did you mean 'participants position'?"), (["refund"], "did you mean 'payment refund'?"),
         // Nothing is similar.
         (["cluster", "help"], "unknown command 'help' of 'suanpan cluster': choose one of up, create, "),
         // The argument parser knows similar options by itself.
-        (["cluster", "up", "--nodse", "3"], "Did you mean '--nodes'?"),
-        (["pay", "--amont", "5200"], "Did you mean '--amount'?"),
+        (["cluster", "up", "--nodse", "3"], "did you mean '--nodes'?"),
+        (["pay", "--amont", "5200"], "did you mean '--amount'?"),
     ])
     func aMistypedCommand(arguments: [String], says: String) throws {
         let outcome = try run(arguments)
         #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
+    }
+
+    @Test(arguments: [
+        (["cluster", "up", "--nodse", "3"], "unknown option '--nodse': did you mean '--nodes'?\n"),
+        (["cluster", "down", "3"], "unexpected argument '3': see 'suanpan cluster down --help'\n"),
+        (["cluster", "kill"], "missing expected argument '<target>': see 'suanpan cluster kill --help'\n  <target>  "),
+        (["cluster", "pause", "3", "--for", "soon"], "the value 'soon' is invalid for '--for <for>': see 'suanpan "),
+    ])
+    func errorsOfTheArgumentParserHaveTheCommonStyle(arguments: [String], says: String) throws {
+        let outcome = try run(arguments)
+        #expect(outcome.code == 64 && outcome.error.hasPrefix("suanpan: \(says)") && outcome.out.isEmpty, "\(outcome)")
     }
 
     @Test(arguments: [["--help"], ["help", "cluster", "up"], ["cluster"], ["cluster", "up", "--help"], ["--version"]])
@@ -37,7 +42,7 @@ struct CommandTests {
     }
 
     @Test func aFullDiskLosesResults() throws {
-        let outcome = try launch(["sh", "-c", "\"$0\" --version > /dev/full", LocalCluster.binary()])
+        let outcome = try Outcome(of: ["sh", "-c", "\"$0\" --version > /dev/full", LocalCluster.binary()])
         #expect(outcome.code == 1 && outcome.error.contains("No space left on device"), "\(outcome)")
     }
 
@@ -50,10 +55,10 @@ struct CommandTests {
         let files = "\(NSTemporaryDirectory())suanpan-\(UUID().uuidString)"
         try FileManager.default.createDirectory(atPath: files, withIntermediateDirectories: false)
         defer { try? FileManager.default.removeItem(atPath: files) }
-        let question = "--experimental-dump-help"
+        let option = "--experimental-dump-help"
         // Its standard input is the end of the pipe to which it writes.
         let child = try Child(
-            ["sh", "-c", "exec \"$0\" \(question) >&0", LocalCluster.binary()], files: files, input: ends[1])
+            ["sh", "-c", "exec \"$0\" \(option) >&0", LocalCluster.binary()], files: files, input: ends[1])
         close(ends[1])
         try eventually("the pipe is full") {
             var count: Int32 = 0
@@ -61,14 +66,14 @@ struct CommandTests {
         }
         let text = try FileHandle(fileDescriptor: ends[0], closeOnDealloc: true).readToEnd()
         #expect(try child.wait().code == 0)
-        #expect(try String(decoding: text ?? Data(), as: UTF8.self) == run([question]).out)
+        #expect(try String(decoding: text ?? Data(), as: UTF8.self) == run([option]).out)
     }
 
     @Test(arguments: [
         ("0", "--cpus 0.0: give 0.2 to "), ("-1", "--cpus -1: give a positive number"),
         ("4096", "--cpus 4096.0: give 0.2 to "), ("half", "'half'"),
     ])
-    func aShareOfTheProcessorsThatCannotBe(cpus: String, says: String) throws {
+    func anInvalidCPULimit(cpus: String, says: String) throws {
         let outcome = try run(["cluster", "up", "--cpus", cpus, "--dir", "/dev/null/cluster"])
         #expect(outcome.code == 64 && outcome.error.contains(says) && outcome.out.isEmpty, "\(outcome)")
     }
@@ -76,8 +81,10 @@ struct CommandTests {
     /// Whatever shows data takes `--json` as a flag, and its errors never reach the JSON.
     @Test(arguments: [
         ["cluster", "status"], ["cluster", "recover"], ["cluster", "faults"], ["cluster", "certificates"],
-        ["participants", "list"], ["calendar"], ["load"], ["audit"], ["simulate", "bank"], ["payment", "17-1-20261123-1"],
-        ["participants", "position", "17"], ["payment", "subscribe", "17"], ["payment", "refund", "17-1-20261123-1"], ["payment", "resume", "17-1-20261123-1"],
+        ["participants", "list"], ["calendar"], ["load"], ["audit"], ["simulate", "bank"],
+        ["payment", "17-1-20261123-1"],
+        ["participants", "position", "17"], ["payment", "subscribe", "17"], ["payment", "refund", "17-1-20261123-1"],
+        ["payment", "resume", "17-1-20261123-1"],
         ["payment", "statistics"],
         ["window"], ["window", "show", "1"], ["window", "positions", "1"], ["settle"], ["simulate", "central-bank"],
         ["window", "statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
@@ -143,8 +150,8 @@ struct CommandTests {
         (["load", "--signing", "fast"], "--signing 'fast': classic or one-step"),
         (["load", "--signing", "one-step", "--leaving", "0.1"], "--leaving goes with --signing classic"),
         (["load", "--signing", "classic", "--leaving", "5"], "--leaving 5.0: a share is"),
-        (["load", "--signing", "classic", "--ask", "never"], "leave out --mix, --ask and --resume"),
-        (["load", "--signing", "classic", "--resume", "0"], "leave out --mix, --ask and --resume"),
+        (["load", "--signing", "classic", "--authorise", "never"], "leave out --mix, --authorise and --resume"),
+        (["load", "--signing", "classic", "--resume", "0"], "leave out --mix, --authorise and --resume"),
     ])
     func anAgreementThatCannotBe(arguments: [String], says: String) throws {
         let outcome = try run(arguments)
@@ -206,7 +213,7 @@ struct CommandTests {
             _suanpan "$1" "${COMP_WORDS[COMP_CWORD]}" "${COMP_WORDS[COMP_CWORD - 1]}"
             printf '%s\\n' "${COMPREPLY[@]}"
             """
-        let outcome = try launch(["bash", "-c", script, LocalCluster.binary(), "suanpan"] + words)
+        let outcome = try Outcome(of: ["bash", "-c", script, LocalCluster.binary(), "suanpan"] + words)
         #expect(outcome.out.split(separator: "\n").map(String.init) == completions, "\(outcome)")
     }
 }

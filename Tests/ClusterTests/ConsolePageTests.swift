@@ -2,9 +2,9 @@ import Foundation
 import Testing
 import Wire
 
-/// The console of a real cluster, as a browser and a thief see it.
+/// The console of a real cluster, as a browser and an attacker see it.
 extension RealProcesses {
-    @Test func theConsoleShowsAndBreaksACluster() throws {
+    @Test func theConsoleShowsAClusterAndInjectsFaults() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
         let payment = Payment(sequence: 1, creditor: 2)
@@ -22,59 +22,56 @@ extension RealProcesses {
         let page = ConsolePage(port: port, token: String(address.2))
 
         // Without the token, nobody sees anything.
-        for thief in [ConsolePage(port: port, token: nil), ConsolePage(port: port, token: "wrong")] {
-            let refusal = try thief.ask("GET", "/events") { $0.contains("\r\n\r\n") }
+        for attacker in [ConsolePage(port: port, token: nil), ConsolePage(port: port, token: "wrong")] {
+            let refusal = try attacker.fetch("GET", "/events") { $0.contains("\r\n\r\n") }
             #expect(refusal.contains(" 40") && !refusal.contains("\ndata: "), "\(refusal)")
         }
-        let events = try page.ask("GET", "/events") { $0.contains("\ndata: ") && $0.contains("\"health\"") }
+        let events = try page.fetch("GET", "/events") { $0.contains("\ndata: ") && $0.contains("\"health\"") }
         #expect(events.contains(" 200 ") && events.contains("text/event-stream"), "\(events.prefix(300))")
 
-        try eventually("the story of the payment") {
-            let story = try page.ask("GET", "/payment/\(payment.id)") { $0.contains("credited") }
-            return story.contains("accepted") && story.contains("nodes 1, 2, 3") && !story.contains("not known")
+        try eventually("the trace of the payment") {
+            let trace = try page.fetch("GET", "/payment/\(payment.id)") { $0.contains("credited") }
+            return trace.contains("accepted") && trace.contains("nodes 1, 2, 3") && !trace.contains("unknown")
         }
 
         // A fault outlives the console.
-        let plan = try page.ask("POST", "/faults/plan", #"{"kill": "3"}"#) { $0.contains("}") }
+        let plan = try page.fetch("POST", "/faults/plan", #"{"kill": "3"}"#) { $0.contains("}") }
         #expect(plan.contains("effects"), "\(plan)")
         #expect(try cluster.node(3).state == "running", "a plan breaks nothing")
-        let kill = try page.ask("POST", "/faults", #"{"kill": "3"}"#) { $0.contains("}") }
+        let kill = try page.fetch("POST", "/faults", #"{"kill": "3"}"#) { $0.contains("}") }
         #expect(kill.contains("kill of node 3"), "\(kill)")
         #expect(try cluster.node(3).state == "stopped")
         console.signal(SIGINT)
         let end = try console.wait()
-        #expect(end.code == 130 && end.error.contains("still broken on purpose: kill of node 3"), "\(end)")
+        #expect(end.code == 130 && end.error.contains("faults still active: kill of node 3"), "\(end)")
         let faults = try cluster.run("cluster", "faults")
         #expect(faults.out.contains("cluster heal") && faults.out.contains("kill of node 3"), "\(faults)")
         try cluster.mustRun(["cluster", "heal"])
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 
-    @Test func eachNodeTellsItsSpeed() throws {
+    @Test func eachNodeReportsItsLatencies() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
         try cluster.kill(.leader(of: 1))
-        try eventually("the pause of the shard, and the way between the two other nodes") {
+        try eventually("the failover time, and the round-trip time between the two other nodes") {
             let reports = try cluster.status().nodes.compactMap { try cluster.report(of: $0) }
-            let pause = reports.flatMap(\.shards).first { $0.id == 1 && $0.isLeader }?.failoverMs
+            let failover = reports.flatMap(\.shards).first { $0.id == 1 && $0.isLeader }?.failoverMs
             let links = reports.compactMap { $0.speed?.links.count }
-            return pause ?? 0 > 0 && links == [1, 1]
+            return failover ?? 0 > 0 && links == [1, 1]
         }
-        var pauses = 0.0
+        var failovers = 0.0
         for node in try cluster.status().nodes where node.state == "running" {
             let speed = try #require(try cluster.report(of: node)?.speed)
             #expect(speed.syncs.counts.reduce(0, +) > 0 && speed.syncs.counts.count == speed.syncs.limits.count + 1)
-            pauses += try cluster.metrics(of: node.id)["suanpan_failover_seconds_count"] ?? 0
+            failovers += try cluster.metrics(of: node.id)["suanpan_failover_seconds_count"] ?? 0
         }
-        #expect(pauses > 0)
+        #expect(failovers > 0)
     }
 
     @Test func aConsoleBesideACluster() throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }
-        let detached = try cluster.run("cluster", "up", "--detach", "--console")
-        #expect(detached.code == 64 && detached.error.contains("suanpan console"), "\(detached)")
-
         // Far from the ports of all clusters, and below 32768, where Linux begins to give ports to callers.
         let port = 31_000 + UInt16(getpid() % 1_000)
         let flags = ["--nodes", "1", "--shards", "1", "--replicas", "1", "--participants", "30"]
@@ -83,21 +80,29 @@ extension RealProcesses {
             guard up.isRunning else { throw Failure("\(try up.wait())") }
             return up.out.contains("console: http://127.0.0.1:\(port)/#")
         }
-        let start = try ConsolePage(port: port, token: nil).ask("GET", "/") { $0.contains("</html>") }
+        let start = try ConsolePage(port: port, token: nil).fetch("GET", "/") { $0.contains("</html>") }
         #expect(start.contains(" 200 "), "\(start)")
         up.signal(SIGINT)
         #expect(try up.wait().code == 130)
         try eventually("the console has ended too") { cluster.processes.isEmpty }
+
+        // A detached console survives killed nodes. The next start replaces it, and 'down' ends it.
+        for last in [["kill", "all"], ["down"]] {
+            let detached = try cluster.mustRun(["cluster", "up", "--detach", "--console", "--console-port", "\(port)"])
+            #expect(detached.out.contains("console: http://127.0.0.1:\(port)/#"), "\(detached)")
+            try cluster.mustRun(["cluster"] + last)
+            #expect(cluster.processes.count == (last == ["down"] ? 0 : 1))
+        }
     }
 }
 
-/// Asks the console as its page does.
+/// Calls the console as its page does.
 private struct ConsolePage {
     let port: UInt16
     let token: String?
 
-    /// Reads until the answer is long enough, or has ended.
-    func ask(
+    /// Reads until the response is long enough, or has ended.
+    func fetch(
         _ method: String, _ path: String, _ body: String = "", until isEnough: (String) -> Bool
     ) throws -> String {
         let socket = try RawSocket(connectingTo: "127.0.0.1", port: port)
@@ -105,8 +110,8 @@ private struct ConsolePage {
         if let token { lines.append("X-Suanpan-Token: \(token)") }
         if !body.isEmpty { lines += ["Content-Type: application/json", "Content-Length: \(body.utf8.count)"] }
         socket.send(Array((lines.joined(separator: "\r\n") + "\r\n\r\n" + body).utf8))
-        var answer: [UInt8] = []
-        while !isEnough(String(decoding: answer, as: UTF8.self)), let more = socket.receive() { answer += more }
-        return String(decoding: answer, as: UTF8.self)
+        var response: [UInt8] = []
+        while !isEnough(String(decoding: response, as: UTF8.self)), let more = socket.receive() { response += more }
+        return String(decoding: response, as: UTF8.self)
     }
 }

@@ -20,10 +20,10 @@ extension RealProcesses {
     /// A value of a YAML document, as in `find("spec.containers.0.image", in: document)`.
     private static func find(_ path: String, in document: Any?) -> Any? {
         path.split(separator: ".").reduce(document) { value, key in
-            guard let list = value as? [Any], let place = Int(key) else {
+            guard let list = value as? [Any], let index = Int(key) else {
                 return (value as? [String: Any])?[String(key)]
             }
-            return list.indices.contains(place) ? list[place] : nil
+            return list.indices.contains(index) ? list[index] : nil
         }
     }
 
@@ -191,7 +191,7 @@ extension RealProcesses {
             return node.error.contains("suanpan-zone-1-0.suanpan:")
         }
         let probe = try #require(Self.find("containers.0.readinessProbe.exec.command", in: pod) as? [String])
-        #expect(try run(probe).wait().code == 22, "the node answers that it is not ready")
+        #expect(try run(probe).wait().code == 22, "the node reports that it is not ready")
         node.signal(SIGTERM)
         #expect(try node.wait().code == 0)
     }

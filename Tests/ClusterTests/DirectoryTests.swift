@@ -8,7 +8,8 @@ extension RealProcesses {
         let before = try cluster.mustRun(["participants", "list", "--csv"]).out
         let broken = try cluster.file(
             "broken.csv",
-            "id,kind,currency,netDebitCapMinorUnits\n31,bank,CNY,500\n32,bank,CNY,5.00\n33,wallet,CNY,1\n31,bank,CNY,1\n"
+            "id,kind,currency,netDebitCapMinorUnits\n"
+                + "31,bank,CNY,500\n32,bank,CNY,5.00\n33,wallet,CNY,1\n31,bank,CNY,1\n"
         )
         let refused = try cluster.run("participants", "import", broken)
         #expect(refused.code == 1)

@@ -77,7 +77,8 @@ extension RealProcesses {
         }
         let log = cluster.log(of: victim)
         #expect(
-            log.contains(/event=records_damaged .*file=segment-0000000001.log/) && log.contains("event=replica_fenced"), "\(log)")
+            log.contains(/event=records_damaged .*file=segment-0000000001.log/) && log.contains("event=replica_fenced"),
+            "\(log)")
         try awaitRepair(of: victim, in: cluster)
         #expect(try cluster.metrics(of: victim)["suanpan_repaired_entries_total"] ?? 0 > 0)
         #expect(cluster.log(of: victim).contains("event=damage_repaired"))

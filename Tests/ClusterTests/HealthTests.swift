@@ -26,7 +26,7 @@ extension RealProcesses {
         try cluster.awaitHealth("healthy: ", code: 0)
     }
 
-    @Test func aNodeThatIsCutOffAndThenALostQuorum() throws {
+    @Test func aPartitionedNodeAndThenALostQuorum() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }
         try cluster.awaitHealth("healthy: 9 of 9 replicas in sync\n", code: 0)

@@ -56,7 +56,7 @@ struct ClusterStatus: Decodable {
 }
 
 extension LocalCluster {
-    /// On a busy machine, a node may need longer for its answer than the command waits. Then this asks again.
+    /// On a busy machine, a node may need longer for its response than the command waits. Then this retries.
     func status() throws -> ClusterStatus {
         var status = try statusNow()
         for _ in 0..<4 where status.nodes.contains(where: \.owesAnswer) { status = try statusNow() }
@@ -165,7 +165,7 @@ enum HTTP {
         let text = String(decoding: socket.receiveAll(), as: UTF8.self)
         let parts = text.split(separator: "\r\n\r\n", maxSplits: 1).map(String.init)
         guard let head = parts.first, let status = head.split(separator: " ").dropFirst().first.flatMap({ Int($0) })
-        else { throw Failure("no HTTP answer from port \(port): '\(text)'") }
+        else { throw Failure("no HTTP response from port \(port): '\(text)'") }
         return Page(status: status, headers: head, body: parts.count > 1 ? parts[1] : "")
     }
 }

@@ -114,9 +114,10 @@ final class LocalCluster {
 
     /// A running cluster, every shard with a leader and every participant known.
     ///
-    /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments must ask them.
+    /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments need their authorisation.
     static func up(
-        nodes: Int = 3, shards: Int = 4, diskMegabytes: Int? = nil, ownNetwork: Bool = false, banksAuthorise: Bool = false,
+        nodes: Int = 3, shards: Int = 4, diskMegabytes: Int? = nil, ownNetwork: Bool = false,
+        banksAuthorise: Bool = false,
         _ flags: String...
     ) throws -> LocalCluster {
         let numbers =
@@ -141,7 +142,7 @@ final class LocalCluster {
 
     deinit { end() }
 
-    /// Ends every process by its number and removes the directory; that one is left is the test's failure.
+    /// Ends every process by its id and removes the directory; that one is left is the test's failure.
     func end() {
         guard !hasEnded else { return }
         hasEnded = true
@@ -201,7 +202,7 @@ final class LocalCluster {
         return up
     }
 
-    /// Holds a lock of the cluster's directory meanwhile. A command that needs the lock waits at that step.
+    /// Holds a lock of the workspace meanwhile. A command that needs the lock waits at that step.
     func holding<Result>(_ lock: String, _ body: () throws -> Result) throws -> Result {
         let descriptor = open("\(path)/\(lock)", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw Failure("cannot open \(lock): \(String(cString: strerror(errno)))") }
@@ -216,7 +217,7 @@ final class LocalCluster {
 
     // MARK: - Processes
 
-    /// Numbers of all processes that have this directory on their command line, the leash left out.
+    /// The ids of all processes that have this directory on their command line, the leash left out.
     var processes: [pid_t] {
         let numbers = (try? FileManager.default.contentsOfDirectory(atPath: "/proc"))?.compactMap { pid_t($0) } ?? []
         return numbers.filter { pid in
@@ -230,12 +231,12 @@ final class LocalCluster {
     /// A node's log.
     func log(of node: Int) -> String { text("node-\(node)/node.log") }
 
-    /// A file of the cluster's directory; empty where there is none.
+    /// A file of the workspace; empty where there is none.
     func text(_ name: String) -> String {
         String(decoding: FileManager.default.contents(atPath: "\(path)/\(name)") ?? Data(), as: UTF8.self)
     }
 
-    /// Writes a file beside the cluster's directory and returns its path.
+    /// Writes a file beside the workspace and returns its path.
     func file(_ name: String, _ text: String) throws -> String {
         let path = "\(root)/\(name)"
         try text.write(toFile: path, atomically: true, encoding: .utf8)

@@ -3,7 +3,7 @@ import Testing
 
 /// What is left of payments after their shard has lost most of its disks.
 extension RealProcesses {
-    /// The replica that is left was frozen for some seconds. So it lacks payments that other shards have credited.
+    /// The replica that is left was paused for some seconds. So it lacks payments that other shards have credited.
     ///
     /// - Parameter losesLeader: whether another shard loses its leader while the restart of its credits waits.
     @Test(arguments: [false, true])
@@ -24,7 +24,7 @@ extension RealProcesses {
         let recover = try cluster.start("cluster", "recover", "--accept-loss")
         if losesLeader {
             var leader: Int?
-            try recover.awaitWhileRunning("the order for the credits of shard 2") {
+            try recover.awaitWhileRunning("the request to restart the credits of shard 2") {
                 leader = (1...6).first { cluster.log(of: $0).contains("restartCredits(source: 2, destination: 3") }
                 return leader != nil
             }

@@ -17,7 +17,7 @@ extension RealProcesses {
         for node in 1...3 {
             let start = Date()
             try machines.move(node)
-            print("node \(node) counts at its new address after", Date().timeIntervalSince(start), "s")
+            print("node \(node) is in sync at its new address after", Date().timeIntervalSince(start), "s")
         }
         load.interrupt()
         let result = try load.finish()
@@ -112,7 +112,7 @@ private final class Machines {
         try run("ip", "address", "add", "\(addresses[node]!)/24", "dev", "from-\(node)", on: node)
     }
 
-    /// Gives a node another address, and waits until all nodes count again in all shards.
+    /// Gives a node another address, and waits until all nodes are in sync again in all shards.
     ///
     /// - Parameter isPublished: whether the node's name leads to the new address.
     func move(_ node: Int, isPublished: Bool = true) throws {

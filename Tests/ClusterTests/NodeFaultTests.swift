@@ -4,7 +4,7 @@ import Wire
 
 /// Nodes that break themselves as their `faults.json` says, and cities that are far apart.
 extension RealProcesses {
-    @Test func aNodeStaysCutOffWhenItStartsAgain() throws {
+    @Test func aNodeStaysPartitionedWhenItStartsAgain() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1, "--allow-faults")
         defer { cluster.end() }
         var cut = NodeFaults.Way()
@@ -34,7 +34,7 @@ extension RealProcesses {
         try cluster.awaitPeers([1, 2], of: 3, revision: 0)
     }
 
-    @Test func clientsThatANodeDoesNotHear() throws {
+    @Test func clientsThatArePartitionedFromANode() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1", "--allow-faults")
         defer { cluster.end() }
         var faults = NodeFaults()
@@ -97,7 +97,7 @@ extension RealProcesses {
 }
 
 extension LocalCluster {
-    /// Writes a node's `faults.json`, and tells the node.
+    /// Writes a node's `faults.json`, and signals the node.
     fileprivate func setFaults(_ faults: NodeFaults, of node: Int) throws {
         try setFaults(String(decoding: JSONEncoder().encode(faults), as: UTF8.self), of: node)
     }

@@ -2,7 +2,7 @@ import ClearingModel
 import Foundation
 import Testing
 
-/// What operators do when something is missing: a disk, a majority, an address, descriptors.
+/// What operators do when something is missing: a disk, a quorum, an address, descriptors.
 extension RealProcesses {
     @Test func aClusterWithDataComesUpWithoutTheNodeThatLostItsDisk() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
@@ -35,7 +35,8 @@ extension RealProcesses {
         #expect(format.code == 0, "\(format)")
         let process = try cluster.launch(node)
         try eventually("the node says that nobody has taken it in") {
-            (try? HTTP.get("/healthz", port: cluster.node(3).adminPort).body)?.contains("no leader has added it to the shard")
+            (try? HTTP.get("/healthz", port: cluster.node(3).adminPort).body)?.contains(
+                "no leader has added it to the shard")
                 == true
         }
         try eventually("the others are connected to it") {
@@ -51,7 +52,7 @@ extension RealProcesses {
         #expect(runs.code != 0, "\(runs)")
         let absent = try cluster.run("cluster", "rejoin", "3", "--incarnation", "1")
         #expect(absent.code == 1 && absent.error.contains("older than 2"), "\(absent)")
-        // With it and one other there is a majority.
+        // With it and one other there is a quorum.
         try cluster.kill(.node(2))
         try eventually("a payment is decided") { try cluster.submit(Payment(sequence: 1)).code == 0 }
         process.signal(SIGTERM)
@@ -59,7 +60,7 @@ extension RealProcesses {
         #expect(try cluster.run("cluster", "rejoin", "9", "--incarnation", "2").code == 64)
     }
 
-    /// A payer that takes a refusal of the second try for an answer pays twice.
+    /// A payer that takes a refusal of the retry for the outcome pays twice.
     @Test func aRefusedVoidLeavesOpenWhatBecameOfThePayment() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1)
         defer { cluster.end() }
@@ -106,7 +107,7 @@ extension RealProcesses {
         #expect(try cluster.launch(["sh", "-c", up, LocalCluster.binary(), cluster.directory]).wait().code == 0)
         let (target, hog) = (try cluster.node(1).listener, try cluster.credentials(of: 1))
         let hello = cluster.hello(try #require(ClusterID(cluster.clusterID)))
-        // More than the node has places, and than it can tell so at the same time.
+        // More than the node's connection limit, and more than it can refuse at the same time.
         let idle = try (0..<150).map { _ in
             let probe = try TLSProbe(target, hog)
             _ = try probe.isAnswered(hello)
@@ -135,7 +136,7 @@ extension RealProcesses {
             LocalCluster.binary(), "node", "--config", "\(cluster.directory)/node-1/node.yaml",
         ]).wait()
         #expect(node.code == 1 && node.error.contains("has no address 198.51.100.1"), "\(node)")
-        // Whether such a node runs only its answers tell.
+        // Only its replies show whether such a node runs.
         let list = try cluster.run("participants", "list")
         #expect(list.code != 0 && !list.error.contains("cluster up"), "\(list)")
     }

@@ -38,7 +38,9 @@ extension LocalCluster {
 
     /// Posted debits and credits of a participant, all windows.
     func position(of participant: Int) throws -> (debits: Int, credits: Int) {
-        let windows = try mustRun(["participants", "position", "\(participant)", "--json"]).json["windows"] as? [[String: Any]] ?? []
+        let windows =
+            try mustRun(["participants", "position", "\(participant)", "--json"]).json["windows"] as? [[String: Any]]
+            ?? []
         func sum(_ name: String) -> Int { windows.reduce(0) { $0 + ($1[name] as? Int ?? 0) } }
         return (sum("debits"), sum("credits"))
     }

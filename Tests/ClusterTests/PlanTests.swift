@@ -6,22 +6,22 @@ extension TimedProcesses {
     /// Nobody should be too slow for it.
     private static let generous = ["--slo", "p50=2s", "--errors", "10%"]
 
-    @Test func aPlanAndNewQuestionsToIt() throws {
+    @Test func aPlanAndNewRequirements() throws {
         let place = try DiskPlace()
         defer { place.end() }
         let (file, page) = ("\(place.clusters)/run.json", "\(place.clusters)/page.html")
         let flags = ["--budget", "10s", "--out", file, "--report", page] + Self.generous
         let outcome = try place.launch(["plan"] + flags).wait(seconds: 180)
         // On a busy machine the results differ, or the load generator is the limit.
-        #expect([0, 2, 3].contains(outcome.code) && outcome.out.contains("payments/s"), "\(outcome)")
+        #expect([0, 2, 3].contains(outcome.code) && outcome.out.contains("TPS"), "\(outcome)")
         #expect(try place.leftovers == ["page.html", "run.json"])
 
-        let questions: [(arguments: [String], codes: Set<Int32>, says: String)] = [
-            (["--peak", "1", "--growth", "50%"], [0, 2, 3], "payments/s"),
+        let variants: [(arguments: [String], codes: Set<Int32>, says: String)] = [
+            (["--peak", "1", "--growth", "50%"], [0, 2, 3], "TPS"),
             (["--survive", "city+node"], [1], "No number of machines survives"),
-            (["--slo", "p99=1ms"], [2], "The run has measured another limit"),
+            (["--slo", "p99=1ms"], [2], "The run has measured another SLO"),
         ]
-        for (arguments, codes, says) in questions {
+        for (arguments, codes, says) in variants {
             let answer = try place.run(["plan", "--from", file] + arguments)
             #expect(codes.contains(answer.code) && answer.out.contains(says), "\(answer)")
         }
@@ -43,7 +43,7 @@ extension TimedProcesses {
         }
         child.signal(SIGINT)
         let outcome = try child.wait()
-        #expect(outcome.code == 130 && outcome.out.contains("payments/s"), "\(outcome)")
+        #expect(outcome.code == 130 && outcome.out.contains("TPS"), "\(outcome)")
         #expect(try place.leftovers == ["run.json"])
     }
 }

@@ -115,7 +115,7 @@ extension RealProcesses {
         #expect(!FileManager.default.fileExists(atPath: cluster.path), "neither command makes anything")
 
         let created = try cluster.run("cluster", "create", "--topology", file, "--participants", "0")
-        #expect(created.code == 0 && created.out.contains("Not on one machine"), "\(created)")
+        #expect(created.code == 0 && created.out.contains("docs/operating/deployment.md"), "\(created)")
         #expect(created.error.contains("3 nodes in one data centre"), "\(created)")
         for name in ["topology.yaml", "node-3/node.yaml", "certificates/ca.pem", "certificates/node-3.key"] {
             #expect(!cluster.text(name).isEmpty, "\(name)")
@@ -145,7 +145,7 @@ extension RealProcesses {
 
 extension TimedProcesses {
     /// This test runs alone. The advice names the first free ports, which the next cluster of another test would take.
-    @Test func aPortOfAnotherClusterIsToldWithTheWayOut() throws {
+    @Test func aPortOfAnotherClusterIsReportedWithARemedy() throws {
         let first = try LocalCluster.small()
         defer { first.end() }
         let second = try LocalCluster.small()

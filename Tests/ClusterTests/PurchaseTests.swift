@@ -196,7 +196,8 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "kill", "2,3"])
         // Shortly after the loss of its leader, a replica still tells what it knows.
         try eventually("node 1 hears no leader") { cluster.log(of: 1).contains("event=no_leader") }
-        let commands = try [["payment", "statistics"], ["exchange", "list"], ["payment", "refund", "\(payment.id)"]].map {
+        let commands = try [["payment", "statistics"], ["exchange", "list"], ["payment", "refund", "\(payment.id)"]].map
+        {
             try cluster.start($0)
         }
         let ends = try commands.map { try $0.wait(seconds: 30) }

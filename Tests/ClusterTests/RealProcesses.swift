@@ -6,7 +6,8 @@ import Testing
 @Suite(.serialized)
 struct TimedProcesses {}
 
-/// Clusters of real processes on real disks, broken on purpose. As many tests run at a time as the machine has cores.
+/// Clusters of real processes on real disks, with injected faults. As many tests run at a time as the machine has
+/// cores.
 struct RealProcesses {
     @Test func aPaymentFromStartToEnd() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)

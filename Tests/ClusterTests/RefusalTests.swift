@@ -87,10 +87,13 @@ extension RealProcesses {
         (["cluster", "up", "--no-such-option"], 64, "--no-such-option"),
         (["cluster", "up", "--topology", "/no/such/file"], 78, "/no/such/file"),
         (["load", "--rate", "many"], 64, "many"), (["demo", "--rate", "0"], 64, "--rate 0: give 1 to"),
-        (["demo", "--seconds", "0"], 64, "--seconds 0: give 3 to"), (["simulate", "bank", "--silent", "0s-5s"], 69, "cluster up"),
-        (["simulate", "bank", "--participants", "17,x"], 64, "--participants '17,x'"), (["simulate", "bank", "--late", "2"], 64, "--late"),
-        (["simulate", "bank", "--reject", "0.1:gift"], 64, "The reasons are accountInsufficientFunds, "),
-        (["simulate", "bank", "--tail", "200ms"], 64, "--latency"), (["simulate", "bank", "--silent", "20s-10s"], 64, "--silent '20s-10s'"),
+        (["demo", "--duration", "1s"], 64, "--duration '1s': give 3s to"),
+        (["simulate", "bank", "--silent", "0s-5s"], 69, "cluster up"),
+        (["simulate", "bank", "--participants", "17,x"], 64, "--participants '17,x'"),
+        (["simulate", "bank", "--late", "2"], 64, "--late"),
+        (["simulate", "bank", "--decline", "0.1:gift"], 64, "The reasons are accountInsufficientFunds, "),
+        (["simulate", "bank", "--tail", "200ms"], 64, "--latency"),
+        (["simulate", "bank", "--silent", "20s-10s"], 64, "--silent '20s-10s'"),
         (["pay", "--creditor", "1", "--amount", "-5"], 64, "--amount"),
         (["payment", "17-1-20269999-1"], 64, "17-1-20269999-1"),
         (["cluster", "status"], 69, "cluster up"), (["cluster", "down"], 69, "cluster up"),
@@ -100,8 +103,14 @@ extension RealProcesses {
         (["participants", "fund", "17", "0"], 64, "amount 0: give 1 to"), (["settle"], 69, "cluster up"),
         (["participants", "withdraw", "17", "5"], 69, "cluster up"), (["window", "cut-off"], 69, "cluster up"),
         (["simulate", "central-bank", "--lose-replies", "101"], 64, "--lose-replies 101"),
-        (["window", "reconcile", "/no/such/file", "--participant", "1", "--window", "1"], 64, "/no/such/file cannot be read"),
-        (["window", "reconcile", "/", "--participant", "1", "--window", "1"], 64, "/ cannot be read: it is a directory"),
+        (
+            ["window", "reconcile", "/no/such/file", "--participant", "1", "--window", "1"], 64,
+            "/no/such/file cannot be read"
+        ),
+        (
+            ["window", "reconcile", "/", "--participant", "1", "--window", "1"], 64,
+            "/ cannot be read: it is a directory"
+        ),
         (["window", "statement", "17", "--window", "0"], 64, "--window 0"),
         (["settle", "--file", "settlement.txt"], 64, "--file settlement.txt: the name must end in .csv or .xml"),
         // Found before the work: without a cluster it would be 69.

@@ -58,9 +58,9 @@ extension RealProcesses {
         }
         let told = regulator.out
         let whole = try audit(told)
-        #expect(whole.code == 0 && whole.json["told"] as? Int == 5, "\(whole)")
+        #expect(whole.code == 0 && whole.json["notifications"] as? Int == 5, "\(whole)")
         let end = try #require(told.dropLast().lastIndex(of: "\n"))
         let part = try audit(String(told[...end]))
-        #expect(part.code == 1 && part.json["untold"] as? Int == 1, "\(part)")
+        #expect(part.code == 1 && part.json["missingNotifications"] as? Int == 1, "\(part)")
     }
 }

@@ -4,7 +4,9 @@ import Testing
 /// A command is suspended, as with Ctrl-Z, and other commands stop and start its cluster. When the command continues,
 /// it must leave that cluster alone. The locks of the cluster hold the command at the step that a test needs.
 extension RealProcesses {
-    private static let up = ["cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "30", "--no-authorisation"]
+    private static let up = [
+        "cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "30", "--no-authorisation",
+    ]
 
     /// - Parameter lock: the launcher has got Ctrl-C, and waits for this lock. With `nil`, it only watches its nodes.
     @Test(arguments: [nil, "faults.lock", "cluster.lock"])

@@ -139,7 +139,7 @@ extension RealProcesses {
 
         up.signal(SIGINT)
         let ended = try up.wait()
-        #expect(ended.code == 130 && ended.error.contains("every node stopped in order"), "\(ended)")
+        #expect(ended.code == 130 && ended.error.contains("every node stopped gracefully"), "\(ended)")
         #expect(cluster.processes.isEmpty)
     }
 

@@ -77,7 +77,7 @@ struct CertificatesTests {
         try launcher.revokeCertificates(["operator"])
         #expect(notes.contains { $0.contains("certificates of the old authority cannot be revoked") }, "\(notes)")
         let next = try #require(try launcher.unfinishedReplacement())
-        #expect(next.contains("--new-authority --dir \(directory.root)' goes on with step 3 of 3"), "\(next)")
+        #expect(next.contains("--new-authority --dir \(directory.root)' continues with step 3 of 3"), "\(next)")
         notes = []
         try launcher.replaceAuthority()
         #expect(notes.contains { $0.hasPrefix("copy revoked.pem and then ca.pem") }, "\(notes)")

@@ -45,7 +45,7 @@ import Wire
 
     private func running() throws -> [UInt32] { try directory.state().running.map(\.id) }
 
-    @Test func aNodeWakesWhenNoFaultFreezesItAnyMore() throws {
+    @Test func aNodeContinuesWhenNoFaultPausesItAnyMore() throws {
         let launcher = try cluster()
         try launcher.start(foreground: false)
         let process = try process(of: two)
@@ -87,7 +87,7 @@ import Wire
         #expect(throws: LaunchError.self) { try launcher.begin(.kill(.node(one))) }
     }
 
-    @Test func theUserCountsMoreThanAFault() throws {
+    @Test func aManualCommandOverridesAFault() throws {
         let launcher = try cluster()
         try launcher.start(foreground: false)
         _ = try launcher.begin(.kill(.list([two, three])))
@@ -143,10 +143,11 @@ import Wire
         #expect(ProcessIdentity(pid: pid) == nil)
     }
 
-    /// The command that ended the fault was killed after it had written the node's file, and before it told the node.
-    @Test func aNodeHearsOfTheEndAfterAKilledCommand() throws {
-        let told = "\(temporary.path)/told"
-        let launcher = try cluster("trap 'echo told >> \(told)' USR1; while :; do sleep 0.02; done")
+    /// The command that ended the fault was killed after it had written the node's file, and before it signalled the
+    /// node.
+    @Test func aNodeIsSignalledOfTheEndAfterAKilledCommand() throws {
+        let signalled = "\(temporary.path)/signalled"
+        let launcher = try cluster("trap 'echo signalled >> \(signalled)' USR1; while :; do sleep 0.02; done")
         try launcher.startNode(one, foreground: false)
         let fault = try launcher.begin(.clock(.node(one), milliseconds: 5))
         let list = try #require(temporary.read("cluster/faults.json"))
@@ -154,16 +155,16 @@ import Wire
         temporary.write("cluster/faults.json", list)
         // The last signal may still be on its way.
         Deadline.pause(milliseconds: 200)
-        try FileManager.default.removeItem(atPath: told)
+        try FileManager.default.removeItem(atPath: signalled)
         #expect(try launcher.heal().map(\.number) == [fault.number])
-        #expect(temporary.read("told") != nil)
+        #expect(temporary.read("signalled") != nil)
         _ = try launcher.down()
     }
 
     /// The files as they are after a command was killed at each step. `heal` finishes its work.
     @Test func everyStepCanBeCutShort() throws {
         let launcher = try cluster()
-        // One frozen node is enough for a cluster that runs, and nobody waits for its answer.
+        // One paused node is enough for a cluster that runs, and nobody waits for its response.
         try launcher.startNode(one, foreground: false)
         _ = try launcher.pause([one])
         let fault = try launcher.begin(.partition(.around(.node(two))))

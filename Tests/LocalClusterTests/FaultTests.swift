@@ -18,13 +18,13 @@ struct FaultTests {
         return try faults.map { try ActiveFault($0, state: state, topology: topology) }
     }
 
-    /// The nodes from which a node hears nothing, and those that hear nothing from it.
+    /// The nodes from which a node receives nothing, and those that receive nothing from it.
     private func silence(of node: UInt32, _ faults: [ActiveFault]) -> [[UInt32]] {
         let links = faults.faults(of: node).links
         return [links.filter(\.incoming.isPartitioned).map(\.peer), links.filter(\.outgoing.isPartitioned).map(\.peer)]
     }
 
-    @Test func aCutHoldsAtBothEnds() throws {
+    @Test func aPartitionHoldsAtBothEnds() throws {
         let cut = try active([.partition(.around(two))])
         #expect(cut[0].text == "partition between node 2 and all others" && cut[0].nodes == [2])
         #expect(silence(of: 2, cut) == [[1, 3, 4, 5], [1, 3, 4, 5]])
@@ -57,7 +57,7 @@ struct FaultTests {
         }
     }
 
-    @Test func theWorstOfEachValueCounts() throws {
+    @Test func theWorstOfEachValueApplies() throws {
         let both = Fault.Links.between(one, two, isOneWay: false)
         let faults = try active([
             .slow(both, Fault.Pace(delayMilliseconds: 50)),
@@ -78,7 +78,8 @@ struct FaultTests {
 
     @Test func faultsThatCannotBe() {
         let impossible: [Fault] = [
-            .partition(.ring), .partition(.around(.all)), .partition(.between(one, one, isOneWay: false)), .reset(.clients(one)),
+            .partition(.ring), .partition(.around(.all)), .partition(.between(one, one, isOneWay: false)),
+            .reset(.clients(one)),
             .kill(.node(NodeID(9))),
         ]
         for fault in impossible {
@@ -86,7 +87,7 @@ struct FaultTests {
         }
     }
 
-    @Test func aWarningOnlyIfNoSideHasAMajority() throws {
+    @Test func aWarningOnlyIfNoSideHasAQuorum() throws {
         let status = try ClusterStatus.sample()
         let pair = Target.list([NodeID(1), NodeID(2)])
         let slow = Fault.slow(.around(pair), Fault.Pace(delayMilliseconds: 9))

@@ -126,7 +126,7 @@ import Testing
         #expect(try launcher.pause([two]) == [two])
         let process = try #require(state.node(two)?.process)
         #expect(Deadline(seconds: 2).await { process.isPaused ? true : nil } == true)
-        #expect(try launcher.resume([two]) == [two])
+        #expect(try launcher.unpause([two]) == [two])
         #expect(try launcher.kill([two]) == [two])
         #expect(!process.isAlive)
         #expect(try launcher.kill([two]) == [])
@@ -442,7 +442,7 @@ import Testing
         #expect(temporary.read("cluster/node-3/data/identity")?.hasSuffix(" 3.2") == true)
         // What the node had before is kept until every shard has the new replica.
         #expect(temporary.read("cluster/node-3/former-data/identity")?.hasSuffix(" 3.1") == true)
-        // Cut short here, the next try goes on with the same disk.
+        // Interrupted here, the next attempt continues with the same disk.
         #expect(try launcher.checkRejoin(three, wipe: false))
         #expect(try launcher.beginRejoin(three).incarnation == Incarnation(2))
         // Lost again meanwhile: its number has been used.
@@ -454,7 +454,7 @@ import Testing
         #expect(throws: LaunchError.self) { try launcher.checkRejoin(three, wipe: false) }
     }
 
-    @Test func aRejoinThatWasCutShortWhileItFormattedTakesANewNumber() throws {
+    @Test func aRejoinThatWasInterruptedWhileItFormattedTakesANewNumber() throws {
         var launcher = launcher()
         try launcher.create(try request())
         struct Full: Error {}
@@ -499,7 +499,7 @@ import Testing
         let launcher = launcher()
         try launcher.create(try request())
         #expect(try launcher.stoppedWithData() == [NodeID(1), NodeID(2), NodeID(3)])
-        try launcher.giveUp([NodeID(2)])
+        try launcher.markLost([NodeID(2)])
         #expect(try launcher.stoppedWithData() == [NodeID(1), NodeID(3)])
         #expect(throws: LaunchError.self) { try launcher.startNode(NodeID(2), foreground: false) }
         try launcher.start(foreground: false)
@@ -532,7 +532,7 @@ import Testing
         #expect(!first.isAlive)
         #expect(try directory.state().banks?.process == nil)
 
-        // The nodes start, but these ones never answer.
+        // The nodes start, but these ones never respond.
         #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1)]) }
         let second = try #require(try directory.state().banks?.process)
         #expect(second != first && second.isAlive)
@@ -542,7 +542,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: directory.root))
     }
 
-    @Test func banksThatEndAreToldAndStayAway() throws {
+    @Test func banksThatEndAreReportedAndStayAway() throws {
         let launcher = launcher()
         try launcher.create(try request(banksAuthorise: true))
         try launcher.start(foreground: true)
@@ -556,7 +556,7 @@ import Testing
         _ = try launcher.kill([NodeID(1)])
         #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1)]) }
         #expect(try directory.state().banks?.isRunning == false)
-        // They start, but these ones never answer.
+        // They start, but these ones never respond.
         #expect(throws: LaunchError.self) { try launcher.restartBanks() }
         #expect(try directory.state().banks?.isRunning == true)
         _ = try launcher.drain { true }

@@ -40,6 +40,7 @@ extension ClusterStatus {
         let outs = shards.map {
             #"{"shard":\#($0),"reason":{"why":"\#(why)","advice":"\#(advice)","stores":\#(stores)}}"#
         }
-        nodes[node - 1].notVoting += try JSONDecoder().decode([NotVoting].self, from: Data("[\(outs.joined(separator: ","))]".utf8))
+        nodes[node - 1].notVoting += try JSONDecoder().decode(
+            [NotVoting].self, from: Data("[\(outs.joined(separator: ","))]".utf8))
     }
 }

@@ -70,7 +70,7 @@ struct ReferenceTests {
             try Self.page.write(to: file, atomically: true, encoding: .utf8)
         }
         let isCurrent = try String(contentsOf: file, encoding: .utf8) == Self.page
-        #expect(isCurrent, "docs/reference/metrics.md is stale: run this test with SUANPAN_WRITE_DOCS=1")
+        #expect(isCurrent, "docs/reference/metrics.md is stale: run 'make docs'")
     }
 
     /// The sink counts repeats by message, so messages are unique too.

@@ -3,7 +3,7 @@ import Faults
 import Wire
 
 extension ActiveFault {
-    /// Finds out what a fault means at the moment: which nodes it hits, and what each node has to do. Causes nothing.
+    /// Resolves a fault at this moment: which nodes it affects, and what each node has to do. Injects nothing.
     public init(_ fault: Fault, state: ClusterState, topology: ClusterTopology) throws(LaunchError) {
         switch fault {
         case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
@@ -23,19 +23,20 @@ extension ActiveFault {
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.nodes.map { Part(node: $0, faults: faults) })
         case .slow(.clients, _), .reset(.clients):
-            throw .usage("clients can only be cut off. Slow or broken connections exist only between nodes")
+            throw .usage("slow links and connection resets exist only between nodes: partition the clients instead")
         case .partition(let meant):
             let links = try FaultyLinks(meant, state: state, topology: topology)
             var way = NodeFaults.Way()
             way.isPartitioned = true
             self.init(
-                kind: .partition, nodes: links.nodes, text: "partition \(links.text)", parts: links.parts(way, isDouble: true))
+                kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
+                parts: links.parts(way, isDouble: true))
         case .reset(let meant):
             let links = try FaultyLinks(meant, state: state, topology: topology)
             var way = NodeFaults.Way()
             way.breaks = true
             self.init(
-                kind: .reset, nodes: links.nodes, text: "broken connections \(links.text)",
+                kind: .reset, nodes: links.nodes, text: "connection resets \(links.text)",
                 parts: links.parts(way, isDouble: true))
         case .slow(let meant, let pace):
             let links = try FaultyLinks(meant, state: state, topology: topology)
@@ -45,21 +46,21 @@ extension ActiveFault {
             self.init(
                 kind: .slow, nodes: links.nodes, text: "slow links \(links.text): \(pace.text)",
                 parts: links.parts(way, isDouble: false))
-        case .disk(let target, let trouble):
+        case .disk(let target, let diskFault):
             let nodes = try target.nodes(state: state, topology: topology)
             var faults = NodeFaults()
-            faults.disk = trouble.disk
+            faults.disk = diskFault.disk
             self.init(
-                kind: .disk, nodes: nodes.map(\.rawValue), text: trouble.text(of: nodes.named),
+                kind: .disk, nodes: nodes.map(\.rawValue), text: diskFault.text(of: nodes.named),
                 parts: nodes.map { Part(node: $0.rawValue, faults: faults) },
-                holds: trouble.mayEndProcess ? nodes.map { Hold(node: $0.rawValue) } : [])
+                holds: diskFault.mayEndProcess ? nodes.map { Hold(node: $0.rawValue) } : [])
         case .clock(let target, let milliseconds):
             let nodes = try target.nodes(state: state, topology: topology)
             var faults = NodeFaults()
             faults.clockMilliseconds = milliseconds
-            let error = "\(duration(milliseconds.magnitude)) \(milliseconds < 0 ? "behind" : "ahead")"
+            let skew = "\(duration(milliseconds.magnitude)) \(milliseconds < 0 ? "behind" : "ahead")"
             self.init(
-                kind: .clock, nodes: nodes.map(\.rawValue), text: "clock of \(nodes.named) \(error)",
+                kind: .clock, nodes: nodes.map(\.rawValue), text: "clock of \(nodes.named) \(skew)",
                 parts: nodes.map { Part(node: $0.rawValue, faults: faults) })
         }
     }

@@ -1,9 +1,9 @@
 import Faults
 import Wire
 
-/// A fault that lasts. `DIR/faults.json` lists all of them, with what is needed to end them.
+/// An injected fault that has not ended. `DIR/faults.json` lists all of them, with what is needed to end them.
 public struct ActiveFault: Codable, Hashable, Sendable {
-    /// What one node breaks in itself.
+    /// The faults that one node injects into itself.
     public struct Part: Codable, Hashable, Sendable {
         public var node: UInt32
         public var faults: NodeFaults
@@ -16,23 +16,23 @@ public struct ActiveFault: Codable, Hashable, Sendable {
         var lost: ProcessIdentity?
     }
 
-    /// 1, 2, 3 … in this directory. No number is used twice.
+    /// 1, 2, 3 … in this workspace. No number is used twice.
     public var number = 0
     public var kind: Fault.Kind
-    /// The nodes that it hit.
+    /// The affected nodes.
     public var nodes: [UInt32]
-    /// For people: `freeze of nodes 1, 2`.
+    /// For people: `pause of nodes 1, 2`.
     public var text: String
-    /// When it hit the nodes, in microseconds since 1970.
+    /// When it was injected, in microseconds since 1970.
     public var since: UInt64 = 0
-    /// The process that has caused it.
-    var maker: ProcessIdentity?
+    /// The process that has injected it.
+    var injector: ProcessIdentity?
     public var parts: [Part] = []
     var holds: [Hold] = []
     /// The command that restarts the nodes, if this is the fault.
     var restart: ProcessIdentity?
 
-    /// How it is caused.
+    /// How it is injected.
     public var way: String {
         switch kind {
         case .kill, .pause, .powerOff, .wipe: "signal"
@@ -44,7 +44,7 @@ public struct ActiveFault: Codable, Hashable, Sendable {
     }
 
     /// The process that will end the fault; `nil` = it lasts until `cluster heal`.
-    public var keeper: ProcessIdentity? { (restart ?? maker).flatMap { $0.isAlive ? $0 : nil } }
+    public var keeper: ProcessIdentity? { (restart ?? injector).flatMap { $0.isAlive ? $0 : nil } }
 
     /// A restart is over when its command has ended. All other faults last until somebody ends them.
     var isOver: Bool { kind == .restart && keeper == nil }
@@ -55,7 +55,7 @@ public struct ActiveFault: Codable, Hashable, Sendable {
 }
 
 extension [ActiveFault] {
-    /// What a node has to break in itself because of all these faults. Their order does not matter.
+    /// What a node has to inject into itself because of all these faults. Their order does not matter.
     public func faults(of node: UInt32) -> NodeFaults {
         var sum = NodeFaults()
         for part in flatMap(\.parts) where part.node == node { sum.add(part.faults) }

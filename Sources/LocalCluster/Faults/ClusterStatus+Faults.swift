@@ -27,7 +27,8 @@ extension ClusterStatus {
 }
 
 extension [ActiveFault] {
-    /// Nodes that do not hear each other, because their links are cut or broken. Each pair is here in both orders.
+    /// Nodes that cannot reach each other, because their links are partitioned or reset. Each pair is here in both
+    /// orders.
     public var cutLinks: Set<[UInt32]> {
         var cut: Set<[UInt32]> = []
         for part in flatMap(\.parts) {
@@ -40,14 +41,14 @@ extension [ActiveFault] {
 }
 
 extension ActiveFault {
-    /// Whether two nodes hear each other during this fault. A node that is gone does not even hear itself.
+    /// Whether two nodes reach each other during this fault. A node that is down does not even reach itself.
     fileprivate var reaches: (UInt32, UInt32) -> Bool {
         let gone = Set(holds.map(\.node) + parts.filter(\.faults.disk.stalls).map(\.node))
         let cut = [self].cutLinks
         return { one, other in !gone.contains(one) && !gone.contains(other) && !cut.contains([one, other]) }
     }
 
-    /// Whether a node goes on, but hands its shards over to other leaders.
+    /// Whether a node keeps running, but hands its shards over to other leaders.
     fileprivate func deposes(_ node: UInt32) -> Bool {
         if kind == .restart { return nodes.contains(node) }
         return parts.contains { part in

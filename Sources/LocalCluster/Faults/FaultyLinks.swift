@@ -2,7 +2,7 @@ import ClearingModel
 import Faults
 import Wire
 
-/// The links that a fault means at the moment.
+/// The links that a fault affects at the moment.
 struct FaultyLinks {
     private struct Direction {
         var from: UInt32
@@ -41,8 +41,8 @@ struct FaultyLinks {
             text = "between all nodes that are no neighbours"
             nodes = ring
             // From each node to all but itself, the next one, and the one before.
-            directions = ring.indices.flatMap { place in
-                (2...ring.count - 2).map { Direction(from: ring[place], to: ring[(place + $0) % ring.count]) }
+            directions = ring.indices.flatMap { index in
+                (2...ring.count - 2).map { Direction(from: ring[index], to: ring[(index + $0) % ring.count]) }
             }
         case .clients(let target):
             let inside = try target.nodes(state: state, topology: topology)
@@ -60,8 +60,8 @@ struct FaultyLinks {
 
     /// What each node has to do.
     ///
-    /// - Parameter isDouble: whether the receiver does the same as the sender. Then a link stays cut while one of the
-    ///   two starts again. A delay must not be double, or everything would wait twice.
+    /// - Parameter isDouble: whether the receiver does the same as the sender. Then a link stays partitioned while one
+    ///   of the two starts again. A delay must not be double, or everything would wait twice.
     func parts(_ way: NodeFaults.Way, isDouble: Bool) -> [ActiveFault.Part] {
         var faults: [UInt32: NodeFaults] = [:]
         for one in directions {

@@ -3,7 +3,7 @@ import ClearingModel
 import Faults
 import Glibc
 
-/// Breaks a cluster on purpose, and mends it.
+/// Injects faults into a cluster, and heals them.
 ///
 /// ```
 ///  begin: DIR/faults.json ──▶ files of the nodes ──▶ signals
@@ -12,10 +12,10 @@ import Glibc
 /// So the list has a fault before it begins, and until everything is undone. Each step of an end may be repeated: if a
 /// command is killed in between, `heal` finishes its work.
 extension Launcher {
-    /// Causes a fault, and returns as soon as the nodes have it. A node that is down or frozen gets it when it is back.
-    /// The fault lasts until `end`.
+    /// Injects a fault, and returns as soon as the nodes have it. A node that is down or paused gets it when it is
+    /// back. The fault lasts until `end`.
     ///
-    /// Faults of links, disks and clocks need nodes that take them (`allowFaults`). All others need only signals.
+    /// Network, disk and clock faults need nodes that allow them (`allowFaults`). All others need only signals.
     ///
     /// - Parameter isOurs: whether this process will end the fault. Other commands show it, and leave the fault to it.
     public func begin(_ fault: Fault, isOurs: Bool = true) throws(LaunchError) -> ActiveFault {
@@ -28,7 +28,7 @@ extension Launcher {
         try check(new, state, others: list.faults)
         list.newest += 1
         new.number = list.newest
-        new.maker = isOurs ? ProcessIdentity.current : nil
+        new.injector = isOurs ? ProcessIdentity.current : nil
         if new.kind == .powerOff {
             new.holds = new.holds.map { ActiveFault.Hold(node: $0.node, lost: state.node(NodeID($0.node))?.process) }
         }
@@ -39,8 +39,8 @@ extension Launcher {
             let changed = try directory.writeNodeFaults(list)
             // Writing takes a moment on a busy disk.
             new.since = suanpan_wall_microseconds()
-            try strike(new)
-            try tellFaults(to: changed)
+            try signalNodes(new)
+            try reloadFaults(on: changed)
             if new.kind == .restart {
                 new.restart = try startCommand(["restart", new.nodes.map { NodeID($0) }.target])
                 list.faults[list.faults.count - 1] = new
@@ -56,14 +56,14 @@ extension Launcher {
 
     /// Ends one fault, and leaves the others as they are. Does nothing if it has ended already.
     ///
-    /// Returns at once. Nodes that start, or come back with an empty disk, need longer: `ClusterStatus.areBack` tells
+    /// Returns at once. Nodes that start, or come back with an empty disk, need longer: `ClusterStatus.areBack` reports
     /// when they are there. A restart goes on until it is done.
     public func end(_ fault: ActiveFault) throws(LaunchError) {
         guard fault.kind != .restart else { return }
         _ = try finish { $0.number == fault.number }
     }
 
-    /// Ends all faults, or those with these numbers, and returns them. Also those whose maker has died.
+    /// Ends all faults, or those with these numbers, and returns them. Also those whose injector has died.
     public func heal(_ numbers: [Int] = []) throws(LaunchError) -> [ActiveFault] {
         let known = try directory.activeFaults().map(\.number)
         if let wrong = numbers.first(where: { !known.contains($0) }) {
@@ -89,24 +89,24 @@ extension Launcher {
         let changed = try directory.writeNodeFaults(list)
         guard !ended.isEmpty || !commands.isEmpty || !changed.isEmpty else { return }
         for fault in ended { progress("ended with the cluster: \(fault.text)") }
-        // Only a node that is awake, and whose disk works, can stop in order.
-        let awake = try resume(directory.state().nodes.map(\.nodeID))
-        try tellFaults(to: awake)
+        // Only a node that is not paused, and whose disk works, can stop gracefully.
+        let unpaused = try unpause(directory.state().nodes.map(\.nodeID))
+        try reloadFaults(on: unpaused)
         try directory.write(list)
     }
 
-    /// What the user does by hand counts more than a fault. From now on, no fault stops or starts these nodes.
+    /// A manual command overrides a fault. From now on, no fault stops or starts these nodes.
     public func takeFromFaults(_ nodes: [NodeID]) throws(LaunchError) {
         let isNeeded = try directory.activeFaults().contains { fault in nodes.contains { fault.stops($0.rawValue) } }
         guard isNeeded else { return }
         let lock = try lockFaults()
         defer { close(lock) }
         var list = try directory.faultList()
-        for place in list.faults.indices {
-            let fault = list.faults[place]
+        for index in list.faults.indices {
+            let fault = list.faults[index]
             let taken = nodes.filter { fault.stops($0.rawValue) }
             guard !taken.isEmpty else { continue }
-            list.faults[place].holds.removeAll { taken.contains(NodeID($0.node)) }
+            list.faults[index].holds.removeAll { taken.contains(NodeID($0.node)) }
             progress("fault \(fault.number), \(fault.text), does not hold \(taken.named) any more")
         }
         list.faults.removeAll { $0.kind != .restart && $0.parts.isEmpty && $0.holds.isEmpty }
@@ -133,8 +133,8 @@ extension Launcher {
         return try directory.lock(directory.faultLock)
     }
 
-    /// Stops the processes of a fault. Links, disks and clocks break when the nodes read their files.
-    private func strike(_ fault: ActiveFault) throws(LaunchError) {
+    /// Stops the processes of a fault. Network, disk and clock faults begin when the nodes read their files.
+    private func signalNodes(_ fault: ActiveFault) throws(LaunchError) {
         let nodes = fault.nodes.map { NodeID($0) }
         switch fault.kind {
         case .kill: _ = try kill(nodes)
@@ -143,9 +143,9 @@ extension Launcher {
             for node in nodes where directory.hasData(node) { try setAside(node) }
         case .pause, .powerOff:
             _ = try pause(nodes)
-            let frozen = try directory.state().nodes.filter { nodes.contains($0.nodeID) }.compactMap(\.process)
+            let paused = try directory.state().nodes.filter { nodes.contains($0.nodeID) }.compactMap(\.process)
             _ = Deadline(seconds: 1).await(every: 1) {
-                frozen.contains { $0.isAlive && !$0.isPaused } ? nil : true
+                paused.contains { $0.isAlive && !$0.isPaused } ? nil : true
             }
         case .partition, .slow, .reset, .disk, .clock, .restart: break
         }
@@ -166,16 +166,16 @@ extension Launcher {
         var list = rest
         let changed = try directory.writeNodeFaults(list)
         guard !ended.isEmpty || !changed.isEmpty else { return }
-        let started = try letGo(ended, in: &list)
-        // A command that was killed may have written the files of some nodes, and not told these nodes. Nodes that
+        let started = try release(ended, in: &list)
+        // A command that was killed may have written the files of some nodes, and not signalled these nodes. Nodes that
         // start read their files without a signal.
         let touched = changed + ended.flatMap(\.parts).map { NodeID($0.node) }
-        try tellFaults(to: touched.filter { !started.contains($0) })
+        try reloadFaults(on: touched.filter { !started.contains($0) })
         try directory.write(list)
     }
 
     /// Lets the nodes of ended faults run again, unless another fault stops them. Returns those that start anew.
-    private func letGo(_ ended: [ActiveFault], in list: inout FaultList) throws(LaunchError) -> [NodeID] {
+    private func release(_ ended: [ActiveFault], in list: inout FaultList) throws(LaunchError) -> [NodeID] {
         // A restart still starts the node that it has stopped.
         list.commands += ended.compactMap(\.restart).filter { $0.signal(SIGINT) }
         let holds = ended.flatMap(\.holds)

@@ -2,17 +2,17 @@ import ClearingModel
 import Glibc
 import Wire
 
-/// Faults that nodes cause in themselves: of links, disks and clocks. Only nodes whose `node.yaml` allows it take them.
+/// Network, disk and clock faults, which nodes inject into themselves. Their `node.yaml` must allow it.
 extension Launcher {
-    /// Lets all nodes take such faults from their next start on.
+    /// Allows such faults on all nodes from their next start on.
     public func allowFaults() throws(LaunchError) {
         let allowed = "allowFaults: true"
         for node in try directory.state().nodes.map(\.nodeID) {
             let path = directory.nodeFile(node)
             guard let text = FileStore.read(path) else { throw .file(path: path, action: "read", code: errno) }
             var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-            if let place = lines.firstIndex(where: { $0.hasPrefix("allowFaults:") }) {
-                lines[place] = allowed
+            if let index = lines.firstIndex(where: { $0.hasPrefix("allowFaults:") }) {
+                lines[index] = allowed
             } else {
                 lines.insert(allowed, at: 0)
             }
@@ -21,15 +21,15 @@ extension Launcher {
         try directory.update { $0.allowFaults = true }
     }
 
-    /// Tells nodes to read their faults, and waits until they have them, but at most a second. Nodes that are down or
-    /// frozen read them when they are back.
-    func tellFaults(to nodes: [NodeID]) throws(LaunchError) {
+    /// Signals nodes to reload their faults, and waits until they have them, but at most a second. Nodes that are down
+    /// or paused read them when they are back.
+    func reloadFaults(on nodes: [NodeID]) throws(LaunchError) {
         var waiting = try directory.state().nodes.filter { node in
             nodes.contains(node.nodeID) && FileStore.exists(directory.nodeFaultFile(node.nodeID))
         }
         let deadline = Deadline(seconds: 1)
         while !waiting.isEmpty {
-            // All signals leave before the first question, so that a link breaks at both ends at the same time.
+            // All signals leave before the first status query, so that a link fails at both ends at the same time.
             for process in waiting.compactMap(\.process) where process.handles(SIGUSR1) { _ = process.signal(SIGUSR1) }
             waiting.removeAll { !isBehind($0) }
             if deadline.hasPassed { return }
@@ -37,7 +37,7 @@ extension Launcher {
         }
     }
 
-    /// Whether a node is awake and does not have its newest faults yet.
+    /// Whether a node runs, is not paused, and does not have its newest faults yet.
     private func isBehind(_ node: ClusterState.Node) -> Bool {
         guard let process = node.process, process.isAlive, !process.isPaused else { return false }
         guard let report = NodeStatus.ask(node) else { return true }
@@ -52,7 +52,7 @@ extension Launcher {
         }
         guard state.nodes.contains(where: { runs($0.id) }) else {
             if try directory.isElsewhere() {
-                throw .usage("the nodes run on other machines: only nodes on this machine can be broken on purpose")
+                throw .usage("the nodes run on other machines: faults can be injected only on this machine")
             }
             throw .notRunning(directory: directory.root)
         }
@@ -62,12 +62,12 @@ extension Launcher {
                 "no \(fault.text), because nothing runs there: 'suanpan cluster restart "
                     + "\(nodes.target)\(directory.flag)' starts \(nodes.named)")
         }
-        if fault.kind == .wipe { try requireCopies(without: fault.nodes, state) }
+        if fault.kind == .wipe { try requireReplicas(without: fault.nodes, state) }
         if !fault.parts.isEmpty { try requireGates(of: fault.parts.map(\.node), state) }
     }
 
     /// Throws an error if most disks of a shard would be empty.
-    private func requireCopies(without nodes: [UInt32], _ state: ClusterState) throws(LaunchError) {
+    private func requireReplicas(without nodes: [UInt32], _ state: ClusterState) throws(LaunchError) {
         let lost = Set(nodes + state.nodes.filter { directory.mustRejoin($0) != nil }.map(\.id))
         let shards = try directory.topology().placements.filter { placement in
             placement.nodes.count { lost.contains($0.rawValue) } * 2 >= placement.nodes.count
@@ -78,7 +78,7 @@ extension Launcher {
         }
     }
 
-    /// Throws an error if a running node takes no faults.
+    /// Throws an error if a running node does not allow faults.
     private func requireGates(of nodes: [UInt32], _ state: ClusterState) throws(LaunchError) {
         let closed = state.nodes.filter { node in
             guard nodes.contains(node.id) else { return false }
@@ -89,9 +89,8 @@ extension Launcher {
         guard !closed.isEmpty else { return }
         let target = closed.count == state.nodes.count ? "all" : closed.target
         throw .configuration(
-            "\(closed.named) \(closed.count == 1 ? "takes" : "take") no faults of links, disks and clocks: 'suanpan "
-                + "cluster restart \(target) --allow-faults\(directory.flag)' changes this, one node after the other, "
-                + "while payments continue")
+            "fault injection is disabled on \(closed.named): 'suanpan cluster restart \(target) "
+                + "--allow-faults\(directory.flag)' enables it with a rolling restart")
     }
 }
 

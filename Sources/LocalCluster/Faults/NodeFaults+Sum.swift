@@ -1,6 +1,6 @@
 import Wire
 
-/// Several faults at the same time: the worst of each value counts, and the errors of clocks add up.
+/// Several faults at the same time: the worst of each value applies, and clock skews add up.
 extension NodeFaults {
     mutating func add(_ other: NodeFaults) {
         for link in other.links { add(link) }
@@ -10,9 +10,9 @@ extension NodeFaults {
     }
 
     mutating func add(_ link: Link) {
-        if let place = links.firstIndex(where: { $0.peer == link.peer }) {
-            links[place].incoming.add(link.incoming)
-            links[place].outgoing.add(link.outgoing)
+        if let index = links.firstIndex(where: { $0.peer == link.peer }) {
+            links[index].incoming.add(link.incoming)
+            links[index].outgoing.add(link.outgoing)
         } else {
             links.append(link)
             links.sort { $0.peer < $1.peer }

@@ -13,7 +13,7 @@ struct FaultList: Codable {
 
 extension Workspace {
     var faultFile: String { "\(root)/faults.json" }
-    /// What a node breaks in itself. The node reads this file.
+    /// The faults that a node injects into itself. The node reads this file.
     public func nodeFaultFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/faults.json" }
     /// Whoever changes faults holds this lock until the nodes know it.
     var faultLock: String { "\(root)/faults.lock" }
@@ -21,7 +21,7 @@ extension Workspace {
     /// behind.
     public var faultLog: String { "\(root)/faults.log" }
 
-    /// The faults that last, the oldest first.
+    /// The active faults, the oldest first.
     public func activeFaults() throws(LaunchError) -> [ActiveFault] {
         guard hasCluster else { throw .noCluster(directory: root) }
         return try faultList().faults
@@ -42,7 +42,7 @@ extension Workspace {
                 "\(faultFile) is damaged: remove it, then type 'suanpan cluster heal\(flag)'. If a node is still "
                     + "paused or stopped after that, 'suanpan cluster restart N\(flag)' helps")
         }
-        // If this process has started them, the system keeps them until somebody asks how they have ended.
+        // If this process has started them, they are zombies until it reaps them.
         let commands = list.faults.compactMap(\.restart) + list.commands
         for command in commands where !command.isAlive { _ = ChildProcess.reap(command.pid) }
         list.faults.removeAll(where: \.isOver)

@@ -16,20 +16,20 @@ struct ConsoleOptions: ParsableArguments {
     }
 
     /// Starts the console if the user wants it, and prints its address. The cluster does not need it, so a failure is
-    /// only told.
+    /// only reported.
     ///
-    /// The console is a process of its own, and ends together with the thread that calls this.
-    func start(beside launcher: Launcher) {
+    /// The console is a process of its own. It ends with the thread that calls this, or, if it is `detached`, when the
+    /// cluster is stopped.
+    func start(beside launcher: Launcher, detached: Bool = false, report: (String) -> Void = Terminal.out) {
         guard console else { return }
         do throws(LaunchError) {
-            let address = try address(beside: launcher)
-            Terminal.out("console: \(address)")
+            report("console: \(try address(beside: launcher, detached: detached))")
         } catch {
             Terminal.note("the console was not started: \(error)")
         }
     }
 
-    private func address(beside launcher: Launcher) throws(LaunchError) -> String {
+    private func address(beside launcher: Launcher, detached: Bool) throws(LaunchError) -> String {
         let directory = launcher.directory
         let log = directory.consoleLog
         // The address lets people in, so nobody else may read this file.
@@ -37,8 +37,12 @@ struct ConsoleOptions: ParsableArguments {
         guard file >= 0 else { throw .file(path: log, action: "create", code: errno) }
         close(file)
         let port = consolePort ?? ConsoleCommand.usualPort
-        let command = ["console", "--port", "\(port)", "--dir", directory.root, "--parent", "\(getpid())"]
-        let process = ProcessIdentity(pid: try ChildProcess.start(launcher.binary, command, log: log))
+        let command = ["console", "--port", "\(port)", "--dir", directory.root]
+        let process =
+            try detached
+            ? launcher.startConsole(command)
+            : ProcessIdentity(
+                pid: ChildProcess.start(launcher.binary, command + ["--parent", "\(getpid())"], log: log))
         let deadline = Deadline(seconds: 10)
         while true {
             let isAlive = process?.isAlive ?? false

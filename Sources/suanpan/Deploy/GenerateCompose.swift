@@ -7,8 +7,14 @@ import Text
 
 struct GenerateCompose: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "compose", abstract: "Write a file for Docker Compose: all nodes on this machine, in containers.",
-        discussion: "docs/operating/runbook.md, \"Docker Compose\", says which addresses the nodes need.")
+        commandName: "compose", abstract: "Write a Docker Compose file, with a container for each node.",
+        discussion: """
+            The nodes' addresses must differ only in the last number.
+
+            Examples:
+              suanpan cluster create --topology cluster/compose-3.yaml --dir docker
+              suanpan cluster generate compose --dir docker
+            """)
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -17,7 +23,7 @@ struct GenerateCompose: ParsableCommand {
         guard directory.hasCluster else {
             throw ConfigurationError(
                 file: options.file, problem: "the directory of this file has no cluster",
-                remedy: "name the topology.yaml in the directory that 'suanpan cluster create' has made")
+                remedy: "name the topology.yaml in the workspace that 'suanpan cluster create' has made")
         }
         let network = try network(of: nodes)
         let text = """

@@ -5,10 +5,13 @@ import Settings
 
 struct GenerateKubernetes: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "kubernetes", abstract: "Write files for Kubernetes: one StatefulSet for each data centre.",
+        commandName: "kubernetes", abstract: "Write Kubernetes manifests, with a StatefulSet for each data centre.",
         discussion: """
-            The nodes' addresses must be the names of their pods. If they are not, the command shows the lines for the \
-            topology file. docs/operating/runbook.md, "Kubernetes", says what to type.
+            The nodes' addresses must be the names of their pods. If they are not, the command shows the right lines.
+
+            Examples:
+              suanpan cluster create --topology cluster/kubernetes-3.yaml --dir k8s
+              suanpan cluster generate kubernetes --dir k8s
             """)
     @OptionGroup var options: GenerateOptions
     @Option(help: "The container image, with its registry. Default: suanpan:VERSION") var image: String?

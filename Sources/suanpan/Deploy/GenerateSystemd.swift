@@ -4,8 +4,11 @@ import LocalCluster
 
 struct GenerateSystemd: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "systemd", abstract: "Write a unit file, and the file of each node.",
-        discussion: "docs/operating/runbook.md, \"Not on one machine\", says what to copy to which machine.")
+        commandName: "systemd", abstract: "Write a systemd unit, and each node's configuration.",
+        discussion: """
+            Example:
+              suanpan cluster generate systemd
+            """)
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -22,7 +25,7 @@ struct GenerateSystemd: ParsableCommand {
         # One node per unit: 'systemctl enable --now suanpan-node@3' runs the node of /etc/suanpan/node-3/node.yaml.
         [Unit]
         Description=Suanpan clearing node %i
-        Documentation=file:/usr/local/share/doc/suanpan/OPERATIONS.md
+        Documentation=file:/usr/local/share/doc/suanpan/operating/runbook.md
         # A disk or a clock that needs minutes must not leave the node down, however often the node has ended.
         StartLimitIntervalSec=0
         RequiresMountsFor=/var/lib/suanpan
@@ -31,7 +34,7 @@ struct GenerateSystemd: ParsableCommand {
 
         [Service]
         ExecStart=/usr/local/bin/suanpan node --config /etc/suanpan/node-%i/node.yaml
-        # The node reads its certificates again, without a restart.
+        # The node reloads its certificates, without a restart.
         ExecReload=/bin/kill -HUP $MAINPID
         User=suanpan
         Group=suanpan

@@ -7,14 +7,18 @@ import Text
 
 struct ClusterFaults: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "faults", abstract: "Show what is broken on purpose, and who ends it.")
+        commandName: "faults", abstract: "List the injected faults.",
+        discussion: """
+            Example:
+              suanpan cluster faults
+            """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
         let faults = try location.directory.activeFaults()
         if json { return Terminal.out(faults.map(Self.object).json) }
-        guard !faults.isEmpty else { return Terminal.out("nothing is broken on purpose") }
+        guard !faults.isEmpty else { return Terminal.out("no injected faults") }
         Terminal.out(Table(["number", "since (UTC)", "ended by", "fault"], rows: faults.map(Self.row)).text)
     }
 
@@ -37,14 +41,17 @@ struct ClusterFaults: ParsableCommand {
 
 struct ClusterHeal: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "heal", abstract: "End what is broken on purpose. The nodes run again.",
+        commandName: "heal", abstract: "End injected faults.",
         discussion: """
-            Nodes stay as they are if 'cluster kill' or 'cluster pause' has stopped them: use 'cluster restart' and \
-            'cluster unpause'.
+            After 'cluster kill' or 'cluster pause' without --for, use 'cluster restart' or 'cluster unpause' instead.
+
+            Examples:
+              suanpan cluster power-off 3
+              suanpan cluster heal
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "Numbers, as 'cluster faults' shows them. Default: everything.") var numbers: [Int] = []
-    /// Waits until the process that has started this one is gone, and then heals. So nothing stays broken even after
+    @Argument(help: "Numbers from 'cluster faults' (default: all).") var numbers: [Int] = []
+    /// Waits until the process that has started this one is gone, and then heals. So no fault stays active even after
     /// SIGKILL. That process holds the other end of the standard input, and writes `done` if there is nothing to heal.
     @Flag(help: .hidden) var afterParent = false
     /// With `--after-parent`: also stops and removes the cluster.
@@ -54,7 +61,7 @@ struct ClusterHeal: ParsableCommand {
         let launcher = Launcher.local(location.directory)
         if afterParent { return try healAfterParent(launcher) }
         let ended = try launcher.heal(numbers)
-        if ended.isEmpty { Terminal.out("nothing is broken on purpose") }
+        if ended.isEmpty { Terminal.out("no injected faults") }
         for fault in ended { Terminal.out("ended: \(fault.text)") }
     }
 

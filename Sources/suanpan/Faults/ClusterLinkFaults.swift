@@ -3,15 +3,15 @@ import CommandSupport
 import Faults
 import LocalCluster
 
-/// The links that `cut` and `slow` break.
+/// The links that `partition` and `slow` affect.
 struct LinkOptions: ParsableArguments {
     @OptionGroup var options: TargetOptions
-    @Option(help: "Only the links to these nodes. Default: the links to all others.", completion: .targets)
+    @Option(help: "Only the links to these nodes (default: to all others).", completion: .targets)
     var to: String?
     @Flag(help: "With --to: only what goes to these nodes. What they send still arrives.") var oneWay = false
 
     func links() throws -> Fault.Links {
-        if to == nil, oneWay { throw FlagError("--one-way needs --to: name the nodes that hear nothing any more") }
+        if to == nil, oneWay { throw FlagError("--one-way needs --to: name the nodes that receive nothing") }
         if options.target == "ring" {
             guard to == nil else { throw FlagError("'ring' means all nodes: leave --to out") }
             return .ring
@@ -24,19 +24,21 @@ struct LinkOptions: ParsableArguments {
 
 struct ClusterPartition: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "partition", abstract: "Cut links: nothing passes, and the connections stay open.",
+        commandName: "partition", abstract: "Partition the network, with the connections open.",
         discussion: """
-            'cut 3' separates node 3 from all other nodes, 'cut 3 --to 1' only from node 1. With 'cut ring', each node \
-            reaches only its two neighbours in the order of their numbers.
+            With the target 'ring', each node reaches only its two neighbours by id. Traffic is held back until the \
+            partition ends, but nodes close a connection that is silent for a second.
 
-            What is sent waits, and arrives when the cut ends. But after a second of silence, nodes end the connection.
+            Examples:
+              suanpan cluster restart 1,2 --allow-faults
+              suanpan cluster partition 1 --to 2 --for 2s
             """)
     @OptionGroup var links: LinkOptions
-    @Flag(help: "Cut off the clients instead of the other nodes.") var clients = false
-    @Flag(help: "Break the connections instead, again each time they come back.") var reset = false
+    @Flag(help: "Partition from the clients instead of the other nodes.") var clients = false
+    @Flag(help: "Reset the connections instead, after every reconnect.") var reset = false
     @OptionGroup var duration: FaultOptions
 
-    func run() throws { try duration.cause(try fault(), in: links.options.location.directory) }
+    func run() throws { try duration.inject(try fault(), in: links.options.location.directory) }
 
     private func fault() throws -> Fault {
         guard clients else {
@@ -52,22 +54,27 @@ struct ClusterPartition: ParsableCommand {
 
 struct ClusterSlow: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "slow", abstract: "Slow links down: everything passes late, or only so many bytes a second.",
+        commandName: "slow", abstract: "Add latency to links, or limit their bandwidth.",
         discussion: """
-            Nodes and links are named as for 'cut'. A link breaks if more than 64 MiB wait on it, or if a node hears \
-            nothing for a second.
+            A connection closes if more than 64 MiB are queued on it, or if it is silent for a second.
+
+            Examples:
+              suanpan cluster restart 1,2 --allow-faults
+              suanpan cluster slow 1 --to 2 --delay 30ms --for 2s
             """)
     @OptionGroup var links: LinkOptions
-    @Option(help: "How much later everything arrives, one way, for example 30ms.") var delay: String?
-    @Option(help: "How much passes in a second, for example 500KB or 1MB.") var rate: String?
+    @Option(help: "The added one-way latency, as in 30ms.") var delay: DurationOption?
+    @Option(help: "The bandwidth per second, as in 500KB or 1MB.") var rate: String?
     @OptionGroup var duration: FaultOptions
 
     func run() throws {
-        guard delay != nil || rate != nil else { throw FlagError("say how slow: --delay 30ms, or --rate 1MB") }
+        guard delay != nil || rate != nil else {
+            throw FlagError("no latency and no bandwidth: give --delay 30ms or --rate 1MB")
+        }
         let pace = Fault.Pace(
-            delayMilliseconds: try delay.map { try FaultTime.milliseconds($0, "--delay", limit: 60) } ?? 0,
+            delayMilliseconds: try delay?.milliseconds("--delay", limit: 60) ?? 0,
             bytesPerSecond: try rate.map(Self.bytes))
-        try duration.cause(.slow(try links.links(), pace), in: links.options.location.directory)
+        try duration.inject(.slow(try links.links(), pace), in: links.options.location.directory)
     }
 
     private static func bytes(_ text: String) throws(FlagError) -> UInt64 {

@@ -2,51 +2,47 @@ import ArgumentParser
 import CommandSupport
 import Faults
 import LocalCluster
-import Workload
 
-/// How long a fault lasts. The commands that cause faults share it.
+/// How long a fault lasts. The commands that inject faults share it.
 struct FaultOptions: ParsableArguments {
     @Option(
         name: .customLong("for"),
-        help: "End the fault after this time, for example 10s, or at Ctrl-C. Default: it lasts until 'cluster heal'.")
-    var time: String?
+        help: "End the fault after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster heal').")
+    var duration: DurationOption?
 
-    /// Causes the fault. Waits for its end if the user has said when that is.
-    func cause(_ fault: Fault, in directory: Workspace) throws {
-        let seconds = try time.map { try FaultTime.seconds($0, "--for") }
+    func inject(_ fault: Fault, in directory: Workspace) throws { try fault.inject(for: duration, in: directory) }
+}
+
+extension Fault {
+    /// Injects the fault. With a duration, waits for it, and then ends the fault.
+    func inject(for duration: DurationOption?, in directory: Workspace) throws {
         let launcher = Launcher.interruptible(directory)
         let topology = try directory.topology()
-        let planned = try ActiveFault(fault, state: try directory.state(), topology: topology)
+        let planned = try ActiveFault(self, state: try directory.state(), topology: topology)
         if let warning = try directory.status(topology).warning(of: planned) { Terminal.note(warning) }
-        let begun = try launcher.begin(fault)
-        guard let time, let timeout = seconds else {
+        let begun = try launcher.begin(self)
+        guard let duration else {
             return Terminal.out(
-                "fault \(begun.number) lasts: \(begun.text). 'suanpan cluster heal \(begun.number)\(directory.flag)' "
-                    + "ends it")
+                "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal "
+                    + "\(begun.number)\(directory.flag)' ends it")
         }
-        Terminal.note("fault \(begun.number) lasts \(time), or until Ctrl-C: \(begun.text)")
-        let end = Deadline.now() + UInt64(timeout * 1e9)
-        while Interrupts.count == 0, Deadline.now() < end { Deadline.pause(milliseconds: 20) }
+        Terminal.note("fault \(begun.number) lasts \(duration), or until Ctrl-C: \(begun.text)")
+        duration.wait()
         try launcher.end(begun)
         Terminal.out("ended: \(begun.text)")
         if Interrupts.count > 0 { throw ExitCode(ExitStatus.interrupted) }
     }
 }
 
-/// Times as the user gives them.
-enum FaultTime {
-    static func seconds(_ text: String, _ flag: String) throws(FlagError) -> Double {
-        guard let seconds = LoadPlan.seconds(text) else {
-            throw FlagError("\(flag) '\(text)': give a time, as in 500ms, 30s or 5m")
-        }
-        return seconds
-    }
+extension DurationOption {
+    /// Waits for this duration, or until Ctrl-C.
+    func wait() { Deadline.pause(milliseconds: Int(seconds * 1_000)) { Interrupts.count > 0 } }
 
-    /// - Parameter limit: the longest time that makes sense, in seconds.
-    static func milliseconds(_ text: String, _ flag: String, limit: UInt32) throws(FlagError) -> UInt32 {
-        let milliseconds = try (seconds(text, flag) * 1_000).rounded()
+    /// - Parameter limit: the longest valid duration, in seconds.
+    func milliseconds(_ flag: String, limit: UInt32) throws(FlagError) -> UInt32 {
+        let milliseconds = (seconds * 1_000).rounded()
         guard milliseconds >= 1, milliseconds <= Double(limit) * 1_000 else {
-            throw FlagError("\(flag) '\(text)': give 1ms to \(limit)s")
+            throw FlagError("\(flag) '\(self)': give 1ms to \(limit)s")
         }
         return UInt32(milliseconds)
     }

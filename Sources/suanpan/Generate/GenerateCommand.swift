@@ -3,7 +3,13 @@ import ArgumentParser
 /// `suanpan cluster generate …`: each subcommand writes the files of one other program.
 struct GenerateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "generate", abstract: "Write files for other programs, made from a cluster's topology.",
+        commandName: "generate", abstract: "Generate deployment and monitoring files.",
+        discussion: """
+            See docs/operating/deployment.md and docs/operating/monitoring.md.
+
+            Example:
+              suanpan cluster generate systemd --output units
+            """,
         subcommands: [
             GenerateSystemd.self, GenerateCompose.self, GenerateKubernetes.self, GeneratePrometheus.self,
             GenerateAlerts.self, GenerateGrafana.self,

@@ -8,7 +8,10 @@ import Monitoring
 struct GeneratePrometheus: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prometheus", abstract: "Write prometheus.yml, which scrapes all nodes.",
-        discussion: "docs/operating/monitoring.md says how to use it.")
+        discussion: """
+            Example:
+              suanpan cluster generate prometheus
+            """)
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -23,7 +26,10 @@ struct GeneratePrometheus: ParsableCommand {
 struct GenerateAlerts: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "alerts", abstract: "Write alerts.yml, the alerting rules for Prometheus.",
-        discussion: "docs/reference/metrics.md explains each alert.")
+        discussion: """
+            Example:
+              suanpan cluster generate alerts
+            """)
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
@@ -41,7 +47,10 @@ struct GenerateAlerts: ParsableCommand {
 struct GenerateGrafana: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "grafana", abstract: "Write grafana.json, a dashboard for Grafana.",
-        discussion: "docs/operating/monitoring.md says how to use it.")
+        discussion: """
+            Example:
+              suanpan cluster generate grafana
+            """)
     @OptionGroup var options: GenerateOptions
 
     func run() throws {

@@ -15,18 +15,18 @@ struct GeneratedFile {
 struct GenerateOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Option(
-        help: "Instead of --dir: the topology.yaml that 'suanpan cluster create' has made.",
+        help: "Instead of --dir: the topology.yaml that 'suanpan cluster create' has written.",
         completion: .file(extensions: ["yaml"]))
     var topology: String?
     @Option(
-        name: .shortAndLong, help: "The folder for the new files. Default: one in this directory, as in ./systemd",
+        name: .shortAndLong, help: "The folder for the new files (default: one such as ./systemd).",
         completion: .directory)
     var output: String?
 
     /// The topology file, as error messages name it.
     var file: String { topology ?? location.directory.topologyFile }
 
-    /// The directory with the topology file.
+    /// The workspace with the topology file.
     var directory: Workspace {
         Workspace(path: file.lastIndex(of: "/").map { String(file[...$0]) } ?? ".")
     }

@@ -21,7 +21,7 @@ extension RealProcesses {
             #expect(format.code == 0, "\(format)")
         }
         try cluster.restart(.all)
-        try eventually("node 3 tells what is wrong") { cluster.log(of: 3).contains("event=replica_empty") }
+        try eventually("node 3 logs what is wrong") { cluster.log(of: 3).contains("event=replica_empty") }
         let refused = try cluster.run("cluster", "recover")
         #expect(refused.code == 1 && refused.error.contains("nothing was changed"), "\(refused)")
         #expect(refused.out.contains("node 3"), "\(refused)")
@@ -73,8 +73,8 @@ extension RealProcesses {
         withExtendedLifetime(strangers) {}
     }
 
-    /// After a cut TCP waits about as long as the cut was: a majority was alive and connected, and the cluster stood
-    /// still.
+    /// After a partition TCP backs off about as long as it lasted: a quorum was alive and connected, and the cluster
+    /// stood still.
     @Test func aHealedLinkIsBackAtOnce() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2, ownNetwork: true)
         defer { cluster.end() }
@@ -95,8 +95,8 @@ extension RealProcesses {
         #expect(pause < 4.5)
     }
 
-    /// `rejoin --wipe` removed good data, and then found no majority.
-    @Test func nothingIsWipedBeforeTheOthersCanGoOnAlone() throws {
+    /// `rejoin --wipe` removed good data, and then found no quorum.
+    @Test func nothingIsWipedBeforeTheOthersHaveAQuorum() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
         let load = try Load(cluster, rate: 1_000, seconds: 2)
@@ -112,10 +112,10 @@ extension RealProcesses {
         }
         let before = identity(3)
         let refused = try cluster.run("cluster", "rejoin", "3", "--wipe", "--timeout", "3s")
-        #expect(refused.code == 1 && refused.error.contains("cannot decide without node 3"), "\(refused)")
+        #expect(refused.code == 1 && refused.error.contains("without node 3"), "\(refused)")
         #expect(before != nil && identity(3) == before)
 
-        // Cut short once the new disk is there, the same command goes on with it.
+        // Interrupted once the new disk is there, the same command continues with it.
         try cluster.restart(.node(2))
         let first = try cluster.start("cluster", "rejoin", "3", "--wipe")
         try eventually("the new disk") { first.error.contains("has an empty disk, incarnation 2") }
@@ -132,9 +132,10 @@ extension RealProcesses {
         let status = try cluster.run("cluster", "status")
         let advice = "node 1 is stopped, and its disk was lost:\n    suanpan cluster recover "
         #expect(status.code == 5 && status.out.contains(advice), "\(status)")
-        // Whether Ctrl-C still interrupts anything or not: what was done is told, and told again by the next command.
+        // Whether Ctrl-C still interrupts anything or not: what was done is reported, and reported again by the next
+        // command.
         let recover = try cluster.start("cluster", "recover", "--accept-loss")
-        try eventually("the replicas that go on are chosen") { recover.out.contains("goes on with") }
+        try eventually("the replicas to recover from are chosen") { recover.out.contains("recovers from") }
         recover.signal(SIGINT)
         let interrupted = try recover.wait()
         #expect([0, 130].contains(interrupted.code), "\(interrupted)")

@@ -1,0 +1,61 @@
+import Foundation
+import Testing
+
+/// The rules that the help of every command follows. `ExampleTests` runs its examples.
+struct HelpTests {
+    private let root: CommandHelp
+
+    init() throws { root = try CommandHelp.root() }
+
+    @Test func atMostTwentyCommandsAreAtTheTop() throws {
+        #expect(root.children.count <= 20 && root.children.first?.path == ["demo"])
+        let help = try Outcome(of: [LocalCluster.binary(), "--help"]).out
+        let groups = help.matches(of: /\n([A-Z]+) SUBCOMMANDS:/).map(\.1)
+        #expect(groups == ["CLUSTER", "PAYMENT", "SETTLEMENT", "TESTING", "SIMULATOR"])
+    }
+
+    @Test func everyHelpEndsWithAnExampleOfItsCommand() {
+        for command in root.all {
+            // A default subcommand needs no name.
+            let parent = root.all.first { $0.path == command.path.dropLast() }
+            let name = parent?.defaultSubcommand == command.path.last ? parent?.name ?? "" : command.name
+            #expect(command.examples.contains { $0.contains(name) }, "\(command.name) has no example")
+            // The argument parser would wrap a longer line, and then nobody could copy it.
+            let misfits = command.parts.examples.filter { !$0.hasPrefix("  ") || $0.count > 79 }
+            #expect(misfits.isEmpty, "\(command.name)")
+        }
+    }
+
+    @Test func everyDurationTakesAUnit() throws {
+        let duration = /(?i)how long|duration|\bseconds\b|time-?out|\b\d+(ms|s|m|h)\b/
+        // These have a duration inside a value with several parts.
+        let composite = ["--rate", "--resume", "--silent", "--slo"]
+        var count = 0
+        for command in root.all {
+            for option in command.ownArguments where option.kind == .option && !composite.contains(option.name) {
+                let help = "\(option.name) \(option.abstract ?? "") \(option.defaultValue ?? "")"
+                guard help.contains(duration) else { continue }
+                // Either ending stops the command before it does anything.
+                let hasWorkspace = command.ownArguments.contains { $0.name == "--dir" }
+                let ending = hasWorkspace ? "--dir /dev/null/cluster" : "--no-such-option"
+                let example = command.examples.last { $0.hasPrefix(command.name) } ?? command.name
+                let words = example.replacing(/\s[>|].*/, with: "").trimmingPrefix("suanpan")
+                let script = "\"$0\" \(words) \(option.name) 5s \(ending)"
+                let error = try Outcome(of: ["bash", "-c", script, LocalCluster.binary()]).error
+                let isOutOfRange = error.contains(/give \d+(ms|s|m|h|d) to/)
+                #expect(!error.contains("'5s'") || isOutOfRange, "\(command.name) \(option.name): \(error)")
+                count += 1
+            }
+        }
+        #expect(count > 30)
+    }
+
+    @Test func theCommandReferenceIsUpToDate() throws {
+        let (path, text) = ("\(CommandHelp.repository)/docs/reference/commands.md", CommandReference(root).text)
+        if ProcessInfo.processInfo.environment["SUANPAN_WRITE_DOCS"] != nil {
+            try text.write(toFile: path, atomically: true, encoding: .utf8)
+        }
+        let isCurrent = try String(contentsOfFile: path, encoding: .utf8) == text
+        #expect(isCurrent, "docs/reference/commands.md differs from the help: run 'make docs'")
+    }
+}
