@@ -114,8 +114,8 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
         if let entry = (try? directory.state())?.node(node), let error = directory.mustRejoin(entry) { return error }
         if let refusal = directory.certificates.refusal(of: node) {
             return .configuration(
-                "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(directory.flag)' makes a new one. "
-                    + "Then start the node again")
+                "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(directory.flag)' issues a "
+                    + "new one. Then start the node again")
         }
         return .nodeDied(node, how: how, log: directory.logFile(node), tail: directory.logTail(node))
     }

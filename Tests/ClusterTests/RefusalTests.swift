@@ -70,12 +70,12 @@ extension RealProcesses {
         ("version: 1\nshards: 2\nreplicas: 2\nnodes:\n  - {id: 1, city: A, dataCentre: B}\n", "3:11"),
         ("version: 1\nshards: [2\nreplicas: 3\n", "3:"),
     ])
-    func aBrokenTopology(text: String, place: String) throws {
+    func aBrokenTopology(text: String, position: String) throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }
         let file = try cluster.file("topology.yaml", text)
         let refused = try cluster.run("cluster", "up", "--topology", file)
-        #expect(refused.code == 78 && refused.error.contains("\(file):\(place)"), "\(refused)")
+        #expect(refused.code == 78 && refused.error.contains("\(file):\(position)"), "\(refused)")
         #expect(!FileManager.default.fileExists(atPath: cluster.path))
     }
 
