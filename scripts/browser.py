@@ -62,9 +62,9 @@ class Browser:
         self.received = b""
         self.commands = 0
         self.session = {}
-        # The addresses that the page has asked for, and what went wrong in it.
+        # The addresses that the page has requested, and what went wrong in it.
         self.requests = []
-        self.complaints = []
+        self.errors = []
 
     def __enter__(self):
         return self
@@ -88,16 +88,16 @@ class Browser:
         command = {"id": self.commands, "method": method, "params": parameters} | self.session
         self.process.stdin.write(json.dumps(command).encode() + b"\0")
         deadline = time.monotonic() + 30
-        while (answer := self.receive(deadline)).get("id") != self.commands:
-            self.note(answer)
-        require("error" not in answer, f"{method}: {answer.get('error')}")
-        return answer["result"]
+        while (reply := self.receive(deadline)).get("id") != self.commands:
+            self.note(reply)
+        require("error" not in reply, f"{method}: {reply.get('error')}")
+        return reply["result"]
 
     def receive(self, deadline):
         while b"\0" not in self.received:
             rest = deadline - time.monotonic()
             ready = rest > 0 and select.select([self.process.stdout], [], [], rest)[0]
-            require(ready, "Chromium does not answer")
+            require(ready, "Chromium does not respond")
             part = self.process.stdout.read(1 << 20)
             require(part, f"Chromium has ended. {WORK}/chromium.log may say why")
             self.received += part
@@ -110,11 +110,11 @@ class Browser:
                 self.requests.append(address)
             # Chromium also logs each request that fails.
             case {"method": "Log.entryAdded", "params": {"entry": {"level": "error", "text": text, **more}}}:
-                self.complaints.append(f"{text} {more.get('url', '')}")
+                self.errors.append(f"{text} {more.get('url', '')}")
             case {"method": "Runtime.exceptionThrown", "params": {"exceptionDetails": {"text": text, **more}}}:
-                self.complaints.append(f"{text} {more.get('exception', {}).get('description', '')}")
+                self.errors.append(f"{text} {more.get('exception', {}).get('description', '')}")
             case {"method": "Runtime.consoleAPICalled", "params": {"args": arguments}}:
-                self.complaints.append(" ".join(str(argument.get("value")) for argument in arguments))
+                self.errors.append(" ".join(str(argument.get("value")) for argument in arguments))
 
     # The page
 
@@ -139,9 +139,9 @@ class Browser:
     def run(self, function, *arguments):
         """Calls a JavaScript function in the page, and returns its result."""
         expression = f"({function})(...{json.dumps(arguments)})"
-        answer = self.call("Runtime.evaluate", expression=expression, returnByValue=True)
-        require("exceptionDetails" not in answer, f"{expression}: {answer.get('exceptionDetails')}")
-        return answer["result"].get("value")
+        reply = self.call("Runtime.evaluate", expression=expression, returnByValue=True)
+        require("exceptionDetails" not in reply, f"{expression}: {reply.get('exceptionDetails')}")
+        return reply["result"].get("value")
 
     def see(self, selector, words="", seconds=10):
         """Awaits that people see an element with these words."""
@@ -176,22 +176,22 @@ class Browser:
 
 def leader(browser):
     """The node that leads shard 1, as the page shows it. `None` = no node."""
-    title = browser.run("""() => document.querySelector('#shards [data-key="1"] [title$=" leads"]')?.title""")
+    title = browser.run("""() => document.querySelector('#shards [data-key="1"] [title$=" leader"]')?.title""")
     return title and title.split()[1]
 
 
 def kill(browser, node):
     """Kills a node with the buttons of the page."""
     browser.click(f'#map [data-target="{node}"] .disc')
-    browser.see("#foreseen", "another leader")
-    browser.see("#cause:enabled", f"Kill node {node}")
-    browser.click("#cause")
+    browser.see("#preview", "another leader")
+    browser.see("#inject:enabled", f"Kill node {node}")
+    browser.click("#inject")
     browser.see(f'#map [data-target="{node}"]', "stopped")
     wait("the end of the dialog", lambda: browser.run("() => !document.querySelector('dialog[open]')"))
 
 
 def stopped_nodes():
-    """The nodes whose processes are gone. This does not ask the console."""
+    """The nodes whose processes are gone. This bypasses the console."""
     command = [ROOT / ".build/release/suanpan", "cluster", "status", "--json"]
     status = subprocess.run(command, stdout=subprocess.PIPE, timeout=20)
     return [node["id"] for node in json.loads(status.stdout)["nodes"] if node["state"] == "stopped"]
@@ -211,7 +211,7 @@ def first_paint(browser, address):
 
 
 def test(browser, address):
-    # It depends on how busy the machine is, so it is only told.
+    # It depends on how busy the machine is, so it is only reported.
     paint = min(first_paint(browser, address) for _ in range(3))
     browser.see("#health", "replicas in sync")
     for node in range(1, 7):
@@ -229,18 +229,18 @@ def test(browser, address):
     wait("another leader of shard 1", lambda: leader(browser) not in [None, node])
 
     browser.enter("#payment-id", wait("an accepted payment in the load's journal", accepted_payment, 20))
-    browser.see("#story", "accepted")
+    browser.see("#trace", "accepted")
 
     browser.enter('[data-heal="all"]')
     browser.see("#health", "replicas in sync", 30)
 
     own = (address.split("#")[0], "about:", "data:", "blob:")
     foreign = [request for request in browser.requests if not request.startswith(own)]
-    require(not foreign, f"the page asks other servers: {foreign}")
-    require(not browser.complaints, "something went wrong in the page")
+    require(not foreign, f"the page sends requests to other servers: {foreign}")
+    require(not browser.errors, "something went wrong in the page")
 
     os.kill(int(os.environ["CONSOLE_PROCESS"]), signal.SIGTERM)
-    browser.see("#trouble", "the console has ended")
+    browser.see("#problem", "the console has ended")
     print(f"The console works. Its page has {size / 1000:.0f} KB, and shows something after {paint:.0f} ms.")
 
 
@@ -249,7 +249,7 @@ def take_picture(browser, address, width, file):
     browser.see("#health", "replicas in sync")
     wait("half a minute in the charts", lambda: browser.run("() => performance.now() > 30_000"), 40)
     kill(browser, wait("a leader of shard 1", lambda: leader(browser)))
-    browser.see("#health", "got another leader")
+    browser.see("#health", "failed over")
     # The mouse and the focus would leave marks on the picture.
     browser.call("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)
     end = browser.run("""() => {
@@ -264,7 +264,7 @@ def take_picture(browser, address, width, file):
 
 
 def explain(browser, failure):
-    print(f"console: {failure}", *browser.complaints, sep="\n  ", file=sys.stderr)
+    print(f"console: {failure}", *browser.errors, sep="\n  ", file=sys.stderr)
     try:
         print(f"The page says:\n{browser.run('() => document.body.innerText')}", file=sys.stderr)
         browser.capture(WORK / "failure.png")

@@ -1,5 +1,5 @@
-// The console's page (docs/internals/decisions/0016-console.md). The server draws everything. This script puts the parts in their
-// place, opens the dialog with the faults, and sends orders.
+// The console's page (docs/internals/decisions/0016-console.md). The server draws everything. This script replaces the
+// sections, opens the dialog with the faults, and sends commands.
 
 const part = id => document.getElementById(id);
 
@@ -9,18 +9,18 @@ const token = location.hash.slice(1);
 const again = "Type 'suanpan console', and open the address that it prints.";
 
 /** Sends a request. If it fails, the error has a text for people. */
-async function ask(path, method = 'GET', order) {
+async function request(path, method = 'GET', command) {
   const headers = {'X-Suanpan-Token': token};
-  if (order) headers['Content-Type'] = 'application/json';
-  let answer;
+  if (command) headers['Content-Type'] = 'application/json';
+  let response;
   try {
-    answer = await fetch(path, {method, headers, body: order && JSON.stringify(order)});
+    response = await fetch(path, {method, headers, body: command && JSON.stringify(command)});
   } catch {
     throw new Error(`The console does not answer. ${again}`);
   }
-  if (answer.ok) return answer;
-  const {error} = await answer.json().catch(() => ({}));
-  throw Object.assign(new Error(error ?? `The console has refused this (${answer.status}).`), {status: answer.status});
+  if (response.ok) return response;
+  const {error} = await response.json().catch(() => ({}));
+  throw Object.assign(new Error(error ?? `The console has refused this (${response.status}).`), {status: response.status});
 }
 
 // What the server sends
@@ -29,14 +29,14 @@ async function watch() {
   let pause = 500;
   for (;;) {
     try {
-      const events = await ask('/events');
+      const events = await request('/events');
       pause = 500;
       await read(events.body);
     } catch (error) {
       // The token belongs to an earlier console. No new try would help.
       if (error.status === 403) return say(error.message);
     }
-    say(`This page stands still: the console has ended. ${again}`);
+    say(`This page is stale: the console has ended. ${again}`);
     await new Promise(done => setTimeout(done, pause));
     pause = Math.min(2 * pause, 10_000);
   }
@@ -55,9 +55,9 @@ async function read(stream) {
   }
 }
 
-/** Says why the page stands still. An empty text means that it is live. */
+/** Says why the page is stale. An empty text means that it is live. */
 function say(text) {
-  part('trouble').textContent = text;
+  part('problem').textContent = text;
   document.body.classList.toggle('ended', text !== '');
 }
 
@@ -79,24 +79,24 @@ function show(sections) {
 
 /** Makes the children of `old` equal to those of `fresh`. What stays keeps the focus. */
 function patch(old, fresh) {
-  let place = old.firstChild;
+  let cursor = old.firstChild;
   const removeUntil = end => {
-    while (place !== end) {
-      const gone = place;
-      place = place.nextSibling;
+    while (cursor !== end) {
+      const gone = cursor;
+      cursor = cursor.nextSibling;
       gone.remove();
     }
   };
   for (const next of [...fresh.childNodes]) {
     const isSame = node => node.nodeName === next.nodeName && node.dataset?.key === next.dataset?.key;
-    let twin = place;
+    let twin = cursor;
     while (twin && !isSame(twin)) twin = twin.nextSibling;
     if (!twin) {
-      old.insertBefore(next, place);
+      old.insertBefore(next, cursor);
       continue;
     }
     removeUntil(twin);
-    place = twin.nextSibling;
+    cursor = twin.nextSibling;
     if (next.nodeType === Node.ELEMENT_NODE) {
       for (const {name} of [...twin.attributes]) if (!next.hasAttribute(name)) twin.removeAttribute(name);
       for (const {name, value} of next.attributes) {
@@ -115,27 +115,27 @@ function patch(old, fresh) {
 /** Name, what happens, the words on the button, and the fault as a scenario has it. */
 const nodeFaults = [
   ['Kill', 'The process ends at once.', 'Kill', at => ({kill: at})],
-  ['Freeze', 'The process stands still. Its connections stay open.', 'Freeze', at => ({pause: at})],
-  ['Power off', 'The machine falls silent, and its process is lost.', 'Power off', at => ({powerOff: at})],
-  ['Restart', 'The process stops in order, and starts again.', 'Restart', at => ({restart: at})],
-  ['Cut off', 'No message passes to other nodes, or from them.', 'Cut off', at => ({partition: at})],
+  ['Pause', 'The process is suspended. Its connections stay open.', 'Pause', at => ({pause: at})],
+  ['Power off', 'The machine stops responding, and its process is lost.', 'Power off', at => ({powerOff: at})],
+  ['Restart', 'The process shuts down gracefully, and starts again.', 'Restart', at => ({restart: at})],
+  ['Partition', 'No message passes to other nodes, or from them.', 'Partition', at => ({partition: at})],
   ['Slow links', 'Messages between nodes take 50 ms longer.', 'Slow the links of',
     at => ({slow: {node: at, delay: '50ms'}})],
   ['Slow disk', 'Each sync takes 20 ms longer.', 'Slow the disk of', at => ({disk: {node: at, slow: '20ms'}})],
-  ['Stalled disk', 'No operation of the disk ends.', 'Stall the disk of', at => ({disk: {node: at, stall: '1s'}})],
+  ['Stalled disk', 'No disk operation completes.', 'Stall the disk of', at => ({disk: {node: at, stall: '1s'}})],
 ];
 const linkFaults = [
-  ['Cut', 'Nothing passes. The connections stay open.', 'Cut the links between', (from, to) => ({partition: {from, to}})],
+  ['Partition', 'Nothing passes. The connections stay open.', 'Partition', (from, to) => ({partition: {from, to}})],
   ['Slow', 'Messages take 50 ms longer.', 'Slow the links between',
     (from, to) => ({slow: {from, to, delay: '50ms'}})],
-  ['Break', 'The connections break, again each time they come back.', 'Break the links between',
+  ['Reset', 'The connections are reset each time they reconnect.', 'Reset the links between',
     (from, to) => ({reset: {from, to}})],
 ];
 /** These work on every cluster. The others need nodes that take faults. */
 const processFaults = ['kill', 'pause', 'powerOff', 'restart'];
 
-/** What the button in the dialog causes. */
-let order = null;
+/** The fault that the dialog's button injects. */
+let command = null;
 
 function make(name, properties, ...children) {
   const element = Object.assign(document.createElement(name), properties);
@@ -152,49 +152,49 @@ function openDialog(element) {
     const meant = fault(...ends);
     const disabled = gates !== '' && !processFaults.includes(Object.keys(meant)[0]);
     const input = make('input', {type: 'radio', name: 'fault', disabled});
-    input.addEventListener('change', () => foresee(meant, `${words} ${name}`));
+    input.addEventListener('change', () => preview(meant, `${words} ${name}`));
     return make('label', {}, input, make('b', {textContent: title}), make('span', {textContent: about}));
   });
   part('dialog-title').textContent = name;
   part('dialog-state').textContent = element.querySelector('title').textContent;
   part('choices').replaceChildren(...choices, make('p', {className: 'soft', textContent: gates}));
-  part('foreseen').replaceChildren();
+  part('preview').replaceChildren();
   part('dialog-refused').textContent = '';
-  part('cause').textContent = 'Break';
-  part('cause').disabled = true;
+  part('inject').textContent = 'Inject';
+  part('inject').disabled = true;
   part('dialog').showModal();
   part('choices').querySelector('input:enabled')?.click();
 }
 
-/** Asks what a fault would break. Only then can the user cause it. */
-async function foresee(fault, words) {
-  order = fault;
-  part('cause').textContent = words;
-  part('cause').disabled = true;
+/** Previews the effects of a fault. Only then can the user inject it. */
+async function preview(fault, words) {
+  command = fault;
+  part('inject').textContent = words;
+  part('inject').disabled = true;
   part('dialog-refused').textContent = '';
   try {
-    const {effects} = await (await ask('/faults/plan', 'POST', fault)).json();
+    const {effects} = await (await request('/faults/plan', 'POST', fault)).json();
     // The user may have chosen another fault meanwhile.
-    if (order !== fault) return;
-    const lines = effects.length > 0 ? effects : ['The console foresees no harm.'];
-    part('foreseen').replaceChildren(make('ul', {}, ...lines.map(text => make('li', {textContent: text}))));
-    part('cause').disabled = false;
+    if (command !== fault) return;
+    const lines = effects.length > 0 ? effects : ['No effect is expected.'];
+    part('preview').replaceChildren(make('ul', {}, ...lines.map(text => make('li', {textContent: text}))));
+    part('inject').disabled = false;
   } catch (error) {
-    if (order !== fault) return;
-    part('foreseen').replaceChildren();
+    if (command !== fault) return;
+    part('preview').replaceChildren();
     part('dialog-refused').textContent = error.message;
   }
 }
 
-part('order').addEventListener('submit', async event => {
+part('command').addEventListener('submit', async event => {
   event.preventDefault();
-  part('cause').disabled = true;
+  part('inject').disabled = true;
   try {
-    await ask('/faults', 'POST', order);
+    await request('/faults', 'POST', command);
     part('dialog').close();
   } catch (error) {
     part('dialog-refused').textContent = error.message;
-    part('cause').disabled = false;
+    part('inject').disabled = false;
   }
 });
 part('cancel').addEventListener('click', () => part('dialog').close());
@@ -207,8 +207,8 @@ part('dialog').addEventListener('click', event => {
 
 /** Opens the report of a run in a new tab. */
 async function openReport(name) {
-  const answer = await ask(`/runs/${encodeURIComponent(name)}`);
-  const report = new DOMParser().parseFromString(await answer.text(), 'text/html');
+  const response = await request(`/runs/${encodeURIComponent(name)}`);
+  const report = new DOMParser().parseFromString(await response.text(), 'text/html');
   // The new tab inherits the policy of this page, which allows no style inside a page. The console's style has the same
   // rules.
   for (const own of report.querySelectorAll('style, meta[http-equiv]')) own.remove();
@@ -220,7 +220,7 @@ async function openReport(name) {
 async function press(element) {
   const {heal, run} = element.dataset;
   if (heal) {
-    await ask(heal === 'all' ? '/faults' : `/faults/${heal}`, 'DELETE');
+    await request(heal === 'all' ? '/faults' : `/faults/${heal}`, 'DELETE');
   } else if (run) {
     await openReport(run);
   } else {
@@ -249,12 +249,12 @@ document.addEventListener('keydown', event => {
 
 part('payment').addEventListener('submit', async event => {
   event.preventDefault();
-  part('story').textContent = 'The console asks the nodes.';
+  part('trace').textContent = 'Querying the nodes…';
   try {
-    const answer = await ask(`/payment/${encodeURIComponent(part('payment-id').value.trim())}`);
-    part('story').innerHTML = await answer.text();
+    const response = await request(`/payment/${encodeURIComponent(part('payment-id').value.trim())}`);
+    part('trace').innerHTML = await response.text();
   } catch (error) {
-    part('story').textContent = error.message;
+    part('trace').textContent = error.message;
   }
 });
 

@@ -8,11 +8,11 @@ import Reports
 /// Each call may take seconds, so the console makes it on a thread that may wait. An error's description is shown to
 /// the user: it says what is wrong and what to do.
 public protocol ConsoleSource: Sendable {
-    /// Where the cluster stands. Called twice a second.
-    func look() throws -> ClusterSnapshot
+    /// The status of the cluster. Called twice a second.
+    func snapshot() throws -> ClusterSnapshot
     /// The settlement windows. Called every two seconds while somebody watches.
     func clearing() throws -> ClearingSnapshot
-    /// What became of a payment. An id that does not exist is a story too, and no error.
+    /// What became of a payment. An id that does not exist has a trace too, and no error.
     func payment(_ id: TransactionID) throws -> PaymentTrace
     /// Earlier measurements, the newest first.
     func runs() -> [MeasuredRun]
@@ -20,9 +20,9 @@ public protocol ConsoleSource: Sendable {
     ///
     /// - Parameter name: as in `MeasuredRun.name`. It comes from outside.
     func report(of name: String) throws -> String
-    /// What a fault would break, for people: `shards 3, 7 and 9 get another leader`. Causes nothing.
+    /// The expected effects of a fault: `shards 3, 7 and 9 get another leader`. Injects nothing.
     func preview(_ fault: Fault) throws -> [String]
-    /// Causes a fault. It lasts until `heal`.
+    /// Injects a fault. It lasts until `heal`.
     func begin(_ fault: Fault) throws -> ActiveFault
     /// Ends the faults with these numbers, or all of them, and returns them.
     func heal(_ numbers: [Int]) throws -> [ActiveFault]
@@ -38,7 +38,7 @@ public struct ClusterSnapshot: Sendable {
     /// Whether the nodes take faults of links, disks and clocks. Other faults are always possible.
     public var allowsFaults: Bool
 
-    /// - Parameter directory: the cluster's directory. The commands on the page name it.
+    /// - Parameter directory: the workspace. The commands on the page name it.
     public init(
         time: UInt64, directory: Workspace = Workspace(), status: ClusterStatus, faults: [ActiveFault],
         allowsFaults: Bool
@@ -49,57 +49,6 @@ public struct ClusterSnapshot: Sendable {
         self.faults = faults
         self.allowsFaults = allowsFaults
     }
-}
-
-/// The settlement windows, for people.
-public struct ClearingSnapshot: Sendable, Equatable {
-    public struct Window: Sendable, Equatable {
-        public var number: UInt32
-        /// `open`, `settled`, `closing: waits for credits of shard 3` …
-        public var state: String
-        /// `nil` = the sums are not final yet.
-        public var payments: UInt64?
-        /// The sum of the payments, and what is due, in minor units. Also `nil` if the window has several currencies.
-        public var amount: UInt128?
-        public var due: UInt128?
-
-        public init(number: UInt32, state: String) {
-            self.number = number
-            self.state = state
-        }
-    }
-
-    /// What a participant owes (negative) or is owed, in minor units.
-    public struct Net: Sendable, Equatable {
-        public var participant: UInt32
-        public var amount: Int128
-        public init(participant: UInt32, amount: Int128) {
-            self.participant = participant
-            self.amount = amount
-        }
-    }
-
-    /// How much a participant can still pay.
-    public struct Room: Sendable, Equatable {
-        public var participant: UInt32
-        public var available: Int128
-        /// What it could pay if it had not paid or received anything since the last settlement.
-        public var whole: Int128
-        public init(participant: UInt32, available: Int128, whole: Int128) {
-            self.participant = participant
-            self.available = available
-            self.whole = whole
-        }
-    }
-
-    /// The open window, and the last ones. The newest comes first.
-    public var windows: [Window] = []
-    /// The participants of the last closed window that owe most or are owed most, ascending by amount.
-    public var nets: [Net] = []
-    /// Large payers.
-    public var rooms: [Room] = []
-
-    public init() {}
 }
 
 /// What became of a payment.

@@ -25,6 +25,7 @@ extension Alert {
         static let creditsHalted = "operating/runbook.md#credits-between-shards-have-stopped"
         static let refused = "operating/runbook.md#payments-are-refused"
         static let blocked = "operating/runbook.md#money-cannot-move"
+        static let unsettled = "operating/runbook.md#a-window-does-not-settle"
         static let clock = "operating/runbook.md#a-clock-is-wrong"
         static let certificates = "operating/runbook.md#certificates"
         static let limits = "reference/files.md#client-limits"
@@ -51,19 +52,20 @@ extension Alert {
         Alert(
             name: "SettlementBacklog", severity: .warning,
             condition: "max by (cluster) (suanpan_open_window) - max by (cluster) (suanpan_settled_window) - 1 > 8",
-            meaning: "more than 8 windows are unsettled", summary: "{{ $value }} settlement windows are unsettled.",
+            meaning: "more than 8 windows are unsettled", runbook: Section.unsettled,
+            summary: "{{ $value }} settlement windows are unsettled.",
             remedy: "Settle them: suanpan settle"),
         Alert(
             name: "SettlementStalled", severity: .warning,
             condition: "max by (cluster) (suanpan_open_window) - max by (cluster) (suanpan_settled_window) > 1 "
                 + "unless max by (cluster) (suanpan_settled_window) "
                 + "> max by (cluster) (suanpan_settled_window offset 5m)",
-            lasts: "1h", meaning: "a window waits, and none is settled",
+            lasts: "1h", meaning: "a window waits, and none is settled", runbook: Section.unsettled,
             summary: "A window has waited for its settlement for an hour, and none was settled.",
             remedy: "Settle it, or see why that fails: suanpan settle"),
         Alert(
             name: "WindowNotClosing", severity: .critical, condition: blocked("windowNotClosing"), lasts: "1m",
-            meaning: "a window lacks credits", runbook: Section.blocked,
+            meaning: "a window lacks credits", runbook: Section.unsettled,
             summary: "Shard {{ $labels.shard }} cannot close a settlement window, because credits are missing.",
             remedy: "See whose credits are missing: suanpan window"),
         Alert(

@@ -8,13 +8,14 @@ import Wire
 
 /// Reads the certificate files again (SIGHUP), and ends connections that are not trusted any more.
 ///
-/// New certificates must not move the leadership of a shard. So a link to another node ends only when a new one has replaced it.
+/// New certificates must not move the leadership of a shard. So a link to another node ends only when a new one has
+/// replaced it.
 extension ClearingNode {
     /// When the last connections end that are not trusted. Until then, other nodes have time to connect again, and the
     /// handshakes are over that had begun with the old files. A handshake takes up to 5 s.
     private static let timeout = TimeAmount.seconds(6)
-    /// How many connections end in one loop iteration. Each takes up to 0.1 ms. Thousands at once would keep the node from its
-    /// payments, and other nodes would take over its shards.
+    /// How many connections end in one loop iteration. Each takes up to 0.1 ms. Thousands at once would keep the node
+    /// from its payments, and other nodes would take over its shards.
     private static let endsAtOnce = 64
     /// Writes the copies of the revocation lists, in their order.
     static let keeper = DispatchQueue(label: "revocations")

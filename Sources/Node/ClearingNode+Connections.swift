@@ -18,13 +18,15 @@ extension ClearingNode: SecureConnectionDelegate {
         let authority = peer.authority(in: cluster)
         guard !authority.isEmpty else {
             refusedHandshakes += 1
-            log.write(.unknownCertificate,
+            log.write(
+                .unknownCertificate,
                 ["from": "\(connection.remoteAddress)", "uris": "\(peer)"])
             return connection.abort()
         }
         let dial = dials.first { $0.connection === connection }
         if let dialled = dial?.peer, authority.node != dialled {
-            log.write(.wrongPeer,
+            log.write(
+                .wrongPeer,
                 ["peer": "\(dialled)", "uris": "\(peer)"])
             engine.notReached(dialled, why: "another node has its address")
             return connection.abort()
@@ -64,10 +66,12 @@ extension ClearingNode: SecureConnectionDelegate {
         let dial = dials.first { $0.connection === connection }
         if connectionLimits.end(connection) {
             refusedHandshakes += 1
-            log.write(.handshakeFailed,
+            log.write(
+                .handshakeFailed,
                 ["from": "\(caller(connection))", "reason": "\(reason)"])
         } else if reason == .silence || reason == .tls(.tooManyKeyUpdates) {
-            log.write(.connectionLost,
+            log.write(
+                .connectionLost,
                 [
                     "from": "\(connection.remoteAddress)", "uris": "\(connection.peer?.description ?? "?")",
                     "reason": "\(reason)",

@@ -53,7 +53,9 @@ extension ClearingNode {
     /// - Parameter peer: the other node; `nil` = a client.
     func makeGate(for id: ConnectionID, to peer: NodeID? = nil) {
         let distance = peer.map { configuration.topology.distance(from: configuration.node, to: $0) } ?? .zero
-        guard peer == nil ? faults.areClientsPartitioned : configuration.faultsFile != nil || distance > .zero else { return }
+        guard peer == nil ? faults.areClientsPartitioned : configuration.faultsFile != nil || distance > .zero else {
+            return
+        }
         let gate = LinkGate(to: peer, distance: distance)
         gates[id] = gate
         setWays(of: gate, on: id)

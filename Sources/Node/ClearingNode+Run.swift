@@ -146,7 +146,8 @@ extension ClearingNode {
                 let node = addresses.node(at: address?.plainIPAddress)
                 connection.account = FairScheduler.Account.handshake(from: address, node: node).rawValue
                 if let oldest = connectionLimits.begin(connection, isFromNode: node != nil) {
-                    log.write(.handshakeEvicted,
+                    log.write(
+                        .handshakeEvicted,
                         ["limit": "\(connectionLimits.handshakes)"])
                     oldest.abort()
                 }
@@ -188,7 +189,8 @@ extension ClearingNode {
             },
             loop.scheduleRepeatedTask(initialDelay: .seconds(0), delay: .seconds(1)) { _ in node.value.findCallers() },
         ]
-        log.write(.started,
+        log.write(
+            .started,
             [
                 "address": "\(own.address):\(own.port)", "admin": "127.0.0.1:\(own.adminPort)",
                 "replica": "\(configuration.replica)", "data": "\(configuration.dataDirectory)",

@@ -11,8 +11,8 @@ import Wire
 ///                     ▲                          │
 ///                     └────────── output ◀───────┘
 /// ```
-/// In each loop iteration, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this class runs on the
-/// event loop.
+/// In each loop iteration, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this
+/// class runs on the event loop.
 public final class ClearingNode {
     let configuration: NodeConfiguration
     let loop: any EventLoop
@@ -104,8 +104,8 @@ public final class ClearingNode {
         loop.execute { node.value.endScheduledIteration() }
     }
 
-    /// Ends an iteration that has already lasted long. Thousands of connections may end, or send something, in one pass of
-    /// the event loop. Without this function, the other nodes would hear nothing until the pass is over.
+    /// Ends an iteration that has already lasted long. Thousands of connections may end, or send something, in one pass
+    /// of the event loop. Without this function, the other nodes would hear nothing until the pass is over.
     func endLongIteration() {
         guard !isInIteration, clock.monotonic - iterationEnded >= Self.longIteration else { return }
         tick(hasReadSockets: false)
@@ -135,8 +135,8 @@ public final class ClearingNode {
         if !scheduler.nobodyWaits { scheduleNextIteration() }
     }
 
-    /// Clients wait for their share of the next iteration. The short pause lets the loop read its sockets first, because NIO
-    /// runs a task without a pause before it polls them.
+    /// Clients wait for their share of the next iteration. The short pause lets the loop read its sockets first,
+    /// because NIO runs a task without a pause before it polls them.
     private func scheduleNextIteration() {
         guard !iterationIsScheduled else { return }
         iterationIsScheduled = true

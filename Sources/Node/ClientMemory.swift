@@ -3,7 +3,8 @@ import ClearingModel
 import Dispatch
 import TLS
 
-/// Limits the memory that all clients together use for incomplete requests, for bytes that wait in the scheduler, and for unread replies.
+/// Limits the memory that all clients together use for incomplete requests, for bytes that wait in the scheduler, and
+/// for unread replies.
 struct ClientMemory {
     private static let interval = MonotonicTime.Span.milliseconds(100)
     /// With less traffic than this since the last check, too little can have changed.
@@ -64,7 +65,8 @@ extension ClearingNode {
             if bytes > 0 { taken.append((connection, bytes)) }
         }
         for (connection, bytes) in memory.excess(taken) {
-            log.write(.clientEvicted,
+            log.write(
+                .clientEvicted,
                 [
                     "client": "\(connection.peer?.description ?? "?")", "from": "\(connection.remoteAddress)",
                     "bytes": "\(bytes)", "action": "read the replies, and send complete requests",

@@ -5,8 +5,9 @@ import TLS
 ///
 ///     open files = reserved for the node + links to other nodes + handshakes + operators + clients
 ///
-/// Until its TLS handshake is complete, a caller is not authenticated. If there are too many handshakes, the node closes the oldest one of the machines that have most. So callers that stay silent
-/// cannot keep others out. Handshakes from the address of a node are closed last.
+/// Until its TLS handshake is complete, a caller is not authenticated. If there are too many handshakes, the node
+/// closes the oldest one of the machines that have most. So callers that stay silent cannot keep others out. Handshakes
+/// from the address of a node are closed last.
 public struct ConnectionLimits {
     private struct Handshake {
         var connection: SecureConnection
@@ -28,7 +29,8 @@ public struct ConnectionLimits {
     /// its next log file stops. Without this reserve, anybody could stop the node by opening many connections.
     private static let reserved = 512
     private static let fewest = 64
-    /// So many clients above the limit get the reason for their refusal. This takes up to 2 seconds, and a descriptor of the reserve.
+    /// So many clients above the limit get the reason for their refusal. This takes up to 2 seconds, and a descriptor
+    /// of the reserve.
     private static let turnedAway = 64
     /// If all callers hang up at the same time, the event loop closes this many connections in one pass. Each takes up
     /// to 0.1 ms, and payments wait for it.
@@ -50,7 +52,8 @@ public struct ConnectionLimits {
         // Never the new one: it is not in its channel yet, so it could not close the socket.
         let closed = waiting.count < handshakes ? nil : leastWanted
         handshakeCount += 1
-        waiting[ObjectIdentifier(connection)] = Handshake(connection: connection, order: handshakeCount, isFromNode: isFromNode)
+        waiting[ObjectIdentifier(connection)] = Handshake(
+            connection: connection, order: handshakeCount, isFromNode: isFromNode)
         return closed
     }
 

@@ -3,7 +3,8 @@ import NIOCore
 import NIOPosix
 import TLS
 
-/// Keeps one outgoing connection to another node. If the connection fails or ends, the connector tries again. It backs off exponentially. Use it only on the event loop.
+/// Keeps one outgoing connection to another node. If the connection fails or ends, the connector tries again. It backs
+/// off exponentially. Use it only on the event loop.
 ///
 ///     idle ──want()──▶ connecting ──▶ connected ──ended()──▶ waiting ──▶ connecting …
 ///                          └── failed ──▶ waiting

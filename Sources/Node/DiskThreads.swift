@@ -94,7 +94,8 @@ public final class DiskThreads: Sendable {
                 done.timings.append(DiskTiming(work: operation.kind.work, lane: lane, span: end - start))
                 start = end
                 let changed = performer.takeChangedNames()
-                // Notify the others before the completion is delivered. Otherwise they could use an old descriptor next.
+                // Notify the others before the completion is delivered. Otherwise they could use an old descriptor
+                // next.
                 if !changed.isEmpty { for other in others { other.post([.forget(changed)]) } }
                 if case .bytes(let slab) = result { readBytes += slab.count }
                 if operation.kind.isAwaited || readBytes >= Self.deliveredBytes {

@@ -8,7 +8,8 @@ import TLS
 /// Shares the time of the event loop between clients, so that none can delay the other nodes or other clients.
 ///
 /// In each pass of the loop, all clients together get `clientTime`, and all TLS handshakes together `handshakeTime`.
-/// Bytes that arrive later wait in their connection for the next pass. Then the accounts are served round-robin, one piece each: the account of a participant has all its connections, and that of a machine all its handshakes. Bytes
+/// Bytes that arrive later wait in their connection for the next pass. Then the accounts are served round-robin, one
+/// piece each: the account of a participant has all its connections, and that of a machine all its handshakes. Bytes
 /// from nodes never wait.
 struct FairScheduler {
     static let clientTime = MonotonicTime.Span.milliseconds(2)
@@ -86,7 +87,8 @@ struct FairScheduler {
 
 /// Counts how often the event loop has polled its sockets.
 ///
-/// NIO first runs all tasks that are due. While iterations follow each other without a pause, it never comes to the sockets.
+/// NIO first runs all tasks that are due. While iterations follow each other without a pause, it never comes to the
+/// sockets.
 final class LoopPasses: NIOEventLoopMetricsDelegate {
     private let passes = Atomic(0)
     var count: Int { passes.load(ordering: .relaxed) }
@@ -154,7 +156,8 @@ extension FairScheduler {
     }
 }
 
-/// The longest loop iteration in the last minute or two, in CPU time of its thread. An iteration is everything that the loop does between two calls of `endIteration`.
+/// The longest loop iteration in the last minute or two, in CPU time of its thread. An iteration is everything that the
+/// loop does between two calls of `endIteration`.
 struct LongestIteration {
     private static let window = MonotonicTime.Span.seconds(60)
     private var cpu: UInt64 = 0

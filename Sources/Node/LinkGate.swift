@@ -1,13 +1,15 @@
 import ClearingModel
 import Wire
 
-/// Sits between the engine and one connection. Holds, delays or breaks what passes: for injected faults, and for emulated latency between cities.
+/// Sits between the engine and one connection. Holds, delays or breaks what passes: for injected faults, and for
+/// emulated latency between cities.
 ///
 ///     output of the engine ──▶ [outgoing] ──▶ connection
 ///                   engine ◀── [incoming] ◀── connection
 ///
-/// Nothing is lost while the connection lives, as with TCP, which sends lost packets again. So what a partitioned link holds is delivered when the partition heals. If the connection ends first, it is gone. The gate has no clock: the owner calls
-/// `release` at `nextDue`.
+/// Nothing is lost while the connection lives, as with TCP, which sends lost packets again. So what a partitioned link
+/// holds is delivered when the partition heals. If the connection ends first, it is gone. The gate has no clock: the
+/// owner calls `release` at `nextDue`.
 public final class LinkGate {
     /// The most bytes that may wait, in both directions together. With more, the connection breaks.
     public static let maximumHeldBytes = 64 << 20
@@ -86,8 +88,8 @@ private struct Direction {
         var part: OutputQueue.Part
     }
 
-    /// With a rate, large parts are released in pieces of this size, as on a slow link. If they came whole, the other node
-    /// would hear nothing for seconds, and end the connection.
+    /// With a rate, large parts are released in pieces of this size, as on a slow link. If they came whole, the other
+    /// node would hear nothing for seconds, and end the connection.
     private static let pieceBytes = 16 << 10
 
     private let distance: MonotonicTime.Span

@@ -3,8 +3,8 @@ import ClearingModel
 /// The IP addresses of the nodes. With them, a node recognises a caller that is not authenticated yet.
 public struct NodeAddresses: Sendable {
     private var listed: [NodeID: [String]] = [:]
-    /// The addresses of nodes that have shown their certificate. A node may connect from an address that a lookup of its
-    /// name does not give.
+    /// The addresses of nodes that have shown their certificate. A node may connect from an address that a lookup of
+    /// its name does not give.
     private var proved: [NodeID: String] = [:]
 
     public init() {}

@@ -12,8 +12,8 @@ extension Channel {
     /// Sets the options of a new connection. Called on the event loop.
     func configure(timeout: TimeAmount) throws {
         let options = try SecureConnection.setOptions(of: self)
-        // How many milliseconds the other side may leave sent bytes unacknowledged, or refuse to receive more. The limit
-        // also applies to keep-alive probes, where it replaces their maximum number (tcp(7)).
+        // How many milliseconds the other side may leave sent bytes unacknowledged, or refuse to receive more. The
+        // limit also applies to keep-alive probes, where it replaces their maximum number (tcp(7)).
         let milliseconds = Int(timeout.nanoseconds / 1_000_000)
         try options.setOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: milliseconds)
         // Seconds without traffic before the first probe, and between two probes.

@@ -20,7 +20,8 @@ public enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
 /// Looks up the addresses of hosts, while the event loops of the callers keep running.
 ///
 /// The system's resolver blocks its thread, for half a minute if the name server is dead, and nobody can interrupt it.
-/// So each name has a thread of its own while it is looked up, and no name waits for another one. Concurrent callers for the same name share its answer.
+/// So each name has a thread of its own while it is looked up, and no name waits for another one. Concurrent callers
+/// for the same name share its answer.
 ///
 /// The last good answer for each name is kept. It is given if a lookup fails or takes longer than 100 ms, because a
 /// host is probably still where it was. So a dead name server stops nobody who has known the address before.

@@ -8,8 +8,8 @@ import Wire
 public protocol SecureConnectionDelegate: AnyObject {
     /// The handshake is done and the peer's certificate is verified. Bytes may be sent from now on.
     func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity)
-    /// Called before each piece of what the peer sent is handled. After `false` the connection keeps its bytes and reads
-    /// no more. The delegate calls `resume` later, and is called again.
+    /// Called before each piece of what the peer sent is handled. After `false` the connection keeps its bytes and
+    /// reads no more. The delegate calls `resume` later, and is called again.
     func mayReceive(_ connection: SecureConnection) -> Bool
     /// Called before each read from the socket. After `false` the connection reads only what fits into one piece. What
     /// has to wait should wait in the socket, because it would cost memory here.
@@ -65,7 +65,8 @@ public final class SecureConnection: ChannelInboundHandler {
 
     /// For the owner's use: the number of the connection in its tables.
     public var token: UInt64 = 0
-    /// For the owner's use: the account that is charged for the connection's work, and whether the connection waits for `resume`.
+    /// For the owner's use: the account that is charged for the connection's work, and whether the connection waits for
+    /// `resume`.
     public var account: UInt64 = 0
     public var isQueued = false
     /// When more plaintext than this waits for the socket, the connection stops reading until half of it has left. So a

@@ -1,6 +1,7 @@
 import COpenSSL
 
-/// The trust store. It accepts the holders of certificates that one of the cluster's authorities has issued and not revoked.
+/// The trust store. It accepts the holders of certificates that one of the cluster's authorities has issued and not
+/// revoked.
 public struct Trust {
     let authorities: [Certificate]
     let lists: [RevocationList]
@@ -69,7 +70,8 @@ public struct Trust {
         return X509_STORE_CTX_get_error(verification)
     }
 
-    /// Why somebody who was trusted before is not trusted any more. `nil` = nothing has changed. Expiry is ignored: a connection may outlive its certificate.
+    /// Why somebody who was trusted before is not trusted any more. `nil` = nothing has changed. Expiry is ignored: a
+    /// connection may outlive its certificate.
     ///
     /// This compares digests and no signatures, because a node calls it for thousands of connections at once.
     func distrust(of peer: PeerIdentity) -> Distrust? {

@@ -21,7 +21,7 @@ struct NodeCommand: ParsableCommand {
             """)
 
     @Option(help: "The node's file (node.yaml).", completion: .file(extensions: ["yaml"])) var config: String
-    @Flag(help: "Give the node's empty data directory its identity, then exit.") var format = false
+    @Flag(help: "Format the node's empty data directory, then exit.") var format = false
     @Option(help: "With --format: 1 for a node of a new cluster; after a lost disk a number that the node never had.")
     var incarnation: UInt32?
     @Option(help: "The format of the log (default: logFormat in node.yaml, or text).") var logFormat: LogFormat?
@@ -32,11 +32,11 @@ struct NodeCommand: ParsableCommand {
         guard format == (incarnation != nil) else {
             throw FlagError(
                 format
-                    ? "--format needs --incarnation: 1 for a node of a new cluster. After a lost disk, one more than "
-                        + "the node's last: with its old number, the node would seem to have what is lost"
+                    ? "--format needs --incarnation: 1 for a node of a new cluster; after a lost disk, one more than "
+                        + "the node's last, because with its old number the node would seem to have the lost data"
                     : "--incarnation goes with --format: a node that starts reads it from its disk")
         }
-        if incarnation == 0 { throw FlagError("--incarnation 0: they count from 1") }
+        if incarnation == 0 { throw FlagError("--incarnation 0: give 1 or more") }
         if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
         let file = try NodeFile(path: config)
         if let incarnation {

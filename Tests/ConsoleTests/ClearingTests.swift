@@ -5,40 +5,71 @@ import TestKit
 import Testing
 
 struct ClearingTests {
-    private var look: ClearingSnapshot {
-        var look = ClearingSnapshot()
-        var settled = ClearingSnapshot.Window(number: 11, state: "settled")
-        (settled.payments, settled.amount, settled.due) = (14_870, 123_456_789, 520_000)
-        look.windows = [ClearingSnapshot.Window(number: 12, state: "open"), settled]
-        look.nets = [.init(participant: 1_017, amount: -520_000), .init(participant: 2, amount: 520_000)]
-        look.rooms = [.init(participant: 1_017, available: 100_000, whole: 500_000)]
-        return look
+    private static let (cny, jpy, eur): (UInt16, UInt16, UInt16) = (156, 392, 978)
+
+    private var snapshot: ClearingSnapshot {
+        var snapshot = ClearingSnapshot()
+        let totals: [ClearingSnapshot.Total] = [
+            .init(currency: Self.cny, payments: 14_870, gross: 123_456_789, due: 520_000),
+            .init(currency: Self.jpy, payments: 3, gross: 7_750, due: 0),
+        ]
+        snapshot.windows = [.init(number: 12, state: "open"), .init(number: 11, state: "settled", totals: totals)]
+        snapshot.nets = [net(1_017, Self.cny, -520_000), net(2, Self.cny, 520_000)]
+        snapshot.liquidity = [.init(participant: 1_017, currency: Self.cny, available: 100_000, opening: 500_000)]
+        return snapshot
     }
 
-    @Test func amountsHaveTwoDecimals() {
-        let html = look.markup.html
-        #expect(PageTags(html).problems == [])
-        for text in ["14,870", "1,234,567.89", "owes 5,200.00", "is owed 5,200.00", "1,000.00", "1017"] {
-            #expect(html.contains(">\(text)<"))
-        }
-        #expect(html.contains("<td>open</td><td class='number' colspan='3'>not final</td>"))
+    private func net(_ participant: UInt32, _ currency: UInt16, _ amount: Int128) -> ClearingSnapshot.Net {
+        ClearingSnapshot.Net(participant: participant, currency: currency, amount: amount)
     }
 
-    @Test func whoOwesHasABarToTheLeft() {
-        let bars = PageTags(look.markup.html).all.filter { $0.name == "rect" }
+    @Test(arguments: [
+        "14,870", "CNY 1,234,567.89", "JPY 7,750", "owes CNY 5,200.00", "is owed CNY 5,200.00", "CNY 1,000.00", "1017",
+        "not final",
+    ])
+    func amountsHaveTheirCurrencyAndItsDecimals(text: String) {
+        let html = snapshot.markup.html
+        #expect(PageTags(html).problems == [] && html.contains(">\(text)<"))
+    }
+
+    @Test func aNetDebtorHasABarToTheLeft() {
+        let bars = PageTags(snapshot.markup.html).all.filter { $0.name == "rect" }
         #expect(bars.map { $0.attributes["class"] } == ["blue", "orange", "blue"])
         #expect(bars.map { $0.attributes["x"] } == ["0%", "0%", "50%"])
         #expect(bars.map { $0.attributes["width"] } == ["20%", "50%", "50%"])
     }
 
+    @Test func eachCurrencyHasItsOwnRankingAndScale() {
+        let all = [
+            net(1, Self.eur, 7), net(2, Self.cny, 900), net(3, Self.cny, -500), net(4, Self.eur, -7),
+            net(5, Self.cny, -400), net(6, Self.jpy, 0),
+        ]
+        var snapshot = snapshot
+        snapshot.liquidity = []
+        snapshot.nets = ClearingSnapshot.Net.extremes(of: all, count: 1)
+        #expect(snapshot.nets.map(\.participant) == [3, 2, 4, 1])
+        let html = snapshot.markup.html
+        #expect(html.contains("Net positions in CNY") && html.contains("Net positions in EUR"))
+        let bars = PageTags(html).all.filter { $0.name == "rect" }
+        #expect(bars.dropFirst().map { $0.attributes["width"] } == ["50%", "50%", "50%"])
+    }
+
+    @Test func namesAreEscaped() {
+        var snapshot = snapshot
+        snapshot.names = [1_017: "杭州银行", 2: "<script>'&"]
+        let html = snapshot.markup.html
+        #expect(PageTags(html).problems == [])
+        #expect(html.contains("<bdi>杭州银行</bdi>") && html.contains("<bdi>&lt;script&gt;&#39;&amp;</bdi>"))
+    }
+
     @Test func aFailedPollLeavesTheOldWindows() {
         var state = ConsoleState()
         var html: String { state.sections(isReadOnly: false).map { $0.markup.html }.joined() }
-        state.update(.success(look))
+        state.update(.success(snapshot))
         state.update(.failure(LaunchError.failed("no node answers")))
         #expect(PageTags(html).problems == [])
         #expect(html.contains("no node answers") && html.contains("14,870"))
-        state.update(.success(look))
+        state.update(.success(snapshot))
         #expect(!html.contains("no node answers"))
     }
 

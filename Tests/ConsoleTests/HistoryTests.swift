@@ -6,7 +6,7 @@ import Testing
 import Wire
 
 struct HistoryTests {
-    /// A history, and the cluster that it looks at: node 1 leads two shards.
+    /// A history, and the cluster that it polls: node 1 leads two shards.
     private struct Watch {
         var history = ConsoleHistory()
         var status: ClusterStatus
@@ -35,8 +35,8 @@ struct HistoryTests {
                 queued: queued, links: [])
         }
 
-        /// Looks so many times, twice a second. The node accepts payments in between.
-        mutating func look(_ times: Int = 1, accepted: UInt64 = 0) {
+        /// Polls so many times, twice a second. The node accepts payments in between.
+        mutating func poll(_ times: Int = 1, accepted: UInt64 = 0) {
             for _ in 0..<times {
                 time += 500_000_000
                 status.nodes[0].accepted = (status.nodes[0].accepted ?? 0) + accepted
@@ -57,20 +57,20 @@ struct HistoryTests {
     @Test func aNodeThatStartsAgainCountsFromZero() throws {
         var watch = try Watch()
         #expect(watch.html.isEmpty)
-        watch.look(9, accepted: 10_000)
+        watch.poll(9, accepted: 10_000)
         #expect(watch.html.contains("accepted: 20,000<"))
         watch.status.nodes[0].accepted = 0
-        watch.look(9, accepted: 10_000)
+        watch.poll(9, accepted: 10_000)
         #expect(watch.html.contains("accepted: 20,000<"))
     }
 
     @Test func latenciesAreThoseSinceTheLastPoll() throws {
         var watch = try Watch()
-        watch.look()
-        #expect(watch.html.contains("p50 of commits: none<"))
+        watch.poll()
+        #expect(watch.html.contains("commit p50: none<"))
         watch.setSpeed(commits: [5, 100, 0, 0], syncs: [5, 0, 0, 1], queued: 1_234)
-        watch.look()
-        for text in ["p50 of commits: 5.5 ms", "p99 of commits: 9.9 ms", "p99 of syncs: 100 ms", "waiting: 1,234"] {
+        watch.poll()
+        for text in ["commit p50: 5.5 ms", "commit p99: 9.9 ms", "sync p99: 100 ms", "queued: 1,234"] {
             #expect(watch.html.contains("\(text)<"))
         }
     }
@@ -79,13 +79,13 @@ struct HistoryTests {
         var watch = try Watch()
         // Nobody knows when this was.
         watch.status.shards[0].failoverMs = 300
-        watch.look(2)
+        watch.poll(2)
         #expect(watch.html.contains("longest: none<"))
         for (shard, pause) in [(0, 41.0), (1, 74.0)] {
             watch.status.shards[shard].term = 4
             watch.status.shards[shard].failoverMs = pause
         }
-        watch.look(8)
+        watch.poll(8)
         let html = watch.html
         #expect(html.contains("longest: 74 ms<") && html.contains(">74 ms<") && !html.contains(">41 ms<"))
         let spikes = PageTags(html).all.first { $0.name == "path" && $0.attributes["class"] == "spikes" }
@@ -95,10 +95,10 @@ struct HistoryTests {
     @Test func aFaultIsABandUntilItHasLeftTheList() throws {
         var watch = try Watch()
         watch.faults = [try Self.fault(4)]
-        watch.look(21)
+        watch.poll(21)
         watch.faults = []
-        // The first of these looks sees the end. The last one comes half a minute later.
-        watch.look(61)
+        // The first of these polls sees the end. The last one comes half a minute later.
+        watch.poll(61)
         let html = watch.html
         #expect(html.contains("<rect class='band' x='0%' width='25%' height='100%'/>"))
         #expect(html.contains("4: kill of node 3") && !html.contains("href"))
@@ -116,7 +116,7 @@ struct HistoryTests {
             watch.setSpeed(
                 commits: [steps, steps, number * number, 0], syncs: [steps, number * number, 0, 0],
                 queued: Int(number * 7_919 % 1_000))
-            watch.look(accepted: 10_000 + number * 7_919 % 5_000)
+            watch.poll(accepted: 10_000 + number * 7_919 % 5_000)
         }
         #expect(PageTags(watch.html).problems == [])
         #expect(watch.html.utf8.count < 40_000)

@@ -12,7 +12,7 @@ struct PageTests {
     private static let cities = ["Beijing", "Shanghai", "Shenzhen"]
 
     /// A healthy cluster. Shard 1 has its replicas on the nodes 2, 3 and 4, and node 2 leads it; and so on.
-    private func look(
+    private func snapshot(
         nodes count: Int = 6, shards: Int = 24, cities: [String] = Self.cities, accepted: Int = 0, second: UInt64 = 1
     ) throws -> ClusterSnapshot {
         let nodes = (1...count).map { id in
@@ -51,9 +51,9 @@ struct PageTests {
         return Dictionary(uniqueKeysWithValues: sections)
     }
 
-    private func sections(_ look: ClusterSnapshot, isReadOnly: Bool = false) -> [String: String] {
+    private func sections(_ snapshot: ClusterSnapshot, isReadOnly: Bool = false) -> [String: String] {
         var state = ConsoleState()
-        state.update(look)
+        state.update(snapshot)
         return sections(state, isReadOnly: isReadOnly)
     }
 
@@ -64,7 +64,7 @@ struct PageTests {
 
     @Test(arguments: [(1, 3), (3, 6), (6, 24), (9, 24), (9, 256)])
     func everyClusterHasAPage(count: Int, shards: Int) throws {
-        let sections = sections(try look(nodes: count, shards: shards))
+        let sections = sections(try snapshot(nodes: count, shards: shards))
         for (name, html) in sections { #expect(PageTags(html).problems == [], "\(name)") }
         #expect(nodes(sections).count == count)
         #expect(sections["health"]?.contains("replicas in sync") == true)
@@ -73,7 +73,7 @@ struct PageTests {
 
     @Test func sectionsAreSmall() throws {
         let limits = ["health": 3_000, "map": 16_000, "shards": 16_000, "charts": 40_000]
-        let sections = sections(try look())
+        let sections = sections(try snapshot())
         for (name, limit) in limits {
             let size = sections[name]?.utf8.count ?? 0
             #expect((100..<limit).contains(size), "\(name): \(size) bytes")
@@ -81,10 +81,10 @@ struct PageTests {
     }
 
     @Test("no node hides another one, or stands outside the map", arguments: [1, 2, 3, 5, 9, 40])
-    func everyNodeHasAPlace(count: Int) throws {
+    func everyNodeHasAPosition(count: Int) throws {
         let cities = [["Beijing"], Self.cities, (1...8).map { "city \($0)" }]
         for names in cities {
-            let sections = sections(try look(nodes: count, cities: names))
+            let sections = sections(try snapshot(nodes: count, cities: names))
             let map = try #require(PageTags(sections["map"] ?? "").all.first?.attributes["viewBox"])
             let size = map.split(separator: " ").compactMap { Double($0) }
             let places = nodes(sections).map { node -> [Double] in
@@ -102,7 +102,7 @@ struct PageTests {
     @Test func textsFromOutsideStayTexts() throws {
         let name = "<script>'&"
         var state = ConsoleState()
-        state.update(try look(cities: [name, "Beijing"]))
+        state.update(try snapshot(cities: [name, "Beijing"]))
         state.update([MeasuredRun(name: name, verdict: name, started: 0)])
         state.note(name)
         var all = sections(state)
@@ -116,86 +116,89 @@ struct PageTests {
     }
 
     @Test func aNodeThatIsGone() throws {
-        var look = try look()
-        look.status.nodes[2].state = .stopped
-        look.status.nodes[2].pid = nil
-        let sections = sections(look)
+        var snapshot = try snapshot()
+        snapshot.status.nodes[2].state = .stopped
+        snapshot.status.nodes[2].pid = nil
+        let sections = sections(snapshot)
         #expect(nodes(sections).map { $0.attributes["class"] }.filter { $0 == "node stopped" }.count == 1)
         #expect(sections["health"]?.contains("node 3 is stopped: <code>suanpan cluster restart 3</code>") == true)
-        // Its books may have been wrong. Only its log tells it.
+        // It may have had a state mismatch. Only its log shows that.
         #expect(sections["health"]?.contains("<code>suanpan cluster logs 3</code>") == true)
         #expect(sections["shards"]?.contains("title='node 3 stopped'") == true)
     }
 
-    @Test func cutLinks() throws {
-        var look = try look()
+    @Test func partitionedLinks() throws {
+        var snapshot = try snapshot()
         // The nodes 1 and 4 are in Beijing.
-        look.faults = [try active(.partition(.around(.list([NodeID(1), NodeID(4)]))))]
-        var map = try #require(sections(look)["map"])
-        #expect(map.components(separatedBy: "class='link cut'").count == 3)
-        #expect(map.contains("Beijing and Shanghai: cut<") && map.contains("Shanghai and Shenzhen: 0.4 ms<"))
-        #expect(map.contains("data-link='1,4 2,5'") && !map.contains("cut off"))
+        snapshot.faults = [try active(.partition(.around(.list([NodeID(1), NodeID(4)]))))]
+        var map = try #require(sections(snapshot)["map"])
+        #expect(map.components(separatedBy: "class='link partitioned'").count == 3)
+        #expect(map.contains("Beijing and Shanghai: partitioned<") && map.contains("Shanghai and Shenzhen: 0.4 ms<"))
+        #expect(map.contains("data-link='1,4 2,5'") && !map.contains("isolated"))
 
-        look.faults = [try active(.partition(.around(.node(NodeID(1)))))]
-        map = try #require(sections(look)["map"])
-        #expect(map.contains("node 1 in Beijing-0: cut off") && map.contains("Beijing and Shanghai: 2 of 4 cut<"))
+        snapshot.faults = [try active(.partition(.around(.node(NodeID(1)))))]
+        map = try #require(sections(snapshot)["map"])
+        #expect(
+            map.contains("node 1 in Beijing-0: isolated") && map.contains("Beijing and Shanghai: 2 of 4 links down<"))
 
-        look.faults = [try active(.partition(.between(.node(NodeID(1)), .node(NodeID(4)), isOneWay: false)))]
-        let tags = PageTags(try #require(sections(look)["map"]))
+        snapshot.faults = [try active(.partition(.between(.node(NodeID(1)), .node(NodeID(4)), isOneWay: false)))]
+        let tags = PageTags(try #require(sections(snapshot)["map"]))
         #expect(tags.problems == [] && tags.all.filter { $0.attributes["class"] == "bridge" }.count == 1)
     }
 
     @Test func activeFaultsHaveButtons() throws {
-        var look = try look()
-        look.faults = [try active(.kill(.node(NodeID(3))))]
-        look.faults[0].number = 7
-        let bar = try #require(sections(look)["faults"])
+        var snapshot = try snapshot()
+        snapshot.faults = [try active(.kill(.node(NodeID(3))))]
+        snapshot.faults[0].number = 7
+        let bar = try #require(sections(snapshot)["faults"])
         #expect(bar.contains("kill of node 3") && bar.contains("data-heal='7'") && bar.contains("data-heal='all'"))
-        let shown = sections(look, isReadOnly: true)
+        let shown = sections(snapshot, isReadOnly: true)
         #expect(shown["faults"]?.contains("kill of node 3") == true)
         for name in ["faults", "map"] { #expect(shown[name]?.contains("button") == false, "\(name)") }
     }
 
     @Test func ofManyShardsOnlyThoseWithAProblemHaveARow() throws {
-        var look = try look(shards: 256)
-        #expect(sections(look)["shards"]?.contains("<tr") == false)
-        look.status.shards[99].leader = nil
-        look.status.nodes[2].state = .paused
-        let table = try #require(sections(look)["shards"])
+        var snapshot = try snapshot(shards: 256)
+        #expect(sections(snapshot)["shards"]?.contains("<tr") == false)
+        snapshot.status.shards[99].leader = nil
+        snapshot.status.nodes[2].state = .paused
+        let table = try #require(sections(snapshot)["shards"])
         let rows = table.components(separatedBy: "<tr")
         #expect((10...26).contains(rows.count) && rows[2].contains("<th>100</th>"))
         #expect(table.contains("No leader: shard 100."))
     }
 
-    @Test func paymentsASecond() throws {
+    @Test func throughput() throws {
         var state = ConsoleState()
-        state.update(try look(accepted: 1_000, second: 1))
-        state.update(try look(accepted: 5_000, second: 3))
+        state.update(try snapshot(accepted: 1_000, second: 1))
+        state.update(try snapshot(accepted: 5_000, second: 3))
         // 6 nodes with 2,000 each.
         #expect(sections(state)["health"]?.contains(">12,000<") == true)
     }
 
-    @Test func whetherAnybodyHasLostMoney() throws {
-        var look = try look()
-        #expect(sections(look)["health"]?.contains("no sign of it") == true)
-        look.status.stoppedCredits = ["credits from shard 1 to shard 2"]
-        #expect(sections(look)["health"]?.contains("perhaps") == true)
-        look.status.stoppedCredits = nil
+    @Test func ledgerChecks() throws {
+        var snapshot = try snapshot()
+        #expect(sections(snapshot)["health"]?.contains(">no mismatch<") == true)
+        snapshot.status.stoppedCredits = ["credits from shard 1 to shard 2"]
+        #expect(sections(snapshot)["health"]?.contains(">mismatch<") == true)
+        snapshot.status.stoppedCredits = nil
         let wrong = #"{"shard":1,"reason":{"why":"\#(NodeStatus.NotVoting.contradiction)","advice":"","stores":false}}"#
-        look.status.nodes[2].notVoting = [try JSONDecoder().decode(ClusterStatus.NotVoting.self, from: Data(wrong.utf8))]
-        #expect(sections(look)["health"]?.contains("other books than the majority: node 3") == true)
-        look.status.nodes[2].notVoting = []
-        for place in look.status.nodes.indices { look.status.nodes[place].accepted = nil }
-        #expect(sections(look)["health"]?.contains("no node answers") == true)
+        snapshot.status.nodes[2].notVoting = [
+            try JSONDecoder().decode(ClusterStatus.NotVoting.self, from: Data(wrong.utf8))
+        ]
+        #expect(sections(snapshot)["health"]?.contains("state differs from the quorum: node 3") == true)
+        snapshot.status.nodes[2].notVoting = []
+        for place in snapshot.status.nodes.indices { snapshot.status.nodes[place].accepted = nil }
+        #expect(sections(snapshot)["health"]?.contains("no node responds") == true)
     }
 
     @Test func aFailedPollLeavesTheOldPicture() throws {
         var state = ConsoleState()
-        state.update(try look())
+        state.update(try snapshot())
         state.fail("cluster.json is damaged")
         #expect(sections(state)["health"]?.contains("cluster.json is damaged") == true)
         #expect(sections(state)["map"]?.hasPrefix("<div class='old'>") == true)
-        state.update(try look(second: 2))
+        state.update(try snapshot(second: 2))
         #expect(sections(state)["health"]?.contains("cluster.json") == false)
     }
 

@@ -14,10 +14,10 @@ final class ScriptedCluster: ConsoleSource {
         var status: ClusterStatus
         var faults: [ActiveFault] = []
         /// What happens to the cluster when a fault begins.
-        var strike: @Sendable (inout ClusterStatus) -> Void = { _ in }
+        var effect: @Sendable (inout ClusterStatus) -> Void = { _ in }
         /// If set, all calls fail with it.
         var problem: String?
-        /// Whether each look shows something new.
+        /// Whether each poll shows something new.
         var isRestless = false
         var begun: [Fault] = []
         var calls: [String: Int] = [:]
@@ -56,7 +56,7 @@ final class ScriptedCluster: ConsoleSource {
 
     /// Takes long enough for a second call to arrive in the meantime.
     private func call<Value: Sendable>(
-        _ name: String, _ answer: (inout State) throws -> Value
+        _ name: String, _ response: (inout State) throws -> Value
     ) throws -> Value {
         state.withLock { state in
             state.calls[name, default: 0] += 1
@@ -67,7 +67,7 @@ final class ScriptedCluster: ConsoleSource {
         defer { state.withLock { $0.running[name, default: 0] -= 1 } }
         return try state.withLock { state in
             if let problem = state.problem { throw Problem(description: problem) }
-            return try answer(&state)
+            return try response(&state)
         }
     }
 
@@ -76,11 +76,11 @@ final class ScriptedCluster: ConsoleSource {
         return try JSONDecoder().decode(ActiveFault.self, from: Data(json.utf8))
     }
 
-    func look() throws -> ClusterSnapshot {
-        try call("look") { state in
+    func snapshot() throws -> ClusterSnapshot {
+        try call("snapshot") { state in
             var faults = state.faults
             if state.isRestless {
-                let text = "look \(state.calls["look"] ?? 0) " + String(repeating: "x", count: 4_096)
+                let text = "snapshot \(state.calls["snapshot"] ?? 0) " + String(repeating: "x", count: 4_096)
                 faults.append(try Self.fault(99, text))
             }
             return ClusterSnapshot(time: Deadline.now(), status: state.status, faults: faults, allowsFaults: true)
@@ -102,7 +102,7 @@ final class ScriptedCluster: ConsoleSource {
             state.begun.append(fault)
             let active = try Self.fault(state.begun.count, "\(fault.kind) of node 1")
             state.faults.append(active)
-            state.strike(&state.status)
+            state.effect(&state.status)
             return active
         }
     }
@@ -116,7 +116,7 @@ final class ScriptedCluster: ConsoleSource {
     }
 }
 
-/// A console on a free port. It looks at its cluster hundreds of times a second.
+/// A console on a free port. It polls its cluster hundreds of times a second.
 final class OpenConsole {
     let cluster: ScriptedCluster
     let server: ConsoleServer
@@ -151,8 +151,8 @@ final class OpenConsole {
         return "\(line) HTTP/1.1\r\n\(headers.joined())\r\n\(body)"
     }
 
-    /// Sends a request, and returns the whole answer.
-    func ask(_ line: String, _ changes: [String: String] = [:], body: String = "") -> String {
+    /// Sends a request, and returns the whole response.
+    func fetch(_ line: String, _ changes: [String: String] = [:], body: String = "") -> String {
         let caller = Caller(port)
         caller.send(request(line, changes, body: body))
         return caller.receive()

@@ -5,41 +5,42 @@ import LocalCluster
 import NIOCore
 import Testing
 
-/// What the console answers, and to whom. Serialised: real ports.
+/// What the console serves, and to whom. Serialised: real ports.
 @Suite(.serialized)
 struct ServerTests {
     private static let payment = "GET /payment/104-7-20261123-42"
     private static let kill = #"{"kill": "3"}"#
 
-    // MARK: - Answers
+    // MARK: - Responses
 
     @Test func thePageNeedsNoToken() throws {
         let console = try OpenConsole()
         for (path, type) in [("/", "text/html"), ("/console.css", "text/css"), ("/console.js", "text/javascript")] {
-            let answer = console.ask("GET \(path)", ["X-Suanpan-Token": ""])
-            #expect(answer.hasPrefix("HTTP/1.1 200 OK\r\n"))
-            #expect(answer.contains("Content-Type: \(type); charset=utf-8\r\n"))
-            #expect(!answer.hasSuffix("\r\n\r\n") && !answer.contains(console.token))
+            let response = console.fetch("GET \(path)", ["X-Suanpan-Token": ""])
+            #expect(response.hasPrefix("HTTP/1.1 200 OK\r\n"))
+            #expect(response.contains("Content-Type: \(type); charset=utf-8\r\n"))
+            #expect(!response.hasSuffix("\r\n\r\n") && !response.contains(console.token))
         }
     }
 
     @Test func responsesOfTheSource() throws {
         let console = try OpenConsole()
-        #expect(console.ask(Self.payment).contains("story of 104-7-20261123-42"))
-        #expect(console.ask("GET /runs/leader-killed").hasSuffix("report of leader-killed"))
-        #expect(console.ask("GET /runs/%C3%BCbung?x=1").hasSuffix("report of übung"))
+        #expect(console.fetch(Self.payment).contains("story of 104-7-20261123-42"))
+        #expect(console.fetch("GET /runs/leader-killed").hasSuffix("report of leader-killed"))
+        #expect(console.fetch("GET /runs/%C3%BCbung?x=1").hasSuffix("report of übung"))
     }
 
     @Test func commands() throws {
         let console = try OpenConsole()
-        let plan = console.ask("POST /faults/plan", body: Self.kill)
+        let plan = console.fetch("POST /faults/plan", body: Self.kill)
         #expect(plan.hasSuffix(#"{"effects": ["kill breaks shard 1"]}"#))
         #expect(console.cluster.wait { $0.begun.isEmpty })
-        #expect(console.ask("POST /faults", body: Self.kill).hasSuffix(#"{"number": 1, "text": "kill of node 1"}"#))
+        #expect(console.fetch("POST /faults", body: Self.kill).hasSuffix(#"{"number": 1, "text": "kill of node 1"}"#))
         #expect(console.cluster.wait { $0.begun == [.kill(.node(NodeID(3)))] })
-        for _ in 0..<2 { _ = console.ask("POST /faults", body: #"{"partition": {"from": "1", "to": "2"}}"#) }
-        #expect(console.ask("DELETE /faults/1").hasSuffix(#"{"ended": ["kill of node 1"]}"#))
-        #expect(console.ask("DELETE /faults").hasSuffix(#"{"ended": ["partition of node 1", "partition of node 1"]}"#))
+        for _ in 0..<2 { _ = console.fetch("POST /faults", body: #"{"partition": {"from": "1", "to": "2"}}"#) }
+        #expect(console.fetch("DELETE /faults/1").hasSuffix(#"{"ended": ["kill of node 1"]}"#))
+        #expect(
+            console.fetch("DELETE /faults").hasSuffix(#"{"ended": ["partition of node 1", "partition of node 1"]}"#))
     }
 
     @Test(arguments: ["GET /", "GET /nothing", payment, "GET /runs/a", "POST /faults/plan", "GET /events"])
@@ -64,11 +65,11 @@ struct ServerTests {
     @Test func errorsOfTheSourceReachTheUser() throws {
         let console = try OpenConsole()
         console.cluster.change { $0.problem = "no \"node\" runs" }
-        for answer in [
-            console.ask(Self.payment), console.ask("GET /runs/a"), console.ask("POST /faults", body: Self.kill),
-            console.ask("DELETE /faults"),
+        for response in [
+            console.fetch(Self.payment), console.fetch("GET /runs/a"), console.fetch("POST /faults", body: Self.kill),
+            console.fetch("DELETE /faults"),
         ] {
-            #expect(answer.hasPrefix("HTTP/1.1 409") && answer.hasSuffix(#"{"error": "no \"node\" runs"}"#))
+            #expect(response.hasPrefix("HTTP/1.1 409") && response.hasSuffix(#"{"error": "no \"node\" runs"}"#))
         }
     }
 
@@ -83,8 +84,8 @@ struct ServerTests {
     func otherPagesAreRefused(header: String, value: String) throws {
         let console = try OpenConsole()
         let changes = [header: value.replacing("PORT", with: "\(console.port)")]
-        for answer in [console.ask("GET /", changes), console.ask("POST /faults", changes, body: Self.kill)] {
-            #expect(answer.hasPrefix("HTTP/1.1 403") && answer.contains(#"{"error": "#))
+        for response in [console.fetch("GET /", changes), console.fetch("POST /faults", changes, body: Self.kill)] {
+            #expect(response.hasPrefix("HTTP/1.1 403") && response.contains(#"{"error": "#))
         }
         #expect(console.cluster.wait { $0.begun.isEmpty })
     }
@@ -92,8 +93,8 @@ struct ServerTests {
     @Test func theOwnPageIsAdmitted() throws {
         let console = try OpenConsole()
         for host in ["127.0.0.1:\(console.port)", "localhost:\(console.port)"] {
-            let answer = console.ask("POST /faults", ["Host": host, "Origin": "http://\(host)"], body: Self.kill)
-            #expect(answer.hasPrefix("HTTP/1.1 200"))
+            let response = console.fetch("POST /faults", ["Host": host, "Origin": "http://\(host)"], body: Self.kill)
+            #expect(response.hasPrefix("HTTP/1.1 200"))
         }
     }
 
@@ -105,8 +106,8 @@ struct ServerTests {
         let lines = ["GET /events", Self.payment, "GET /runs/a", "POST /faults/plan", "POST /faults", "DELETE /faults"]
         for token in ["", String(console.token.dropLast()), console.token + "0", other.token] {
             for line in lines {
-                let answer = console.ask(line, ["X-Suanpan-Token": token], body: Self.kill)
-                #expect(answer.hasPrefix("HTTP/1.1 403") && answer.contains("the token is missing or wrong"))
+                let response = console.fetch(line, ["X-Suanpan-Token": token], body: Self.kill)
+                #expect(response.hasPrefix("HTTP/1.1 403") && response.contains("the token is missing or wrong"))
             }
         }
         #expect(console.cluster.wait { $0.begun.isEmpty && $0.calls["payment"] == nil })
@@ -119,25 +120,25 @@ struct ServerTests {
     ])
     func thereIsNothingElse(line: String) throws {
         let console = try OpenConsole()
-        #expect(console.ask(line).hasPrefix("HTTP/1.1 404"))
+        #expect(console.fetch(line).hasPrefix("HTTP/1.1 404"))
         #expect(console.cluster.wait { $0.calls["report"] == nil })
     }
 
     @Test func invalidCommands() throws {
         let console = try OpenConsole()
         let form = ["Content-Type": "application/x-www-form-urlencoded"]
-        #expect(console.ask("POST /faults", form, body: Self.kill).hasPrefix("HTTP/1.1 415"))
-        #expect(console.ask("POST /faults", ["Content-Type": ""], body: Self.kill).hasPrefix("HTTP/1.1 415"))
+        #expect(console.fetch("POST /faults", form, body: Self.kill).hasPrefix("HTTP/1.1 415"))
+        #expect(console.fetch("POST /faults", ["Content-Type": ""], body: Self.kill).hasPrefix("HTTP/1.1 415"))
         let charset = ["Content-Type": "application/json; charset=utf-8"]
-        #expect(console.ask("POST /faults/plan", charset, body: Self.kill).hasPrefix("HTTP/1.1 200"))
+        #expect(console.fetch("POST /faults/plan", charset, body: Self.kill).hasPrefix("HTTP/1.1 200"))
         let spaces = String(repeating: " ", count: 16_384 - Self.kill.count)
-        #expect(console.ask("POST /faults/plan", body: Self.kill + spaces).hasPrefix("HTTP/1.1 200"))
-        #expect(console.ask("POST /faults/plan", body: Self.kill + spaces + " ").hasPrefix("HTTP/1.1 413"))
+        #expect(console.fetch("POST /faults/plan", body: Self.kill + spaces).hasPrefix("HTTP/1.1 200"))
+        #expect(console.fetch("POST /faults/plan", body: Self.kill + spaces + " ").hasPrefix("HTTP/1.1 413"))
         let long = String(repeating: " ", count: 4 << 20)
-        #expect(console.ask("POST /faults", body: Self.kill + long).hasPrefix("HTTP/1.1 413"))
-        let wrong = console.ask("POST /faults", body: #"{"kill": "everybody"}"#)
+        #expect(console.fetch("POST /faults", body: Self.kill + long).hasPrefix("HTTP/1.1 413"))
+        let wrong = console.fetch("POST /faults", body: #"{"kill": "everybody"}"#)
         #expect(wrong.hasPrefix("HTTP/1.1 400") && wrong.contains(#"{"error": "'everybody' is no target; give node "#))
-        let id = console.ask("GET /payment/42")
+        let id = console.fetch("GET /payment/42")
         #expect(id.hasPrefix("HTTP/1.1 400") && id.contains("'42' is no transaction id"))
         #expect(console.cluster.wait { $0.begun.isEmpty })
     }
@@ -145,10 +146,10 @@ struct ServerTests {
     @Test func aConsoleThatOnlyShows() throws {
         let console = try OpenConsole(isReadOnly: true)
         for line in ["POST /faults/plan", "POST /faults", "DELETE /faults", "DELETE /faults/1"] {
-            let answer = console.ask(line, body: Self.kill)
-            #expect(answer.hasPrefix("HTTP/1.1 403") && answer.contains("without --read-only"))
+            let response = console.fetch(line, body: Self.kill)
+            #expect(response.hasPrefix("HTTP/1.1 403") && response.contains("without --read-only"))
         }
-        #expect(console.ask(Self.payment).hasPrefix("HTTP/1.1 200"))
+        #expect(console.fetch(Self.payment).hasPrefix("HTTP/1.1 200"))
         #expect(console.cluster.wait { $0.calls["order"] == nil && $0.calls["foresee"] == nil })
     }
 
@@ -160,8 +161,8 @@ struct ServerTests {
         for text in ["garbage\r\n\r\n", "\u{16}\u{3}\u{1}"] {
             let caller = Caller(console.port)
             caller.send(text)
-            let answer = caller.receive()
-            #expect(answer.hasPrefix("HTTP/1.1 400") && answer.contains("X-Content-Type-Options: nosniff"))
+            let response = caller.receive()
+            #expect(response.hasPrefix("HTTP/1.1 400") && response.contains("X-Content-Type-Options: nosniff"))
         }
     }
 
@@ -170,7 +171,7 @@ struct ServerTests {
         let caller = Caller(console.port)
         caller.send(String(repeating: console.request("POST /faults", body: Self.kill), count: 10))
         #expect(caller.receive().contains(#""number": 1,"#))
-        #expect(console.ask("POST /faults", body: Self.kill).contains(#""number": 2,"#))
+        #expect(console.fetch("POST /faults", body: Self.kill).contains(#""number": 2,"#))
     }
 
     @Test func aRequestMustArriveInTime() throws {
@@ -180,15 +181,15 @@ struct ServerTests {
         #expect(caller.receive().isEmpty)
     }
 
-    @Test func silentCallersKeepNobodyOut() throws {
+    @Test func idleCallersKeepNobodyOut() throws {
         let console = try OpenConsole { $0.connections = 4 }
         let watcher = console.watch()
         _ = watcher.receive(until: "data:")
         let silent = (0..<8).map { _ in Caller(console.port) }
-        #expect(console.ask("GET /").hasPrefix("HTTP/1.1 200"))
+        #expect(console.fetch("GET /").hasPrefix("HTTP/1.1 200"))
         #expect(silent[0].receive().isEmpty)
-        // The watcher has been there for longer than all others, but it is not silent.
-        _ = console.ask("POST /faults", body: Self.kill)
+        // The watcher has been there for longer than all others, but it is not idle.
+        _ = console.fetch("POST /faults", body: Self.kill)
         #expect(watcher.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 

@@ -2,7 +2,7 @@ import Console
 import LocalCluster
 import Testing
 
-/// The events of the console: what browsers hear of the cluster. Serialised: real ports.
+/// The events of the console: what browsers receive from the cluster. Serialised: real ports.
 @Suite(.serialized)
 struct WatchTests {
     private static let kill = #"{"kill": "1"}"#
@@ -14,12 +14,12 @@ struct WatchTests {
 
     @Test func firstEverythingThenWhatHasChanged() throws {
         let console = try OpenConsole()
-        #expect(console.cluster.wait { $0.calls["look"] ?? 0 > 2 })
+        #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 2 })
         let browsers = [console.watch(), console.watch()]
         for browser in browsers { _ = browser.receive(until: "data: ") }
-        _ = console.ask("POST /faults", body: Self.kill)
+        _ = console.fetch("POST /faults", body: Self.kill)
         for browser in browsers {
-            // Comes some looks after the fault itself.
+            // Comes some polls after the fault itself.
             let text = browser.receive(until: "no shard lost its leader")
             #expect(text.contains("Content-Type: text/event-stream"))
             let events = text.split(separator: "data: ").dropFirst().map(Self.sections)
@@ -30,13 +30,13 @@ struct WatchTests {
 
     @Test func theConsolePollsOnceAtATime() throws {
         let console = try OpenConsole()
-        #expect(console.cluster.wait { $0.calls["look"] ?? 0 > 20 })
+        #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 20 })
         // Nobody reads them yet.
         #expect(console.cluster.wait { $0.calls["clearing"] == nil })
         let browser = console.watch()
-        for _ in 0..<5 { _ = console.ask("POST /faults", body: Self.kill) }
+        for _ in 0..<5 { _ = console.fetch("POST /faults", body: Self.kill) }
         #expect(console.cluster.wait { $0.calls["clearing"] ?? 0 > 5 })
-        #expect(console.cluster.wait { $0.atOnce["look"] == 1 && $0.atOnce["clearing"] == 1 })
+        #expect(console.cluster.wait { $0.atOnce["snapshot"] == 1 && $0.atOnce["clearing"] == 1 })
         #expect(!browser.receive(until: "data:").isEmpty)
     }
 
@@ -46,7 +46,7 @@ struct WatchTests {
         console.cluster.change { $0.problem = "node 2 answers garbage" }
         #expect(browser.receive(until: "node 2 answers garbage").contains("node 2 answers garbage"))
         console.cluster.change { $0.problem = nil }
-        _ = console.ask("POST /faults", body: Self.kill)
+        _ = console.fetch("POST /faults", body: Self.kill)
         #expect(browser.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 
@@ -62,7 +62,7 @@ struct WatchTests {
         }
         #expect(isDropped == true)
         console.cluster.change { $0.isRestless = false }
-        _ = console.ask("POST /faults", body: Self.kill)
+        _ = console.fetch("POST /faults", body: Self.kill)
         #expect(reader.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 
@@ -76,23 +76,23 @@ struct WatchTests {
 
     @Test func thePageSaysWhatAFaultAffected() throws {
         let console = try OpenConsole()
-        #expect(console.cluster.wait { $0.calls["look"] ?? 0 > 2 })
+        #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 2 })
         let browser = console.watch()
-        _ = console.ask("POST /faults", body: Self.kill)
+        _ = console.fetch("POST /faults", body: Self.kill)
         let idle = "kill of node 1: no shard lost its leader"
         #expect(browser.receive(until: idle).contains(idle))
         console.cluster.change { state in
-            state.strike = { status in
+            state.effect = { status in
                 status.shards[0].leader = 3
                 status.shards[0].failoverMs = 41.8
                 status.shards[1].leader = nil
             }
         }
-        _ = console.ask("POST /faults", body: Self.kill)
-        let affected = "kill of node 1: shard 1 got another leader after 42 ms at most, shard 2 lost its majority"
+        _ = console.fetch("POST /faults", body: Self.kill)
+        let affected = "kill of node 1: shard 1 failed over within 42 ms, shard 2 lost quorum"
         #expect(browser.receive(until: affected).contains(affected))
-        _ = console.ask("DELETE /faults/2")
-        #expect(browser.receive(until: "ended: kill of node 1").contains("ended: kill of node 1"))
+        _ = console.fetch("DELETE /faults/2")
+        #expect(browser.receive(until: "healed: kill of node 1").contains("healed: kill of node 1"))
     }
 
     @Test func theEndOfTheConsoleEndsTheEvents() throws {
@@ -101,6 +101,6 @@ struct WatchTests {
         _ = browser.receive(until: "data:")
         console.server.stop()
         #expect(browser.receive().contains("data:"))
-        #expect(console.ask("GET /").isEmpty)
+        #expect(console.fetch("GET /").isEmpty)
     }
 }

@@ -68,7 +68,9 @@ struct LoggingTests {
         let lines = pipe.lines()
         #expect(lines.count == 2)
         let stamp = try #require(lines[0].firstMatch(of: #/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z /#))
-        #expect(lines[0][stamp.range.upperBound...] == #"INFO node=3 event=leader_elected msg="elected now" from="a b" shard=2 term=7"#)
+        #expect(
+            lines[0][stamp.range.upperBound...]
+                == #"INFO node=3 event=leader_elected msg="elected now" from="a b" shard=2 term=7"#)
         #expect(lines[1].hasSuffix(#"WARNING node=3 msg="odd \"text\"\nwith a second line" empty="" equals="a=b""#))
     }
 

@@ -2,54 +2,69 @@ import Reports
 import Text
 
 extension ClearingSnapshot {
-    /// The windows and the participants that matter, without a heading.
+    /// The windows and the largest participants, without a heading. Each currency has its own tables and scales.
     public var markup: Markup {
         guard !windows.isEmpty else { return "<p class='soft'>No settlement window is known yet.</p>\n" }
-        return "<div class='tables'>\n\(windowTable)\(roomTable)\(netTable)</div>\n"
+        let tables = liquidity.byCurrency(\.currency).map(liquidityTable) + nets.byCurrency(\.currency).map(netTable)
+        return "<div class='tables'>\n\(windowTable)\(tables)</div>\n"
     }
 
     private var windowTable: Markup {
-        let rows = windows.map { window -> Markup in
-            "<tr><td>\(window.number.grouped)</td><td>\(window.state)</td>\(figures(of: window))</tr>\n"
+        let rows = windows.flatMap { window -> [Markup] in
+            figures(of: window).enumerated().map { index, cells -> Markup in
+                let (number, state) = index == 0 ? (window.number.grouped, window.state) : ("", "")
+                return "<tr><td>\(number)</td><td>\(state)</td>\(cells)</tr>\n"
+            }
         }
-        let names: Markup = """
-            <th>window</th><th>state</th><th class='number'>payments</th><th class='number'>sum</th>\
-            <th class='number'>due</th>
+        let head: Markup = """
+            <tr><th>window</th><th>state</th><th class='number'>payments</th><th class='number'>gross value</th>\
+            <th class='number'>due</th></tr>
+
             """
-        return table("Settlement windows", names, rows)
+        return table("Settlement windows", [head] + rows)
     }
 
-    private func figures(of window: Window) -> Markup {
-        guard let payments = window.payments else { return "<td class='number' colspan='3'>not final</td>" }
-        let sums = [window.amount, window.due].map { $0?.money ?? "several currencies" }
-        let cells = ([payments.grouped] + sums).map { text -> Markup in "<td class='number'>\(text)</td>" }
-        return "\(cells)"
-    }
-
-    private var roomTable: Markup {
-        let rows = rooms.map { room -> Markup in
-            let bar = Bars([(value: Double(room.available), look: .blue)], to: Double(room.whole))
-            return row(room.participant, bar, room.available.money)
+    /// The cells of one row for each currency.
+    private func figures(of window: Window) -> [Markup] {
+        guard let totals = window.totals else { return ["<td class='number' colspan='3'>not final</td>"] }
+        guard !totals.isEmpty else { return ["<td class='number' colspan='3'>no payments</td>"] }
+        return totals.map { total -> Markup in
+            let amounts = [total.gross, total.due].map { Money($0, currency: total.currency).description }
+            let cells = ([total.payments.grouped] + amounts).map { text -> Markup in "<td class='number'>\(text)</td>" }
+            return "\(cells)"
         }
-        return table("How much large payers can still pay", "<th>participant</th>", rows)
     }
 
-    private var netTable: Markup {
+    private func liquidityTable(_ group: [Liquidity]) -> Markup {
+        let rows = group.map { one -> Markup in
+            let bar = Bars([(value: Double(one.available), look: .blue)], to: Double(one.opening))
+            return row(one.participant, bar, Money(one.available, currency: one.currency).description)
+        }
+        return table("Available liquidity of the largest payers in \(Money.letters(group[0].currency))", rows)
+    }
+
+    private func netTable(_ group: [Net]) -> Markup {
         // The zero line is in the middle.
-        let end = nets.map { Double($0.amount.magnitude) }.max() ?? 0
-        let rows = nets.map { net -> Markup in
+        let end = group.map { Double($0.amount.magnitude) }.max() ?? 0
+        let rows = group.map { net -> Markup in
             let bar = Bars([(value: Double(net.amount), look: net.amount < 0 ? .orange : .blue)], from: -end, to: end)
-            return row(net.participant, bar, "\(net.amount < 0 ? "owes" : "is owed") \(net.amount.magnitude.money)")
+            let amount = Money(net.amount.magnitude, currency: net.currency)
+            return row(net.participant, bar, "\(net.amount < 0 ? "owes" : "is owed") \(amount)")
         }
-        return table("Who owes, and who is owed, in the last closed window", "<th>participant</th>", rows)
+        return table("Net positions in \(Money.letters(group[0].currency)), last closed window", rows)
     }
 
     private func row(_ participant: UInt32, _ bar: Bars, _ text: String) -> Markup {
-        "<tr><td>\(String(participant))</td><td>\(bar.markup)</td><td class='number'>\(text)</td></tr>\n"
+        // <bdi> keeps a name in a right-to-left script from reordering the text around it.
+        let name: Markup = names[participant].map { " <bdi>\($0)</bdi>" } ?? ""
+        return """
+            <tr><td class='participant'><span class='soft'>\(String(participant))</span>\(name)</td>\
+            <td>\(bar.markup)</td><td class='number'>\(text)</td></tr>
+
+            """
     }
 
-    /// Empty if there are no rows.
-    private func table(_ title: String, _ names: Markup, _ rows: [Markup]) -> Markup {
-        rows.isEmpty ? "" : "<div>\n<h3>\(title)</h3>\n<table>\n<tr>\(names)</tr>\n\(rows)</table>\n</div>\n"
+    private func table(_ title: String, _ rows: [Markup]) -> Markup {
+        "<div>\n<h3>\(title)</h3>\n<table>\n\(rows)</table>\n</div>\n"
     }
 }

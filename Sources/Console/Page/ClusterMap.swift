@@ -12,7 +12,7 @@ struct ClusterMap {
     /// From one square to the next.
     private static let pitch = 9.0
 
-    let look: ClusterSnapshot
+    let snapshot: ClusterSnapshot
     let isReadOnly: Bool
     let links: PartitionedLinks
     let layout: MapLayout
@@ -20,15 +20,15 @@ struct ClusterMap {
     private let groups: [UInt32: [ClusterStatus.Group]]
     private let hasSquares: Bool
 
-    init(_ look: ClusterSnapshot, isReadOnly: Bool) {
-        self.look = look
+    init(_ snapshot: ClusterSnapshot, isReadOnly: Bool) {
+        self.snapshot = snapshot
         self.isReadOnly = isReadOnly
-        links = PartitionedLinks(look.faults, between: look.status.nodes.map(\.id))
-        groups = Dictionary(grouping: look.status.groups) { $0.leader ?? 0 }
-        hasSquares = look.status.shards.count <= Self.mostSquares
+        links = PartitionedLinks(snapshot.faults, between: snapshot.status.nodes.map(\.id))
+        groups = Dictionary(grouping: snapshot.status.groups) { $0.leader ?? 0 }
+        hasSquares = snapshot.status.shards.count <= Self.mostSquares
         // One node may lead all shards.
-        let rows = hasSquares ? (look.status.groups.count + Self.columns - 1) / Self.columns : 1
-        layout = MapLayout(look.status.nodes, roomBelow: 28 + Double(rows) * Self.pitch)
+        let rows = hasSquares ? (snapshot.status.groups.count + Self.columns - 1) / Self.columns : 1
+        layout = MapLayout(snapshot.status.nodes, roomBelow: 28 + Double(rows) * Self.pitch)
     }
 
     var markup: Markup {
@@ -44,7 +44,7 @@ struct ClusterMap {
     ///
     /// - Parameters:
     ///   - attribute: `data-target` or `data-link`.
-    ///   - name: what breaks, for the dialog.
+    ///   - name: the fault's target, for the dialog.
     func button(_ attribute: Markup, _ target: String, name: String) -> Markup {
         isReadOnly ? "" : " \(attribute)='\(target)' data-name='\(name)' role='button' tabindex='0'"
     }
@@ -74,30 +74,30 @@ struct ClusterMap {
             """
     }
 
-    private func title(of place: String, _ nodes: [ClusterStatus.Node]) -> Markup {
+    private func title(of site: String, _ nodes: [ClusterStatus.Node]) -> Markup {
         let running = nodes.count { $0.state == .running }
-        return "<title>\(place): \(running) of \(nodes.count) nodes run</title>"
+        return "<title>\(site): \(running) of \(nodes.count) nodes running</title>"
     }
 
     // MARK: - Nodes
 
     private func circle(of node: ClusterStatus.Node) -> Markup {
-        let place = layout.places[node.id] ?? MapLayout.Point()
+        let position = layout.positions[node.id] ?? MapLayout.Point()
         let problem = problem(of: node)
         let led = groups[node.id] ?? []
         let shards = led.map { ShardID($0.id) }
         let task = shards.isEmpty ? "leads no shard" : "leads \(shards.named)"
         let name = "node \(node.id)"
-        let look = node.state == .running && problem != nil ? "running troubled" : node.state.rawValue
-        // The shape tells the state too, for people who do not see the colour.
+        let cssClass = node.state == .running && problem != nil ? "running degraded" : node.state.rawValue
+        // The shape shows the state too, for people who do not see the colour.
         let corner = node.state == .paused ? 5.0 : MapLayout.radius
         let button = button("data-target", "\(node.id)", name: name)
-        let strike: Markup = node.state == .stopped ? "<line x1='-12' y1='12' x2='12' y2='-12'/>" : ""
+        let slash: Markup = node.state == .stopped ? "<line x1='-12' y1='12' x2='12' y2='-12'/>" : ""
         return """
-            <g class='node \(look)' data-key='\(name)'\(button) \
-            transform='translate(\(place.x) \(place.y))'>\
+            <g class='node \(cssClass)' data-key='\(name)'\(button) \
+            transform='translate(\(position.x) \(position.y))'>\
             <title>\(name) in \(node.dataCentre): \(problem ?? "running"), \(task)</title>\
-            <rect class='disc' x='-17' y='-17' width='34' height='34' rx='\(corner)'/>\(strike)\
+            <rect class='disc' x='-17' y='-17' width='34' height='34' rx='\(corner)'/>\(slash)\
             <text class='digits' y='5'>\(Int(node.id))</text>\
             \(hasSquares ? squares(led) : number(led))\(caption(problem, below: led))</g>
 
@@ -109,9 +109,9 @@ struct ClusterMap {
         let squares = led.enumerated().map { number, group -> Markup in
             let (row, column) = number.quotientAndRemainder(dividingBy: Self.columns)
             let (x, y) = (Double(column) * Self.pitch - width / 2, MapLayout.radius + 8 + Double(row) * Self.pitch)
-            let look = group.id == 0 ? "shard directory" : "shard"
+            let cssClass = group.id == 0 ? "shard directory" : "shard"
             return """
-                <rect class='\(look)' x='\(x)' y='\(y)' width='7' height='7'>\
+                <rect class='\(cssClass)' x='\(x)' y='\(y)' width='7' height='7'>\
                 <title>\([ShardID(group.id)].named)</title></rect>
                 """
         }
@@ -128,30 +128,31 @@ struct ClusterMap {
         guard let problem else { return "" }
         let rows = Double((led.count + Self.columns - 1) / Self.columns)
         let room = hasSquares ? rows * Self.pitch : min(rows, 1) * 13
-        return "<text class='trouble' y='\(MapLayout.radius + 17 + room)'>\(problem)</text>"
+        return "<text class='problem' y='\(MapLayout.radius + 17 + room)'>\(problem)</text>"
     }
 
     /// What is wrong with a node, in a few words; `nil` = nothing.
     private func problem(of node: ClusterStatus.Node) -> String? {
         guard node.state == .running else { return node.state.rawValue }
-        if links.isolated.contains(node.id) { return "cut off" }
-        let faults = look.faults.faults(of: node.id)
+        if links.isolated.contains(node.id) { return "isolated" }
+        let faults = snapshot.faults.faults(of: node.id)
         if faults.disk.stalls { return "stalled disk" }
-        if !faults.disk.isClear { return "bad disk" }
+        if !faults.disk.isClear { return "disk fault" }
         if faults.areClientsPartitioned { return "no clients" }
-        if faults.clockMilliseconds != 0 { return "wrong clock" }
-        if !node.notVoting.isEmpty { return "\(node.notVoting.count) \(node.notVoting.count == 1 ? "replica" : "replicas") out" }
-        return look.status.isBehind(node) ? "catches up" : nil
+        if faults.clockMilliseconds != 0 { return "clock skew" }
+        if !node.notVoting.isEmpty { return "\(node.notVoting.count) not voting" }
+        return snapshot.status.isBehind(node) ? "catching up" : nil
     }
 
     // MARK: - Texts
 
     private var hint: Markup {
         let squares = hasSquares ? "Each square is a shard that the node leads. " : ""
-        let clicks = isReadOnly ? "" : "Click on a node, a city or a link to break it."
+        let clicks = isReadOnly ? "" : "Click on a node, a city or a link to inject a fault."
         let text: Markup = "<p class='soft'>\(squares)\(clicks)</p>"
-        guard !isReadOnly, !look.allowsFaults else { return text }
-        let advice = "Links and disks cannot be broken yet. This allows it: suanpan cluster restart all --allow-faults"
-        return "\(text)\n<p class='soft' id='gates'>\(look.directory.markup(advice))</p>"
+        guard !isReadOnly, !snapshot.allowsFaults else { return text }
+        let advice =
+            "Faults of links and disks are disabled. To enable them: suanpan cluster restart all --allow-faults"
+        return "\(text)\n<p class='soft' id='gates'>\(snapshot.directory.markup(advice))</p>"
     }
 }

@@ -36,17 +36,17 @@ extension ConsoleHistory {
         // The top of the page has the same number.
         let name = "accepted: \(acceptedPerSecond.map(Readable.whole) ?? "none")"
         let line = TimeChart.Series(name, .area, points)
-        return TimeChart("Payments a second", [line], on: axis, scale: .steady(to: line.highest), text: Readable.whole)
+        return TimeChart("Throughput (TPS)", [line], on: axis, scale: .steady(to: line.highest), text: Readable.whole)
     }
 
     private func latencyChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
         let lines = [
-            series("p50 of commits", .blue, now, Readable.milliseconds) { $0.commits.quantile(0.5) },
-            series("p99 of commits", .orange, now, Readable.milliseconds) { $0.commits.quantile(0.99) },
-            series("p99 of syncs", .thin, now, Readable.milliseconds) { $0.syncs.quantile(0.99) },
+            series("commit p50", .blue, now, Readable.milliseconds) { $0.commits.quantile(0.5) },
+            series("commit p99", .orange, now, Readable.milliseconds) { $0.commits.quantile(0.99) },
+            series("sync p99", .thin, now, Readable.milliseconds) { $0.syncs.quantile(0.99) },
         ]
         return TimeChart(
-            "How long commits and syncs take", lines, on: axis,
+            "Commit and sync latency", lines, on: axis,
             scale: .logarithmic(for: [1, 10] + lines.map(\.highest)), text: Readable.milliseconds)
     }
 
@@ -55,18 +55,18 @@ extension ConsoleHistory {
         let longest = failovers.map(\.milliseconds).max()
         let name = "longest: \(longest.map(Readable.milliseconds) ?? "none")"
         return TimeChart(
-            "Pauses of a shard until it had another leader", [.init(name, .spikes, points)], on: axis,
+            "Failover time", [.init(name, .spikes, points)], on: axis,
             scale: .logarithmic(for: [1, 1_000, longest ?? 1]), text: Readable.milliseconds)
     }
 
     private func queueChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
-        let line = series("waiting", .area, now, Readable.whole) { Double($0.queued) }
+        let line = series("queued", .area, now, Readable.whole) { Double($0.queued) }
         return TimeChart(
-            "Payments that wait for their decision", [line], on: axis, scale: .steady(to: line.highest),
+            "Queued payments", [line], on: axis, scale: .steady(to: line.highest),
             text: Readable.whole)
     }
 
-    /// A value of each slot. The name tells the latest one.
+    /// A value of each slot. The name shows the latest one.
     private func series(
         _ name: String, _ look: TimeChart.Series.Look, _ now: Double, _ text: (Double) -> String,
         _ value: (Slot) -> Double?

@@ -4,14 +4,14 @@ import Wire
 
 /// What the cluster has done in the last ten minutes, for the charts of the console. It is only in memory.
 ///
-/// Nodes count from their start. So each look is compared with the one before it:
+/// Nodes count from their start. So each poll is compared with the one before it:
 ///
-///     looks ──▶ slots of two seconds, pauses, faults ──▶ charts
+///     polls ──▶ slots of two seconds, failovers, faults ──▶ charts
 public struct ConsoleHistory: Sendable {
     /// What happened in two seconds.
     struct Slot: Sendable {
         fileprivate let number: UInt64
-        /// The last look at it. All times of the history are seconds of the monotonic clock.
+        /// The last poll at it. All times of the history are seconds of the monotonic clock.
         fileprivate(set) var time = 0.0
         fileprivate var seconds = 0.0
         fileprivate var accepted: UInt64 = 0
@@ -23,7 +23,7 @@ public struct ConsoleHistory: Sendable {
         var acceptedPerSecond: Double? { seconds > 0 ? Double(accepted) / seconds : nil }
     }
 
-    /// A shard stood still until it got another leader.
+    /// The time until a shard had a new leader.
     struct Failover: Sendable {
         let time: Double
         fileprivate(set) var milliseconds: Double
@@ -42,42 +42,42 @@ public struct ConsoleHistory: Sendable {
     private static let nanosecondsInSlot: UInt64 = 2_000_000_000
 
     private(set) var slots: [Slot] = []
-    /// The longest pause of each second. An average would hide a pause of 40 ms.
+    /// The longest failover of each second. An average would hide one of 40 ms.
     private(set) var failovers: [Failover] = []
     private(set) var faults: [PastFault] = []
-    /// The last answer of each node.
-    private var answers: [UInt32: ClusterStatus.Node] = [:]
-    /// For each shard, the term whose pause is known.
+    /// The last status of each node.
+    private var lastStatus: [UInt32: ClusterStatus.Node] = [:]
+    /// For each shard, the term whose failover time is known.
     private var failoverTerms: [UInt16: UInt64] = [:]
 
     public init() {}
 
-    /// Accepted payments a second; `nil` = not known yet. A mean over two slots, because the last one may be short.
+    /// Accepted payments per second; `nil` = not known yet. A mean over two slots, because the last one may be short.
     var acceptedPerSecond: Double? {
         let recent = slots.suffix(2)
         let seconds = recent.map(\.seconds).reduce(0, +)
         return seconds > 0 ? Double(recent.map(\.accepted).reduce(0, +)) / seconds : nil
     }
 
-    public mutating func add(_ look: ClusterSnapshot) {
-        let now = Double(look.time) / 1e9
+    public mutating func add(_ snapshot: ClusterSnapshot) {
+        let now = Double(snapshot.time) / 1e9
         let last = slots.last
-        let number = look.time / Self.nanosecondsInSlot
+        let number = snapshot.time / Self.nanosecondsInSlot
         var slot = last?.number == number ? slots.removeLast() : Slot(number: number)
         slot.seconds += now - (last?.time ?? now)
         slot.time = now
-        slot.queued = max(slot.queued, look.status.nodes.reduce(0) { $0 + ($1.speed?.queued ?? 0) })
-        for node in look.status.nodes { count(node, in: &slot) }
+        slot.queued = max(slot.queued, snapshot.status.nodes.reduce(0) { $0 + ($1.speed?.queued ?? 0) })
+        for node in snapshot.status.nodes { count(node, in: &slot) }
         slots.append(slot)
-        // Nobody knows when a pause was that had ended before the first look.
-        noteFailovers(look.status, at: now, isFirst: last == nil)
-        noteFaults(look.faults, at: now)
+        // Nobody knows the time of a failover that had ended before the first poll.
+        noteFailovers(snapshot.status, at: now, isFirst: last == nil)
+        noteFaults(snapshot.faults, at: now)
         forget(before: now - Self.length)
     }
 
     private mutating func count(_ node: ClusterStatus.Node, in slot: inout Slot) {
         guard let accepted = node.accepted else { return }
-        if let earlier = answers[node.id], let before = earlier.accepted {
+        if let earlier = lastStatus[node.id], let before = earlier.accepted {
             // A node that has started again counts from 0.
             slot.accepted += accepted < before ? accepted : accepted - before
             if let speed = node.speed, let old = earlier.speed {
@@ -85,7 +85,7 @@ public struct ConsoleHistory: Sendable {
                 slot.syncs.add(speed.syncs, since: old.syncs)
             }
         }
-        answers[node.id] = node
+        lastStatus[node.id] = node
     }
 
     private mutating func noteFailovers(_ status: ClusterStatus, at now: Double, isFirst: Bool) {
@@ -102,9 +102,9 @@ public struct ConsoleHistory: Sendable {
     }
 
     private mutating func noteFaults(_ active: [ActiveFault], at now: Double) {
-        for place in faults.indices where faults[place].end == nil {
-            let number = faults[place].number
-            if !active.contains(where: { $0.number == number }) { faults[place].end = now }
+        for index in faults.indices where faults[index].end == nil {
+            let number = faults[index].number
+            if !active.contains(where: { $0.number == number }) { faults[index].end = now }
         }
         let known = faults.filter { $0.end == nil }.map(\.number)
         for fault in active where !known.contains(fault.number) {

@@ -3,35 +3,35 @@ import Reports
 
 /// What the console has seen, and the parts of the page that show it. Whatever is new comes in through `update`.
 public struct ConsoleState: Sendable {
-    /// A note stays for so many looks: a minute.
+    /// A note stays for so many polls: a minute.
     private static let notePolls = 120
     private static let mostNotes = 3
 
-    private var look: ClusterSnapshot?
-    /// Why the last look failed; `nil` = it did not.
+    private var snapshot: ClusterSnapshot?
+    /// Why the last poll failed; `nil` = it did not.
     private var error: String?
     private var history = ConsoleHistory()
     private var clearing: ClearingSnapshot?
-    /// Why the last look at the settlement windows failed; `nil` = it did not.
+    /// Why the last poll of the settlement windows failed; `nil` = it did not.
     private var clearingError: String?
     private var runs: [MeasuredRun] = []
-    /// What happened lately, and how many looks ago.
+    /// What happened lately, and how many polls ago.
     private var notes: [(text: String, polls: Int)] = []
 
     public init() {}
 
-    public mutating func update(_ look: ClusterSnapshot) {
-        self.look = look
+    public mutating func update(_ snapshot: ClusterSnapshot) {
+        self.snapshot = snapshot
         error = nil
-        history.add(look)
+        history.add(snapshot)
         notes = notes.map { (text: $0.text, polls: $0.polls + 1) }.filter { $0.polls < Self.notePolls }
     }
 
-    /// If the console could not look at the windows, the page says why, and shows in grey what it knew before.
+    /// If the console could not poll the windows, the page says why, and shows in grey what it knew before.
     public mutating func update(_ clearing: Result<ClearingSnapshot, any Error>) {
         switch clearing {
-        case .success(let look):
-            self.clearing = look
+        case .success(let snapshot):
+            self.clearing = snapshot
             clearingError = nil
         case .failure(let error): clearingError = "\(error)"
         }
@@ -39,10 +39,10 @@ public struct ConsoleState: Sendable {
 
     public mutating func update(_ runs: [MeasuredRun]) { self.runs = runs }
 
-    /// The console could not look at the cluster. What it saw before stays on the page, in grey.
+    /// The console could not poll the cluster. What it saw before stays on the page, in grey.
     public mutating func fail(_ error: String) { self.error = error }
 
-    /// Tells people what happened: for example, that a fault has ended.
+    /// Shows a notice: for example, that a fault has ended.
     public mutating func note(_ text: String) {
         notes = Array((notes + [(text: text, polls: 0)]).suffix(Self.mostNotes))
     }
@@ -51,7 +51,7 @@ public struct ConsoleState: Sendable {
     public func sections(isReadOnly: Bool) -> [(name: String, markup: Markup)] {
         [
             (name: "health", markup: "\(top)\(news)"),
-            (name: "faults", markup: FaultBar(faults: look?.faults ?? [], isReadOnly: isReadOnly).markup),
+            (name: "faults", markup: FaultBar(faults: snapshot?.faults ?? [], isReadOnly: isReadOnly).markup),
             (name: "map", markup: draw { ClusterMap($0, isReadOnly: isReadOnly).markup }),
             (name: "shards", markup: draw { ShardTable($0.status).markup }),
             (name: "charts", markup: draw { _ in history.markup }),
@@ -61,8 +61,8 @@ public struct ConsoleState: Sendable {
     }
 
     private func draw(_ part: (ClusterSnapshot) -> Markup) -> Markup {
-        guard let look else { return "" }
-        return error == nil ? part(look) : "<div class='old'>\(part(look))</div>"
+        guard let snapshot else { return "" }
+        return error == nil ? part(snapshot) : "<div class='old'>\(part(snapshot))</div>"
     }
 
     private var windows: Markup {
@@ -72,9 +72,9 @@ public struct ConsoleState: Sendable {
     }
 
     private var top: Markup {
-        if let error { return Gauge(name: "Cluster", value: "not known", mark: .bad, facts: ["\(error)"]).markup }
-        guard let look else { return "<p class='soft'>The console asks the nodes.</p>" }
-        return HealthPanel(look: look, rate: history.acceptedPerSecond).markup
+        if let error { return Gauge(name: "Cluster", value: "unknown", mark: .bad, facts: ["\(error)"]).markup }
+        guard let snapshot else { return "<p class='soft'>Querying the nodes…</p>" }
+        return HealthPanel(snapshot: snapshot, rate: history.acceptedPerSecond).markup
     }
 
     private var news: Markup {

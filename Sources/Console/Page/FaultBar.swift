@@ -1,7 +1,7 @@
 import LocalCluster
 import Reports
 
-/// The red bar: what is broken on purpose, and the buttons that end it. Empty if nothing is broken.
+/// The red bar: the injected faults, and the buttons that heal them. Empty if there are none.
 struct FaultBar {
     let faults: [ActiveFault]
     let isReadOnly: Bool

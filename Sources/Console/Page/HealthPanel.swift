@@ -3,18 +3,18 @@ import LocalCluster
 import Reports
 import Wire
 
-/// The top of the page: the state of the cluster, its payments, and whether anybody has lost money.
+/// The top of the page: the state of the cluster, its payments, and the ledger checks.
 struct HealthPanel {
-    let look: ClusterSnapshot
-    /// Accepted payments a second; `nil` = not known yet.
+    let snapshot: ClusterSnapshot
+    /// Accepted payments per second; `nil` = not known yet.
     let rate: Double?
 
-    var markup: Markup { "\([health, payments, money].map(\.markup))" }
+    var markup: Markup { "\([health, payments, ledgerChecks].map(\.markup))" }
 
-    private var status: ClusterStatus { look.status }
+    private var status: ClusterStatus { snapshot.status }
 
     private var health: Gauge {
-        var status = look.status
+        var status = snapshot.status
         // The red bar names the faults, and has the buttons that end them.
         status.faults = nil
         let health = status.health
@@ -31,43 +31,45 @@ struct HealthPanel {
         let running = status.nodes.count { $0.state == .running }
         let led = status.shards.count { $0.leader != nil }
         var facts = [
-            "\(running) of \(status.nodes.count) nodes run",
+            "\(running) of \(status.nodes.count) nodes running",
             "\(led) of \(status.shards.count) shards have a leader",
         ]
         if let banks = status.banks, banks.pid == nil {
             facts.append("the simulated banks have stopped: suanpan cluster restart banks")
         }
-        return gauge("Accepted payments a second", rate.map(Readable.whole) ?? "–", nil, facts)
+        return gauge("Throughput, accepted TPS", rate.map(Readable.whole) ?? "–", nil, facts)
     }
 
-    /// The status shows only a few signs. The audit alone knows.
-    private var money: Gauge {
-        let query = "Has anybody lost money?"
+    /// The status has only a few online checks. Only the audit checks everything.
+    private var ledgerChecks: Gauge {
+        let name = "Ledger checks"
         let audit = "to check every payment: suanpan audit"
-        var signs: [String] = []
+        var findings: [String] = []
         if status.stoppedCredits != nil {
-            signs.append("credits between shards have stopped, so some creditors lack money")
+            findings.append("a credit stream between shards has halted, so some creditors are not credited")
         }
-        let wrong = status.nodes.filter { node in node.notVoting.contains { $0.reason.why == NodeStatus.NotVoting.contradiction } }
-        if !wrong.isEmpty { signs.append("other books than the majority: \(wrong.map { NodeID($0.id) }.named)") }
-        if !signs.isEmpty { return gauge(query, "perhaps", .bad, signs + [audit]) }
+        let wrong = status.nodes.filter { node in
+            node.notVoting.contains { $0.reason.why == NodeStatus.NotVoting.contradiction }
+        }
+        if !wrong.isEmpty { findings.append("state differs from the quorum: \(wrong.map { NodeID($0.id) }.named)") }
+        if !findings.isEmpty { return gauge(name, "mismatch", .bad, findings + [audit]) }
         if status.nodes.allSatisfy({ $0.accepted == nil }) {
-            return gauge(query, "not known", .doubt, ["no node answers", audit])
+            return gauge(name, "unknown", .doubt, ["no node responds", audit])
         }
-        let fallen = status.nodes.filter { node in
-            node.state == .stopped && !look.faults.contains { $0.nodes.contains(node.id) }
+        let stopped = status.nodes.filter { node in
+            node.state == .stopped && !snapshot.faults.contains { $0.nodes.contains(node.id) }
         }.map { NodeID($0.id) }
-        guard fallen.isEmpty else {
-            let doubt = "a node stops if its books differ from the others. Why \(fallen.named) stopped: "
+        guard stopped.isEmpty else {
+            let hint = "a node stops on a state mismatch. Why \(stopped.named) stopped: "
             return gauge(
-                query, "no sign of it", nil, [doubt + "suanpan cluster logs \(fallen.target)", audit])
+                name, "no mismatch", nil, [hint + "suanpan cluster logs \(stopped.target)", audit])
         }
-        let facts = "no credits have stopped, and no running replica contradicts the others"
-        return gauge(query, "no sign of it", .good, [facts, audit])
+        let facts = "no credit stream has halted, and no running replica has a state mismatch"
+        return gauge(name, "no mismatch", .good, [facts, audit])
     }
 
     private func gauge(_ name: String, _ value: String, _ mark: Mark?, _ facts: [String]) -> Gauge {
-        Gauge(name: name, value: value, mark: mark, facts: facts.map(look.directory.markup))
+        Gauge(name: name, value: value, mark: mark, facts: facts.map(snapshot.directory.markup))
     }
 }
 

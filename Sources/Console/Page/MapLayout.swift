@@ -74,7 +74,7 @@ struct MapLayout {
     private(set) var width = 0.0
     private(set) var height = 0.0
     /// The middle of each node's circle.
-    private(set) var places: [UInt32: Point] = [:]
+    private(set) var positions: [UInt32: Point] = [:]
 
     /// - Parameter roomBelow: for what stands below the circle of each node.
     init(_ nodes: [ClusterStatus.Node], roomBelow: Double) {
@@ -83,7 +83,7 @@ struct MapLayout {
             return City(name: city.name, dataCentres: dataCentres.map { DataCentre(name: $0.name, nodes: $0.nodes) })
         }
         let nodeHeight = 2 * Self.radius + roomBelow
-        for place in cities.indices { cities[place].measure(nodeHeight: nodeHeight) }
+        for index in cities.indices { cities[index].measure(nodeHeight: nodeHeight) }
         spread()
         centre()
         for city in cities.indices { placeNodes(of: city, nodeHeight: nodeHeight) }
@@ -95,8 +95,8 @@ struct MapLayout {
     ) -> [(name: String, nodes: [ClusterStatus.Node])] {
         var groups: [(name: String, nodes: [ClusterStatus.Node])] = []
         for node in nodes {
-            if let place = groups.firstIndex(where: { $0.name == name(node) }) {
-                groups[place].nodes.append(node)
+            if let index = groups.firstIndex(where: { $0.name == name(node) }) {
+                groups[index].nodes.append(node)
             } else {
                 groups.append((name: name(node), nodes: [node]))
             }
@@ -114,9 +114,9 @@ struct MapLayout {
             }
         var radius = 0.0
         repeat {
-            for place in cities.indices {
-                let angle = first + 2 * .pi * Double(place) / Double(cities.count)
-                cities[place].middle = Point(x: 1.5 * radius * cos(angle), y: radius * sin(angle))
+            for index in cities.indices {
+                let angle = first + 2 * .pi * Double(index) / Double(cities.count)
+                cities[index].middle = Point(x: 1.5 * radius * cos(angle), y: radius * sin(angle))
             }
             radius += Double(5 + cities.count)
         } while !haveRoom
@@ -136,22 +136,22 @@ struct MapLayout {
         let bottom = cities.map { $0.top + $0.height }.max() ?? 0
         width = max(right - left, Self.least)
         height = bottom - top
-        for place in cities.indices {
-            cities[place].middle.x += (width - left - right) / 2
-            cities[place].middle.y -= top
+        for index in cities.indices {
+            cities[index].middle.x += (width - left - right) / 2
+            cities[index].middle.y -= top
         }
     }
 
     private mutating func placeNodes(of city: Int, nodeHeight: Double) {
         var left = cities[city].left + Self.border
         let top = cities[city].top + Self.titleHeight + cities[city].labelRoom
-        for place in cities[city].dataCentres.indices {
-            let dataCentre = cities[city].dataCentres[place]
+        for index in cities[city].dataCentres.indices {
+            let dataCentre = cities[city].dataCentres[index]
             let width = Double(dataCentre.columns) * Self.nodeWidth
-            cities[city].dataCentres[place].label = Point(x: left + width / 2, y: top - 10)
+            cities[city].dataCentres[index].label = Point(x: left + width / 2, y: top - 10)
             for (number, node) in dataCentre.nodes.enumerated() {
                 let (row, column) = number.quotientAndRemainder(dividingBy: dataCentre.columns)
-                places[node.id] = Point(
+                positions[node.id] = Point(
                     x: left + (Double(column) + 0.5) * Self.nodeWidth,
                     y: top + Double(row) * nodeHeight + Self.radius)
             }

@@ -16,6 +16,6 @@ extension [MeasuredRun] {
 
                 """
         }
-        return "<table>\n<tr><th>run</th><th>verdict</th><th>began</th></tr>\n\(rows)</table>\n"
+        return "<table>\n<tr><th>run</th><th>verdict</th><th>started</th></tr>\n\(rows)</table>\n"
     }
 }

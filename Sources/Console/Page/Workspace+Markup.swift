@@ -2,7 +2,7 @@ import LocalCluster
 import Reports
 
 extension Workspace {
-    /// A text that may end with a command. People can copy the command as it stands: it names the cluster's directory.
+    /// A text that may end with a command. People can copy the command as it stands: it names the workspace.
     func markup(_ text: String) -> Markup {
         let words = words(text).map { word -> Markup in
             guard word.hasPrefix("suanpan ") else { return "\(word) " }

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// One HTTP connection. It takes one request, and ends with the answer.
+/// One HTTP connection. It takes one request, and ends with the response.
 final class ConsoleConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -10,7 +10,7 @@ final class ConsoleConnection: ChannelInboundHandler {
     private var context: ChannelHandlerContext?
     /// Closes the connection if the browser takes too long.
     private var timer: Scheduled<Void>?
-    /// An order that is too long is refused only when all of it has arrived: then the browser listens.
+    /// A command that is too long is refused only when all of it has arrived: then the browser listens.
     private var reader = HTTPReader(maximumBodyBytes: ConsoleGate.maximumBodyBytes)
     /// Whether no whole request has arrived yet.
     private(set) var isIdle = true
@@ -22,11 +22,11 @@ final class ConsoleConnection: ChannelInboundHandler {
 
     // MARK: What the service calls
 
-    /// Sends the answer, and then closes. If events follow, the connection stays open.
-    func send(_ answer: ConsoleResponse) {
+    /// Sends the response, and then closes. If events follow, the connection stays open.
+    func send(_ response: ConsoleResponse) {
         guard let context else { return }
-        context.write(wrapOutboundOut(answer.head), promise: nil)
-        guard let body = answer.body else { return context.flush() }
+        context.write(wrapOutboundOut(response.head), promise: nil)
+        guard let body = response.body else { return context.flush() }
         startTimer()
         let sent = context.eventLoop.makePromise(of: Void.self)
         sent.futureResult.assumeIsolated().whenComplete { [self] _ in close() }
@@ -62,7 +62,7 @@ final class ConsoleConnection: ChannelInboundHandler {
             guard let port = context.localAddress?.port else { return close() }
             isIdle = false
             timer?.cancel()
-            service.answer(request, port: port, to: self)
+            service.respond(to: request, port: port, to: self)
         } catch {
             isIdle = false
             send(ConsoleResponse(ConsoleRefusal(.badRequest, error.rawValue)))

@@ -1,7 +1,7 @@
 /// Lets only the user in.
 ///
 /// The address 127.0.0.1 alone protects nobody. Every web page that the user opens can send requests to it. Such a page
-/// may even read the answers, if its own name leads to 127.0.0.1 (DNS rebinding). But it cannot hide its name, and it
+/// may even read the responses, if its own name leads to 127.0.0.1 (DNS rebinding). But it cannot hide its name, and it
 /// does not know the token.
 struct ConsoleGate {
     static let maximumBodyBytes = 16 << 10
@@ -38,18 +38,18 @@ struct ConsoleGate {
     private func checkCommand(_ request: HTTPRequest) throws(ConsoleRefusal) {
         guard !isReadOnly else {
             throw ConsoleRefusal(
-                .forbidden, "this console only shows the cluster: start it without --read-only to break something")
+                .forbidden, "this console only shows the cluster: start it without --read-only to inject faults")
         }
         guard request.length <= Self.maximumBodyBytes else {
-            throw ConsoleRefusal(.payloadTooLarge, "an order has at most \(Self.maximumBodyBytes) bytes")
+            throw ConsoleRefusal(.payloadTooLarge, "a command has at most \(Self.maximumBodyBytes) bytes")
         }
         let type = request.values(of: "Content-Type").first?.prefix { $0 != ";" }
         guard request.method == "DELETE" || type == "application/json" else {
-            throw ConsoleRefusal(.unsupportedMediaType, "an order must have the content type application/json")
+            throw ConsoleRefusal(.unsupportedMediaType, "a command must have the content type application/json")
         }
     }
 
-    /// Takes the same time for all texts of one length. Otherwise somebody could find the token letter by letter.
+    /// Compares in constant time. Otherwise somebody could find the token letter by letter.
     private func isToken(_ text: String) -> Bool {
         let difference = zip(text.utf8, token.utf8).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) }
         return difference == 0 && text.utf8.count == token.utf8.count

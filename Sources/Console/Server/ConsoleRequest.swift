@@ -1,7 +1,7 @@
 import ClearingModel
 import Foundation
 
-/// The status of an answer, as its first line has it.
+/// The status of a response, as in its status line.
 enum HTTPStatus: String {
     case ok = "200 OK"
     case badRequest = "400 Bad Request"
@@ -12,7 +12,7 @@ enum HTTPStatus: String {
     case unsupportedMediaType = "415 Unsupported Media Type"
 }
 
-/// Why the console does not do what a request asks for.
+/// Why the console refuses a request.
 struct ConsoleRefusal: Error {
     let status: HTTPStatus
     /// For the user.
@@ -24,7 +24,7 @@ struct ConsoleRefusal: Error {
     }
 }
 
-/// What a request asks for. The table in docs/internals/decisions/0016-console.md has the whole list.
+/// The route of a request. The table in docs/internals/decisions/0016-console.md has the whole list.
 enum ConsoleRequest {
     case page
     case style

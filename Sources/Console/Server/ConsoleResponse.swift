@@ -1,7 +1,7 @@
 import NIOCore
 import Text
 
-/// An answer of the console, with the headers that protect the user.
+/// A response of the console, with the headers that protect the user.
 struct ConsoleResponse: Sendable {
     static let events = ConsoleResponse(type: "text/event-stream", body: nil)
 
@@ -33,10 +33,10 @@ struct ConsoleResponse: Sendable {
         status = refusal.status
     }
 
-    /// What the source has answered, or why it could not.
+    /// The result of the source, or its error.
     init(_ result: Result<ConsoleResponse, any Error>) {
         switch result {
-        case .success(let answer): self = answer
+        case .success(let response): self = response
         case .failure(let error): self.init(ConsoleRefusal(.conflict, "\(error)"))
         }
     }

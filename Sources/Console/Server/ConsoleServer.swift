@@ -4,9 +4,9 @@ import NIOCore
 import NIOPosix
 import Text
 
-/// How much the console's server takes, and how long it waits.
+/// The limits and timeouts of the console's server.
 public struct ConsoleLimits: Sendable {
-    /// How long a whole request may take, and how long the browser may take to read its answer.
+    /// How long a whole request may take, and how long the browser may take to read its response.
     public var timeout = TimeAmount.seconds(10)
     public var connections = 64
     /// How many bytes of events a browser may leave unread.
@@ -19,12 +19,13 @@ public struct ConsoleLimits: Sendable {
     public init() {}
 }
 
-/// The web page on which people watch a cluster and break it. docs/internals/decisions/0016-console.md lists the requests.
+/// The web page on which people watch a cluster and inject faults. docs/internals/decisions/0016-console.md lists the
+/// requests.
 ///
 /// ```
-///  browser ──▶ ConsoleConnection ──▶ ConsoleService ──questions, orders──▶ ConsoleSource
+///  browser ──▶ ConsoleConnection ──▶ ConsoleService ──queries, commands──▶ ConsoleSource
 ///     ▲                                                                         │
-///     └──events── ConsoleConnection ◀── ConsoleWatch ◀──────────looks───────────┘
+///     └──events── ConsoleConnection ◀── ConsoleWatch ◀──────────polls───────────┘
 /// ```
 /// One event loop does everything except for the calls of the source. Those have threads of their own, because they may
 /// take seconds.
@@ -52,7 +53,7 @@ public final class ConsoleServer {
     /// What the user opens. Browsers keep the part behind the `#` to themselves.
     public var address: String { "http://127.0.0.1:\(listener?.localAddress?.port ?? port)/#\(gate.token)" }
 
-    /// Begins to listen, and to look at the cluster. Returns at once.
+    /// Begins to listen, and to poll the cluster. Returns at once.
     public func start() throws(LaunchError) {
         threads.start()
         let loop = group.next()
@@ -77,7 +78,7 @@ public final class ConsoleServer {
         }
     }
 
-    /// Closes all connections, and waits for orders that are under way.
+    /// Closes all connections, and waits for commands in progress.
     public func stop() {
         if let service {
             try? service.eventLoop.submit { service.value.close() }.wait()

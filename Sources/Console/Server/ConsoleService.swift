@@ -10,7 +10,7 @@ import Text
 struct ConsoleThreads: Sendable {
     /// The watch needs two of them at most.
     let queries = NIOThreadPool(numberOfThreads: 4)
-    /// One thread, so that orders run one after the other.
+    /// One thread, so that commands run one after the other.
     let commands = NIOThreadPool(numberOfThreads: 1)
 
     func start() {
@@ -25,7 +25,7 @@ struct ConsoleThreads: Sendable {
     }
 }
 
-/// Answers the requests of all connections. Belongs to the event loop.
+/// Serves the requests of all connections. Belongs to the event loop.
 final class ConsoleService {
     private let source: any ConsoleSource
     private let gate: ConsoleGate
@@ -60,11 +60,11 @@ final class ConsoleService {
         try channel.pipeline.syncOperations.addHandler(ConsoleConnection(self, timeout: limits.timeout))
     }
 
-    /// If there are too many connections, the oldest one without a request gives way. So silent callers cannot keep the
+    /// If there are too many connections, the oldest one without a request is closed. So idle callers cannot keep the
     /// user out.
     func opened(_ connection: ConsoleConnection) {
         connections.append(connection)
-        if connections.count > limits.connections { connections.first { $0.isSilent }?.close() }
+        if connections.count > limits.connections { connections.first { $0.isIdle }?.close() }
     }
 
     func closed(_ connection: ConsoleConnection) {
@@ -74,9 +74,9 @@ final class ConsoleService {
 
     func close() { for connection in connections { connection.close() } }
 
-    // MARK: - Answers
+    // MARK: - Responses
 
-    func answer(_ request: HTTPRequest, port: Int, to connection: ConsoleConnection) {
+    func respond(to request: HTTPRequest, port: Int, to connection: ConsoleConnection) {
         do throws(ConsoleRefusal) {
             switch try gate.admit(request, port: port) {
             case .page: connection.send(ConsoleResponse("text/html", ConsolePage.html))
@@ -84,24 +84,24 @@ final class ConsoleService {
             case .script: connection.send(ConsoleResponse("text/javascript", ConsolePage.script))
             case .events: watch.add(connection)
             case .payment(let id):
-                ask(for: connection) { ConsoleResponse("text/html", try $0.payment(id).markup.html.utf8) }
-            case .report(let run): ask(for: connection) { ConsoleResponse(report: try $0.report(of: run)) }
+                runQuery(for: connection) { ConsoleResponse("text/html", try $0.payment(id).markup.html.utf8) }
+            case .report(let run): runQuery(for: connection) { ConsoleResponse(report: try $0.report(of: run)) }
             case .preview:
                 let fault = try fault(request.body)
-                ask(for: connection) { ConsoleResponse(["effects": try $0.preview(fault)]) }
+                runQuery(for: connection) { ConsoleResponse(["effects": try $0.preview(fault)]) }
             case .begin:
                 let fault = try fault(request.body)
                 let before = watch.status
                 command(for: connection) {
                     try $0.begin(fault)
-                } answer: { [watch] begun in
+                } response: { [watch] begun in
                     watch.began(begun, before: before)
                     return ConsoleResponse(["number": begun.number, "text": begun.text])
                 }
             case .heal(let numbers):
                 command(for: connection) {
                     try $0.heal(numbers)
-                } answer: { [watch] ended in
+                } response: { [watch] ended in
                     watch.ended(ended)
                     return ConsoleResponse(["ended": ended.map(\.text)])
                 }
@@ -115,26 +115,26 @@ final class ConsoleService {
         do throws(ConfigurationError) {
             return try Fault(json: String(buffer: body))
         } catch {
-            // The user has pressed a button. The place in the text would not help.
+            // The user has pressed a button. The position in the text would not help.
             throw ConsoleRefusal(.badRequest, "\(error.problem); \(error.remedy)")
         }
     }
 
-    private func ask(
+    private func runQuery(
         for connection: ConsoleConnection, _ query: @escaping @Sendable (any ConsoleSource) throws -> ConsoleResponse
     ) {
         threads.queries.runIfActive(eventLoop: loop) { [source] in try query(source) }
             .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0)) }
     }
 
-    /// Carries out an order after all earlier ones.
+    /// Runs a command after all earlier ones.
     ///
-    /// - Parameter answer: runs on the event loop if the order has succeeded.
+    /// - Parameter response: runs on the event loop if the command has succeeded.
     private func command<Done: Sendable>(
         for connection: ConsoleConnection, _ command: @escaping @Sendable (any ConsoleSource) throws -> Done,
-        answer: @escaping (Done) -> ConsoleResponse
+        response: @escaping (Done) -> ConsoleResponse
     ) {
         threads.commands.runIfActive(eventLoop: loop) { [source] in try command(source) }
-            .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0.map(answer))) }
+            .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0.map(response))) }
     }
 }

@@ -4,9 +4,9 @@ import NIOPosix
 import Reports
 import Text
 
-/// Looks at the cluster again and again, and tells the readers of `/events` what has changed.
+/// Polls the cluster, and sends the readers of `/events` what has changed.
 ///
-/// It looks even if nobody reads, so that charts have no gaps. Belongs to the event loop.
+/// It polls even if nobody reads, so that charts have no gaps. Belongs to the event loop.
 final class ConsoleWatch {
     private let source: any ConsoleSource
     private let isReadOnly: Bool
@@ -18,12 +18,12 @@ final class ConsoleWatch {
     private var readers: [ConsoleConnection] = []
     /// The sections as the readers have them.
     private var shown: [(name: String, markup: Markup)] = []
-    /// From the last look. `nil` = there was none yet.
+    /// From the last poll. `nil` = there was none yet.
     private(set) var status: ClusterStatus?
     private var injections: [FaultInjection] = []
 
     private var isPolling = false
-    /// Whether somebody wanted a look while another one was under way.
+    /// Whether somebody wanted a poll while another one was under way.
     private var isPollDue = false
     private var nextClearing = NIODeadline.now()
 
@@ -38,9 +38,9 @@ final class ConsoleWatch {
         self.threads = threads
     }
 
-    /// Goes on until the event loop ends.
+    /// Runs until the event loop ends.
     func run() {
-        look()
+        poll()
         if !readers.isEmpty, nextClearing <= .now() { pollClearing() }
         loop.assumeIsolated().scheduleTask(in: limits.pollInterval) { [self] in run() }
     }
@@ -48,9 +48,9 @@ final class ConsoleWatch {
     // MARK: - Readers
 
     func add(_ reader: ConsoleConnection) {
-        ask {
+        runQuery {
             $0.runs()
-        } answer: { [self] runs in
+        } completion: { [self] runs in
             if case .success(let runs) = runs { state.update(runs) }
         }
         publish()
@@ -76,66 +76,66 @@ final class ConsoleWatch {
         ByteBuffer(string: "data: \(JSONObject(sections.map { ($0.name, $0.markup.html) }).json)\n\n")
     }
 
-    // MARK: - Looks
+    // MARK: - Polling
 
-    /// Looks now, or as soon as the present look is over.
-    private func look() {
+    /// Polls now, or as soon as the current poll is over.
+    private func poll() {
         isPollDue = isPolling
         guard !isPolling else { return }
         isPolling = true
-        ask {
-            try $0.look()
-        } answer: { [self] result in
+        runQuery {
+            try $0.snapshot()
+        } completion: { [self] result in
             isPolling = false
             switch result {
-            case .success(let look): update(look)
+            case .success(let snapshot): update(snapshot)
             case .failure(let error): state.fail("\(error)")
             }
             if !readers.isEmpty { publish() }
-            if isPollDue { look() }
+            if isPollDue { poll() }
         }
     }
 
-    private func update(_ look: ClusterSnapshot) {
-        status = look.status
-        state.update(look)
-        for text in injections.compactMap({ $0.text(at: look) }) { state.note(text) }
-        injections.removeAll { $0.text(at: look) != nil }
+    private func update(_ snapshot: ClusterSnapshot) {
+        status = snapshot.status
+        state.update(snapshot)
+        for text in injections.compactMap({ $0.text(at: snapshot) }) { state.note(text) }
+        injections.removeAll { $0.text(at: snapshot) != nil }
     }
 
     private func pollClearing() {
         nextClearing = .distantFuture
-        ask {
+        runQuery {
             try $0.clearing()
-        } answer: { [self] clearing in
+        } completion: { [self] clearing in
             nextClearing = .now() + limits.clearingInterval
             state.update(clearing)
         }
     }
 
-    private func ask<Value: Sendable>(
+    private func runQuery<Value: Sendable>(
         _ query: @escaping @Sendable (any ConsoleSource) throws -> Value,
-        answer: @escaping (Result<Value, any Error>) -> Void
+        completion: @escaping (Result<Value, any Error>) -> Void
     ) {
         threads.runIfActive(eventLoop: loop) { [source] in try query(source) }
-            .assumeIsolated().whenComplete(answer)
+            .assumeIsolated().whenComplete(completion)
     }
 
-    // MARK: - Orders
+    // MARK: - Commands
 
-    /// Shows a new fault at once, and later whether it struck.
+    /// Shows a new fault at once, and later its effects.
     ///
-    /// - Parameter before: the last look before the fault.
+    /// - Parameter before: the last poll before the fault.
     func began(_ fault: ActiveFault, before: ClusterStatus?) {
         let end = Deadline.now() + UInt64(limits.elections.nanoseconds)
         if let before { injections.append(FaultInjection(of: fault, before: before, end: end)) }
-        look()
+        poll()
     }
 
     func ended(_ faults: [ActiveFault]) {
-        for fault in faults { state.note("ended: \(fault.text)") }
+        for fault in faults { state.note("healed: \(fault.text)") }
         // The nodes come back, and the shards may change their leaders once more.
-        injections.removeAll { strike in faults.contains { $0.number == strike.fault.number } }
-        look()
+        injections.removeAll { injection in faults.contains { $0.number == injection.fault.number } }
+        poll()
     }
 }

@@ -2,7 +2,7 @@ import ClearingModel
 import LocalCluster
 import Reports
 
-/// Finds out whether a fault struck: which shards got another leader, and which have lost theirs.
+/// Finds the effects of a fault: which shards failed over, and which have no leader.
 struct FaultInjection {
     let fault: ActiveFault
     /// Who led the shards before the fault.
@@ -10,7 +10,7 @@ struct FaultInjection {
     private let end: UInt64
 
     /// - Parameters:
-    ///   - before: the last look before the fault.
+    ///   - before: the last poll before the fault.
     ///   - end: the time at which all shards have new leaders that can get any. In nanoseconds of `Deadline.now`.
     init(of fault: ActiveFault, before: ClusterStatus, end: UInt64) {
         self.fault = fault
@@ -19,18 +19,18 @@ struct FaultInjection {
             uniqueKeysWithValues: before.groups.compactMap { group in group.leader.map { (group.id, $0) } })
     }
 
-    /// For people. `nil` = it is too early to tell.
-    func text(at look: ClusterSnapshot) -> String? {
-        guard look.time >= end else { return nil }
-        let affected = look.status.groups.filter { leaders[$0.id] != nil && leaders[$0.id] != $0.leader }
+    /// For people. `nil` = it is too early to know.
+    func text(at snapshot: ClusterSnapshot) -> String? {
+        guard snapshot.time >= end else { return nil }
+        let affected = snapshot.status.groups.filter { leaders[$0.id] != nil && leaders[$0.id] != $0.leader }
         let moved = affected.filter { $0.leader != nil }
         let halted = affected.filter { $0.leader == nil }
         var effects: [String] = []
         if !moved.isEmpty {
-            let pause = moved.compactMap(\.failoverMs).max().map { " after \(Readable.milliseconds($0)) at most" }
-            effects.append("\(names(moved)) got another leader\(pause ?? "")")
+            let time = moved.compactMap(\.failoverMs).max().map { " within \(Readable.milliseconds($0))" }
+            effects.append("\(names(moved)) failed over\(time ?? "")")
         }
-        if !halted.isEmpty { effects.append("\(names(halted)) lost \(halted.count == 1 ? "its" : "their") majority") }
+        if !halted.isEmpty { effects.append("\(names(halted)) lost quorum") }
         return "\(fault.text): \(effects.isEmpty ? "no shard lost its leader" : effects.joined(separator: ", "))"
     }
 

@@ -20,7 +20,7 @@ public struct HTTPReader {
 
     /// Returns the request when all of it has arrived, and `nil` before. Ignores what comes after the request.
     ///
-    /// Do not call this again after a request or a mistake.
+    /// Do not call this again after a request or an error.
     public mutating func read(_ bytes: ByteBuffer) throws(HTTPError) -> HTTPRequest? {
         var bytes = bytes
         while request == nil, let byte = bytes.readInteger(as: UInt8.self) { try addToHead(byte) }
@@ -33,7 +33,7 @@ public struct HTTPReader {
     }
 
     private mutating func addToHead(_ byte: UInt8) throws(HTTPError) {
-        // A TLS client begins with a control character, and sends no whole line. It gets an answer at once.
+        // A TLS client begins with a control character, and sends no whole line. It gets a response at once.
         let isText = byte >= 32 && byte != 127
         // Lines end with \r\n. Neither of the two may stand alone.
         guard isText || [9, 10, 13].contains(byte), (byte == 10) == (head.last == 13) else { throw .noRequest }

@@ -2,7 +2,7 @@ import ClientConnection
 import LocalCluster
 import Synchronization
 
-/// A regulator's client that stays connected between questions. After an error, the next question gets a new one.
+/// A regulator's client that stays connected between queries. After an error, the next query gets a new one.
 final class CachedClient: Sendable {
     private let directory: Workspace
     /// `nil` while somebody uses it.
@@ -12,13 +12,13 @@ final class CachedClient: Sendable {
 
     deinit { exchange(nil)?.close() }
 
-    func ask<Value>(_ query: (SuanpanClient) throws -> Value) throws -> Value {
+    func run<Value>(_ query: (SuanpanClient) throws -> Value) throws -> Value {
         let client = try exchange(nil) ?? Access.asRegulator(directory, timeoutSeconds: 3)
         do {
-            let answer = try query(client)
-            // Two questions at the same time have two clients. One of them is enough later.
+            let response = try query(client)
+            // Two queries at the same time have two clients. One of them is enough later.
             exchange(client)?.close()
-            return answer
+            return response
         } catch {
             client.close()
             throw error

@@ -9,10 +9,10 @@ import Reports
 import Text
 import Wire
 
-/// The story of one payment: what 'suanpan payment' says, and what the nodes and their logs know besides.
+/// The trace of one payment: what 'suanpan payment' says, and what the nodes and their logs know besides.
 extension ClusterSource {
     func payment(_ id: TransactionID) throws -> PaymentTrace {
-        let result = try regulator.ask { try $0.result(of: id) }
+        let result = try regulator.run { try $0.result(of: id) }
         let advice = PaymentText.advice(id, result, isRepeated: true, in: directory).joined(separator: " ")
         var trace = PaymentTrace(
             headline: PaymentText.describe(id, result, isRepeated: true, in: directory), mark: .doubt,
@@ -42,12 +42,12 @@ extension ClusterSource {
         let status = ClusterStatus.take(state: state, topology: topology)
         let leader = status.leader(of: decision.shard).flatMap { state.node($0) }
         let shard = leader.flatMap { NodeStatus.ask($0) }?.shards.first { $0.id == decision.shard.rawValue }
-        let copies = (shard?.replicas ?? []).filter { $0.match >= decision.index }.map { NodeID($0.node) }
-        if !copies.isEmpty { facts.append(PaymentTrace.Fact("on the disks of", copies.sorted().named)) }
+        let replicas = (shard?.replicas ?? []).filter { $0.match >= decision.index }.map { NodeID($0.node) }
+        if !replicas.isEmpty { facts.append(PaymentTrace.Fact("replicated on", replicas.sorted().named)) }
         return isAccepted ? facts + credit(of: id, decision, status, topology) : facts
     }
 
-    /// Who got the money, and when. The logs of the leaders tell it, if the payment is not too old.
+    /// Who got the money, and when. The logs of the leaders show it, if the payment is not too old.
     private func credit(
         of id: TransactionID, _ decision: Decision, _ status: ClusterStatus, _ topology: ClusterTopology
     ) -> [PaymentTrace.Fact] {
@@ -58,7 +58,7 @@ extension ClusterSource {
                 node: leader, directory: directory.dataDirectory(leader), cluster: topology.cluster,
                 isOver: { deadline.hasPassed })
         }
-        let unknown = "not known: the newest part of the log does not tell it"
+        let unknown = "unknown: it is not in the newest part of the log"
         let payment = log(of: decision.shard)?
             .payment(id, of: decision.shard, at: LogIndex(decision.index), slot: Int(decision.slot))
         guard let payment else { return [PaymentTrace.Fact("credited", unknown)] }
@@ -69,8 +69,11 @@ extension ClusterSource {
         } else if let credit = log(of: home)?.credit(of: decision, to: payment.creditor, in: home) {
             time = "\(Self.text(credit.ledgerTime)), with batch \(credit.batch) of shard \(decision.shard)"
         }
+        let profile = try? regulator.run { try $0.profile(of: payment.creditor) }
+        let creditor = ParticipantNames(profile.map { [$0] } ?? []).label(payment.creditor)
         return [
-            PaymentTrace.Fact("creditor", "participant \(payment.creditor) in shard \(home)"),
+            PaymentTrace.Fact("amount", Money(payment.amount, currency: payment.currency).description),
+            PaymentTrace.Fact("creditor", "participant \(creditor) in shard \(home)"),
             PaymentTrace.Fact("credited", time),
         ]
     }

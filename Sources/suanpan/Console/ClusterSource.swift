@@ -4,10 +4,10 @@ import Faults
 import LocalCluster
 import Synchronization
 
-/// The cluster in a directory, as its console sees and breaks it. A call that fails changes nothing for the next one.
+/// The cluster of a workspace, behind its console. A call that fails changes nothing for the next one.
 ///
 /// ```
-/// look               admin ports of the nodes, and the list of faults
+/// snapshot            admin ports of the nodes, and the list of faults
 /// clearing, payment  a regulator's client, which stays connected; the log of one node
 /// begin, heal        what 'suanpan cluster partition' and its like do
 /// ```
@@ -33,13 +33,13 @@ final class ClusterSource: ConsoleSource {
         return topology
     }
 
-    func look() throws -> ClusterSnapshot {
+    func snapshot() throws -> ClusterSnapshot {
         try ClusterSnapshot(
             time: Deadline.now(), directory: directory, status: directory.status(topology()),
             faults: directory.activeFaults(), allowsFaults: directory.state().allowFaults)
     }
 
-    func clearing() throws -> ClearingSnapshot { try regulator.ask { try windows.look($0) } }
+    func clearing() throws -> ClearingSnapshot { try regulator.run { try windows.snapshot($0) } }
 
     func runs() -> [MeasuredRun] { measured.all }
 

@@ -7,18 +7,21 @@ import LocalCluster
 
 struct ConsoleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "console", abstract: "Show the cluster in the browser, and break it with a button.",
+        commandName: "console", abstract: "Watch the cluster in a browser, and inject faults.",
         discussion: """
-            Open the address that the command prints. The part behind '#' lets people in, so keep it to yourself.
+            Open the address that the command prints. The part after '#' is the access token: keep it secret.
 
-            Ctrl-C ends the console. The cluster stays as it is, and so does what is broken on purpose.
+            Ctrl-C ends the console. The cluster stays as it is, and so do injected faults.
+
+            Example:
+              suanpan console --port 0
             """)
     static let usualPort = 7390
 
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "The port of the page on 127.0.0.1.") var port = ConsoleCommand.usualPort
-    @Flag(help: "Only show the cluster: nobody can break anything.") var readOnly = false
-    /// The process number of the command that has started this one. The console ends together with it.
+    @Option(help: "The port of the page on 127.0.0.1; 0 = any free port.") var port = ConsoleCommand.usualPort
+    @Flag(help: "Only show the cluster: no fault injection.") var readOnly = false
+    /// The process id of the command that has started this one. The console ends together with it.
     @Option(help: .hidden) var parent: Int32?
 
     func run() throws {
@@ -32,13 +35,13 @@ struct ConsoleCommand: ParsableCommand {
         let server = ConsoleServer(source: ClusterSource(directory), port: port, isReadOnly: readOnly)
         try server.start()
         Terminal.out(server.address)
-        Terminal.note("the console of the cluster in \(directory.root). Ctrl-C ends it, and the cluster goes on")
+        Terminal.note("the console of the cluster in \(directory.root). Ctrl-C ends it, and the cluster keeps running")
         while Interrupts.count == 0 { Deadline.pause(milliseconds: 50) }
         server.stop()
         let faults = (try? directory.activeFaults()) ?? []
         if !faults.isEmpty {
             let texts = faults.map(\.text).joined(separator: "; ")
-            Terminal.note("still broken on purpose: \(texts). 'suanpan cluster heal\(directory.flag)' ends this")
+            Terminal.note("faults still active: \(texts). 'suanpan cluster heal\(directory.flag)' ends them")
         }
         throw ExitCode(ExitStatus.interrupted)
     }

@@ -1,67 +1,66 @@
 import ClearingModel
 import ClientConnection
 import Console
+import LocalCluster
 import Settlement
 import Synchronization
 import Wire
 
-/// The settlement windows for the console. The sums of a closed window never change, so the shards are asked for them
-/// only once.
+/// The settlement windows for the console. The totals of a closed window never change, so the shards are queried for
+/// them only once.
 final class WindowFigures: Sendable {
     private static let shownWindows: UInt32 = 6
     private static let shownParticipants = 5
 
     /// What the console shows of a closed window.
     private struct Closed: Sendable {
-        var payments: UInt64
-        /// `nil` = the window has payments in several currencies.
-        var amount: UInt128?
-        var due: UInt128?
+        var totals: [ClearingSnapshot.Total]
         var nets: [ClearingSnapshot.Net]
-        /// The direct participants that have paid most.
+        /// In each currency, the direct participants that have paid most.
         var payers: [ParticipantID]
 
         init(_ settlement: Settlement) {
-            let sums = settlement.sums
-            payments = sums.reduce(0) { $0 + $1.debitCount }
-            amount = sums.count > 1 ? nil : sums.first?.debits ?? 0
-            due = sums.count > 1 ? nil : sums.first?.due ?? 0
+            totals = settlement.sums.filter { $0.debitCount > 0 || $0.due > 0 }.map {
+                ClearingSnapshot.Total(currency: $0.currency, payments: $0.debitCount, gross: $0.debits, due: $0.due)
+            }
             let shown = WindowFigures.shownParticipants
-            let positions = settlement.positions.filter { $0.net != 0 }.sorted { $0.net < $1.net }
-            let extremes = positions.prefix(shown) + positions.dropFirst(shown).suffix(shown)
-            nets = extremes.map { ClearingSnapshot.Net(participant: $0.participant.rawValue, amount: $0.net) }
-            let direct = settlement.rows.filter { $0.participant.sponsor == nil }
-            payers = direct.sorted { $0.debits > $1.debits }.prefix(shown).map(\.participant)
+            let positions = settlement.positions.map {
+                ClearingSnapshot.Net(participant: $0.participant.rawValue, currency: $0.currency, amount: $0.net)
+            }
+            nets = ClearingSnapshot.Net.extremes(of: positions, count: shown)
+            let direct = settlement.rows.filter { $0.participant.sponsor == nil && $0.debits > 0 }
+            payers = direct.byCurrency(\.currency).flatMap { rows in
+                rows.sorted { $0.debits > $1.debits }.prefix(shown).map(\.participant)
+            }
         }
     }
 
-    /// Of one cluster. The directory may have another one later.
+    /// Of one cluster. The workspace may have another one later.
     private let closed = Mutex<[ClusterID: [WindowID: Closed]]>([:])
+    /// An empty name = the participant has none.
+    private let cachedNames = Mutex<(expiry: Deadline, names: [UInt32: String])>((Deadline(seconds: 0), [:]))
 
-    func look(_ client: SuanpanClient) throws -> ClearingSnapshot {
-        let survey = try WindowStatusPoll(client)
-        let open = survey.directory.windows.open.rawValue
+    func snapshot(_ client: SuanpanClient) throws -> ClearingSnapshot {
+        let status = try WindowStatusPoll(client)
+        let open = status.directory.windows.open.rawValue
         let first = open - min(open, Self.shownWindows) + 1
         let windows = (first...open).reversed().map { WindowID($0) }
-        let done = windows.filter { [.closed, .settled].contains(survey.state(of: $0)) }
+        let done = windows.filter { [.closed, .settled].contains(status.state(of: $0)) }
         let known = figures(of: done, client)
-        var look = ClearingSnapshot()
-        look.windows = windows.map { id in
-            var window = ClearingSnapshot.Window(number: id.rawValue, state: survey.text(of: id))
-            window.payments = known[id]?.payments
-            window.amount = known[id]?.amount
-            window.due = known[id]?.due
-            return window
+        var snapshot = ClearingSnapshot()
+        snapshot.windows = windows.map { id in
+            ClearingSnapshot.Window(number: id.rawValue, state: status.text(of: id), totals: known[id]?.totals)
         }
         let last = done.compactMap { known[$0] }.first
-        look.nets = last?.nets ?? []
+        snapshot.nets = last?.nets ?? []
         // Before the first window closes, the pinned participants are known to be large.
         let pinned = client.topology.slots.pins.prefix(Self.shownParticipants).map(\.participant)
-        look.rooms = Self.rooms(of: last?.payers ?? pinned, client)
-        return look
+        snapshot.liquidity = Self.liquidity(of: last?.payers ?? pinned, client)
+        snapshot.names = names(of: snapshot.nets.map(\.participant) + snapshot.liquidity.map(\.participant), client)
+        return snapshot
     }
 
-    /// Asks for one more window at each look, the newest first. So no look takes long.
+    /// Queries one more window at each poll, the newest first. So no poll takes long.
     private func figures(of windows: [WindowID], _ client: SuanpanClient) -> [WindowID: Closed] {
         let cluster = client.topology.cluster
         var known = (closed.withLock { $0[cluster] } ?? [:]).filter { windows.contains($0.key) }
@@ -73,17 +72,30 @@ final class WindowFigures: Sendable {
         return new
     }
 
-    /// How much these participants can still pay.
-    private static func rooms(of participants: [ParticipantID], _ client: SuanpanClient) -> [ClearingSnapshot.Room] {
-        var rooms: [ClearingSnapshot.Room] = []
-        for participant in participants {
-            // If one shard does not answer, the others may not either.
-            guard let reply = try? client.position(of: participant) else { break }
-            rooms.append(
-                ClearingSnapshot.Room(
-                    participant: participant.rawValue, available: reply.available,
-                    whole: reply.settled + reply.prefunded + Int128(reply.netDebitCap)))
+    /// A name can change, so the cache lasts only a minute. Without a reply from the directory, the ids have to do.
+    private func names(of participants: [UInt32], _ client: SuanpanClient) -> [UInt32: String] {
+        var cache = cachedNames.withLock { $0 }
+        if cache.expiry.hasPassed { cache = (Deadline(seconds: 60), [:]) }
+        for id in participants where cache.names[id] == nil {
+            do { cache.names[id] = try client.profile(of: ParticipantID(id))?.name ?? "" } catch { break }
         }
-        return rooms
+        cachedNames.withLock { [cache] in $0 = cache }
+        return cache.names.filter { !$0.value.isEmpty }
+    }
+
+    private static func liquidity(
+        of participants: [ParticipantID], _ client: SuanpanClient
+    ) -> [ClearingSnapshot.Liquidity] {
+        var all: [ClearingSnapshot.Liquidity] = []
+        for participant in participants {
+            // If one shard does not reply, the others may not either.
+            guard let reply = try? client.position(of: participant) else { break }
+            guard reply.status != nil else { continue }
+            all.append(
+                ClearingSnapshot.Liquidity(
+                    participant: participant.rawValue, currency: reply.currency, available: reply.available,
+                    opening: reply.settled + reply.prefunded + Int128(reply.netDebitCap)))
+        }
+        return all
     }
 }
