@@ -50,7 +50,7 @@ final class AdminConnection: ChannelInboundHandler {
     }
 
     /// If a request waits, sends the response that `make` returns for it.
-    func answer(_ make: (AdminRequest?) -> ByteBuffer) {
+    func respond(_ make: (AdminRequest?) -> ByteBuffer) {
         guard case .waiting(let request) = state, let context else { return }
         state = .answering
         let sent = context.eventLoop.makePromise(of: Void.self)

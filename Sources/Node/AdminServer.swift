@@ -69,7 +69,7 @@ public final class AdminServer {
 
     private func beginRound() {
         hasResponded = false
-        answer()
+        respond()
         for connection in connections { connection.read(timeout: timeout) }
         listener?.accept()
     }
@@ -84,13 +84,13 @@ public final class AdminServer {
 
     /// Serves the first request of a round at once. All others wait for the next round.
     func requestArrived() {
-        if !hasResponded { answer() }
+        if !hasResponded { respond() }
     }
 
-    private func answer() {
+    private func respond() {
         var made: [AdminRequest?: ByteBuffer] = [:]
         for connection in connections {
-            connection.answer { request in
+            connection.respond { request in
                 hasResponded = true
                 let response = made[request] ?? page(request).response
                 made[request] = response
