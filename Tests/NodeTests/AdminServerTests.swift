@@ -33,7 +33,7 @@ private final class Server: Sendable {
     deinit { try? group.syncShutdownGracefully() }
 
     /// Sends one request, and returns the whole response.
-    func ask(_ request: String) -> String {
+    func fetch(_ request: String) -> String {
         let caller = Caller(port)
         caller.send(request)
         return caller.receiveAll()
@@ -73,10 +73,10 @@ private final class Caller {
     func receive(into buffer: inout [UInt8]) -> Int { recv(file, &buffer, buffer.count, 0) }
 
     func receiveAll() -> String {
-        var answer: [UInt8] = []
+        var response: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 65_536)
-        while case let count = receive(into: &buffer), count > 0 { answer += buffer[..<count] }
-        return String(decoding: answer, as: UTF8.self)
+        while case let count = receive(into: &buffer), count > 0 { response += buffer[..<count] }
+        return String(decoding: response, as: UTF8.self)
     }
 }
 
@@ -100,31 +100,31 @@ struct AdminServerTests {
                 return .metrics(metrics)
             },
         ])
-        let metrics = server.ask("GET /metrics?x=1 HTTP/1.1\r\nhost: a\r\n\r\n")
+        let metrics = server.fetch("GET /metrics?x=1 HTTP/1.1\r\nhost: a\r\n\r\n")
         #expect(metrics.hasPrefix("HTTP/1.1 200 OK\r\n") && metrics.contains("connection: close"))
         #expect(metrics.hasSuffix("# TYPE suanpan_log_syncs_total counter\nsuanpan_log_syncs_total 1\n"))
         #expect(metrics.contains("content-type: text/plain; version=0.0.4"))
-        let health = server.ask(Self.request)
+        let health = server.fetch(Self.request)
         #expect(health.hasPrefix("HTTP/1.1 503") && health.hasSuffix("\r\n\r\nrecovering\n"))
-        #expect(server.ask("GET / HTTP/1.0\r\n\r\n").hasPrefix("HTTP/1.1 404"))
-        let post = server.ask("POST /metrics HTTP/1.1\r\nhost: a\r\ncontent-length: 100000\r\n\r\nabc")
+        #expect(server.fetch("GET / HTTP/1.0\r\n\r\n").hasPrefix("HTTP/1.1 404"))
+        let post = server.fetch("POST /metrics HTTP/1.1\r\nhost: a\r\ncontent-length: 100000\r\n\r\nabc")
         #expect(post.hasPrefix("HTTP/1.1 405") && post.contains("allow: GET"))
-        #expect(server.ask("garbage\r\n\r\n").hasPrefix("HTTP/1.1 400"))
+        #expect(server.fetch("garbage\r\n\r\n").hasPrefix("HTTP/1.1 400"))
         // The first bytes of TLS.
-        #expect(server.ask("\u{16}\u{3}\u{1}").hasPrefix("HTTP/1.1 400"))
+        #expect(server.fetch("\u{16}\u{3}\u{1}").hasPrefix("HTTP/1.1 400"))
     }
 
     @Test func aConnectionGetsOneResponse() throws {
         let server = try Server(pages: Self.health)
-        let answer = server.ask(String(repeating: Self.request, count: 10_000))
-        #expect(answer.hasPrefix("HTTP/1.1 200") && answer.hasSuffix("\r\n\r\nok\n"))
+        let response = server.fetch(String(repeating: Self.request, count: 10_000))
+        #expect(response.hasPrefix("HTTP/1.1 200") && response.hasSuffix("\r\n\r\nok\n"))
         #expect(server.made.all.count == 1)
     }
 
     @Test func silentCallersKeepNobodyOut() throws {
         let server = try Server(pages: Self.health)
         let silent = (0..<40).map { _ in Caller(server.port) }
-        #expect(server.ask(Self.request).hasSuffix("ok\n"))
+        #expect(server.fetch(Self.request).hasSuffix("ok\n"))
         // The oldest has given way.
         #expect(silent[0].receiveAll().isEmpty)
     }
@@ -139,20 +139,20 @@ struct AdminServerTests {
 
     @Test func aRequestIsReadOnlyToItsLimit() throws {
         let server = try Server(pages: Self.health)
-        let answer = server.ask("GET /healthz HTTP/1.1\r\nhost: " + String(repeating: "a", count: 1 << 20))
-        #expect(answer.hasSuffix("ok\n"))
+        let response = server.fetch("GET /healthz HTTP/1.1\r\nhost: " + String(repeating: "a", count: 1 << 20))
+        #expect(response.hasSuffix("ok\n"))
     }
 
     /// The event loop makes pages, and it has payments to decide.
     @Test func manyCallersShareOnePage() throws {
         let server = try Server(pages: Self.health)
-        let answers = Collector<String>()
+        let responses = Collector<String>()
         let start = NIODeadline.now()
         let callers = (0..<32).map { _ in
-            PosixThread.start(name: "caller") { for _ in 0..<4 { answers.add(server.ask(Self.request)) } }
+            PosixThread.start(name: "caller") { for _ in 0..<4 { responses.add(server.fetch(Self.request)) } }
         }
         for caller in callers { caller.join() }
-        #expect(answers.all.filter { $0.hasSuffix("ok\n") }.count == 128)
+        #expect(responses.all.filter { $0.hasSuffix("ok\n") }.count == 128)
         let rounds = (NIODeadline.now() - start).nanoseconds / 100_000_000
         #expect(server.made.all.count <= rounds + 2)
     }

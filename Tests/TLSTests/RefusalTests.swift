@@ -109,9 +109,9 @@ struct RefusalTests {
                 if (position..<position + bytes.count).contains(step) { bytes[step - position] ^= 0x10 }
                 position += bytes.count
                 pair.server.receive(bytes)
-                let answer = pair.server.outgoing.readBytes(length: pair.server.outgoing.readableBytes)!
-                pair.client.receive(answer)
-                if bytes.isEmpty && answer.isEmpty { break }
+                let response = pair.server.outgoing.readBytes(length: pair.server.outgoing.readableBytes)!
+                pair.client.receive(response)
+                if bytes.isEmpty && response.isEmpty { break }
             }
             if step < position { #expect(pair.server.peer == nil, "byte \(step)") }
         }
