@@ -37,7 +37,7 @@ public final class HostNames: Sendable {
     public typealias Answer = Result<[SocketAddress], LookupError>
 
     /// The names that this machine knows: those in /etc/hosts, and those of its name servers.
-    public static let system = HostNames { name in askSystem(name) }
+    public static let system = HostNames { name in resolveWithSystem(name) }
 
     private final class Lookup: Sendable {
         private let began = NIODeadline.now()
@@ -113,7 +113,7 @@ public final class HostNames: Sendable {
     }
 }
 
-private func askSystem(_ name: String) -> HostNames.Answer {
+private func resolveWithSystem(_ name: String) -> HostNames.Answer {
     var hints = addrinfo()
     // Otherwise each address comes once for every kind of socket.
     hints.ai_socktype = Int32(SOCK_STREAM.rawValue)

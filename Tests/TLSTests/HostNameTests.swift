@@ -10,7 +10,7 @@ import Testing
 private final class NameTable: Sendable {
     private struct State {
         var addresses: [String: [String]] = [:]
-        var asked: [String] = []
+        var resolved: [String] = []
     }
     private let state = Mutex(State())
 
@@ -19,10 +19,10 @@ private final class NameTable: Sendable {
     func forget(_ name: String) { state.withLock { $0.addresses[name] = nil } }
 
     /// How often a name was looked up.
-    func count(_ name: String) -> Int { state.withLock { state in state.asked.count { $0 == name } } }
+    func count(_ name: String) -> Int { state.withLock { state in state.resolved.count { $0 == name } } }
 
-    func ask(_ name: String) -> HostNames.Answer {
-        state.withLock { $0.asked.append(name) }
+    func resolve(_ name: String) -> HostNames.Answer {
+        state.withLock { $0.resolved.append(name) }
         while true {
             if let known = state.withLock({ $0.addresses[name] }) {
                 if known.isEmpty { return .failure(.failed("Name or service not known")) }
@@ -72,7 +72,7 @@ struct HostNameTests {
             let port = try listen("127.77.3.1", on: loop)
             _ = try listen("127.77.3.2", port, on: loop)
             let table = NameTable()
-            let names = HostNames { table.ask($0) }
+            let names = HostNames { table.resolve($0) }
             table.set("node", "127.77.3.1")
             #expect(try Self.connect(to: "node", port, names, on: loop).wait() == "127.77.3.1")
             table.set("node", "127.77.3.2")
@@ -91,7 +91,7 @@ struct HostNameTests {
             let port = try listen("127.77.3.1", on: loop)
             _ = try listen("127.77.3.2", port, on: loop)
             let table = NameTable()
-            let names = HostNames { table.ask($0) }
+            let names = HostNames { table.resolve($0) }
             func reached() throws -> String { try Self.connect(to: "node", port, names, on: loop).wait() }
             table.set("node", "127.77.3.1")
             #expect(try reached() == "127.77.3.1")
@@ -108,7 +108,7 @@ struct HostNameTests {
         try onLoop { loop in
             let port = try listen("127.77.3.1", on: loop)
             let table = NameTable()
-            let names = HostNames { table.ask($0) }
+            let names = HostNames { table.resolve($0) }
             // Nobody connects to the second one, which is a multicast address.
             table.set("node", "127.77.3.9", "224.0.0.1")
             let refused = try Self.connect(to: "node", port, names, on: loop).wait()
@@ -142,7 +142,7 @@ struct HostNameTests {
         try onLoop { loop in
             let port = try listen("127.77.3.1", on: loop)
             let table = NameTable()
-            let names = HostNames { table.ask($0) }
+            let names = HostNames { table.resolve($0) }
             table.set("node", "127.77.3.1")
             let hanging = (1...3).map { _ in Self.connect(to: "dead", port, names, on: loop) }
             #expect(try Self.connect(to: "node", port, names, on: loop).wait() == "127.77.3.1")
@@ -165,7 +165,7 @@ struct HostNameTests {
 
     private static func endDuringALookup() throws {
         let table = NameTable()
-        let names = HostNames { table.ask($0) }
+        let names = HostNames { table.resolve($0) }
         let first = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let loop = first.next()
         loop.execute {
