@@ -15,11 +15,11 @@ private final class Recorder: SecureConnectionDelegate {
     var onReceived: (SecureConnection) -> Void = { _ in }
     var onInputEnded: (SecureConnection) -> Void = { _ in }
     /// How many pieces the connection may still handle.
-    var turns = Int.max
+    var budget = Int.max
 
     func mayReceive(_ connection: SecureConnection) -> Bool {
-        guard turns > 0 else { return false }
-        turns -= 1
+        guard budget > 0 else { return false }
+        budget -= 1
         return true
     }
     func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
@@ -145,7 +145,7 @@ struct SecureConnectionTests {
     @Test("bytes wait until they are scheduled, in their order, and the end of the stream waits behind them")
     func waitsForItsTurn() throws {
         let (client, server) = try joined()
-        server.recorder.turns = 0
+        server.recorder.budget = 0
         let sent = (0..<300_000).map { UInt8(truncatingIfNeeded: $0 / 7) }
         client.connection.send([.slab(Slab(sent))])
         client.connection.close()
@@ -155,7 +155,7 @@ struct SecureConnectionTests {
         var pieces = 0
         while server.connection.waitingBytes > 0 {
             let before = server.recorder.received.count
-            server.recorder.turns = 1
+            server.recorder.budget = 1
             server.connection.resume()
             pieces += 1
             #expect(server.recorder.received.count - before <= 80 << 10)
@@ -173,10 +173,10 @@ struct SecureConnectionTests {
             client.connection.flush()
             while var record = try client.channel.readOutbound(as: ByteBuffer.self) { bytes.writeBuffer(&record) }
         }
-        server.recorder.turns = 10
+        server.recorder.budget = 10
         try server.channel.writeInbound(bytes)
-        #expect(server.recorder.received.count == 80 && server.recorder.turns == 0)
-        server.recorder.turns = .max
+        #expect(server.recorder.received.count == 80 && server.recorder.budget == 0)
+        server.recorder.budget = .max
         server.connection.resume()
         #expect(server.recorder.received.count == 2_000)
     }
@@ -192,7 +192,7 @@ struct SecureConnectionTests {
         }
         var sent: [UInt8] = []
         func step() throws {
-            server.recorder.turns = Int(random.below(3))
+            server.recorder.budget = Int(random.below(3))
             if random.below(3) == 0 {
                 server.channel.isWritable.toggle()
                 server.channel.pipeline.fireChannelWritabilityChanged()
@@ -209,7 +209,7 @@ struct SecureConnectionTests {
             try step()
         }
         // From now on the peer reads, and the connection is scheduled.
-        server.recorder.turns = .max
+        server.recorder.budget = .max
         server.channel.isWritable = true
         server.channel.pipeline.fireChannelWritabilityChanged()
         server.connection.resume()
