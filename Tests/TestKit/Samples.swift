@@ -40,7 +40,7 @@ public func payment(
 }
 
 extension Instruction {
-    /// The same payment, but somebody must agree before money moves.
+    /// The same payment, with an authorisation request.
     /// - Parameters:
     ///   - party: the flag that names the authoriser.
     ///   - timeout: the authorisation timeout, in units of 100 ms.

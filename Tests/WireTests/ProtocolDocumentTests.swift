@@ -14,13 +14,15 @@ struct ProtocolDocumentTests {
         text = try String(contentsOf: root.appendingPathComponent("docs/reference/protocol.md"), encoding: .utf8)
     }
 
-    /// The bytes of the block that begins with "```hex NAME".
+    /// The bytes of the block that begins with "```hex NAME". A final ".." stands for zeros up to the frame's length.
     func example(_ name: String) throws -> [UInt8] {
         let start = try #require(text.range(of: "```hex \(name)\n"))
         let end = try #require(text.range(of: "```", range: start.upperBound..<text.endIndex))
-        return text[start.upperBound..<end.lowerBound].split(whereSeparator: \.isWhitespace).compactMap {
-            UInt8($0, radix: 16)
-        }
+        let words = text[start.upperBound..<end.lowerBound].split(whereSeparator: \.isWhitespace)
+        let bytes = words.compactMap { UInt8($0, radix: 16) }
+        guard words.last == ".." else { return bytes }
+        let length = bytes.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
+        return bytes + repeatElement(0, count: max(0, length - bytes.count))
     }
 
     func frame(_ build: (inout WireWriter) -> Void) -> [UInt8] {
@@ -40,10 +42,10 @@ struct ProtocolDocumentTests {
         payment.reference = 9
         payment.agreement = 77
         #expect(try example("submit") == frame { Submit.encode(request: 5, shard: ShardID(3), payment, into: &$0) })
-        var authoriser = payment
-        authoriser.flags = Instruction.debtorAuthorises
-        authoriser.timeoutOrReason = 30
-        let response = frame { Submit.encode(request: 5, shard: ShardID(3), authoriser.accepting, into: &$0) }
+        var request = payment
+        request.flags = Instruction.debtorAuthorises
+        request.timeoutOrReason = 30
+        let response = frame { Submit.encode(request: 5, shard: ShardID(3), request.accepting, into: &$0) }
         #expect(try example("approval") == response)
         let decision = Decision(
             outcome: .accepted, status: .decided, slot: 0, window: WindowID(1),
