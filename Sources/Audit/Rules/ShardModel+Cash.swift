@@ -32,7 +32,7 @@ extension ShardModel {
         let members = (0..<accounts.count).filter { group(of: $0) == row }
         var money = members.reduce(accounts[row].prefunded) { $0 + accounts[$1].settled }
         var lowest = min(money, accounts[row].available - Int128(accounts[row].netDebitCap))
-        for report in unfolded {
+        for report in unsettledReports {
             for line in report.rows where group(of: self.row(line.participant)) == row { money += line.totals.net }
             lowest = min(lowest, money)
         }

@@ -32,7 +32,7 @@ extension ShardModel {
     }
 
     /// The reports of the windows that are closed and not settled, oldest first.
-    var unfolded: ArraySlice<ReplayedReport> { reports.drop { $0.window <= settledThrough } }
+    var unsettledReports: ArraySlice<ReplayedReport> { reports.drop { $0.window <= settledThrough } }
 
     // MARK: - Closing and settling
 
@@ -43,7 +43,7 @@ extension ShardModel {
         {
             close(closedThrough.next)
         }
-        while settledThrough < min(closedThrough, windows.settled), let next = unfolded.first { fold(next) }
+        while settledThrough < min(closedThrough, windows.settled), let next = unsettledReports.first { applySettlement(next) }
     }
 
     private func close(_ window: WindowID) {
@@ -53,7 +53,7 @@ extension ShardModel {
         for row in 0..<accounts.count {
             money[group(of: row)] += accounts[row].prefunded + accounts[row].settled + totals(of: row, in: window).net
         }
-        for line in unfolded.flatMap(\.rows) { money[group(of: row(line.participant))] += line.money }
+        for line in unsettledReports.flatMap(\.rows) { money[group(of: row(line.participant))] += line.money }
 
         var lines: [ReplayedRow] = []
         for row in 0..<accounts.count {
@@ -86,7 +86,7 @@ extension ShardModel {
     }
 
     /// The positions of a settled window become money at the central bank.
-    private func fold(_ report: ReplayedReport) {
+    private func applySettlement(_ report: ReplayedReport) {
         for line in report.rows {
             let row = row(line.participant)
             accounts[row].settled += line.money
@@ -94,7 +94,7 @@ extension ShardModel {
             tally(line.currency) { $0.collected += line.due }
         }
         settledThrough = report.window
-        directory.windows.fold(report)
+        directory.windows.applySettlement(report)
     }
 
     // MARK: - Sums

@@ -126,7 +126,7 @@ final class WindowBook {
     }
 
     /// A shard has added the positions of a settled window to the money of its participants.
-    func fold(_ report: ReplayedReport) {
+    func applySettlement(_ report: ReplayedReport) {
         let window = change(report.window) {
             for row in report.rows { $0.settledNet[row.currency, default: 0] += row.totals.net }
             $0.settledShards += 1
