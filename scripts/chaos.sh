@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Breaks real clusters under load, and checks every payment: three fixed scenarios, and faults that the current commit
-# chooses. Takes three minutes on two cores.
+# Injects faults into real clusters under load, and checks every payment: three fixed scenarios, and faults that
+# the current commit chooses. Takes three minutes on two cores.
 #
-# It fails if a payment is lost or duplicated, if a shard does not go on after a fault, or if a fault of the fixed
-# scenarios met no payments. It never fails because something was slow. What failed is kept in .build/chaos.
+# It fails if a payment is lost or duplicated, if a shard does not recover after a fault, or if a fault of the fixed
+# scenarios affected no payments. It never fails because something was slow. What failed is kept in .build/chaos.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/build.sh
@@ -26,7 +26,7 @@ done
 
 commit=$(git rev-parse --short=7 HEAD 2>/dev/null || echo 1)
 code=0
-# With --count, a drawn fault that meets no payments is named, and fails nothing.
+# With --count, a drawn fault that affects no payments is named, and fails nothing.
 run "seed-$commit" --count 1 --seed "$((16#$commit))" --duration 20s --rate 10000 || code=$?
 [ $code -eq 0 ] || [ $code -eq 3 ] || failed+=("seed-$commit")
 

@@ -15,20 +15,20 @@ public struct BenchCase: Hashable, Sendable {
         case payments(UInt64)
     }
 
-    /// Who hears of the payments while they are made.
+    /// Who is notified of the payments while they are made.
     public enum Subscribers: Hashable, Sendable {
         case nobody
-        /// So many service bureaus. Together they hear of the payments of all participants.
+        /// So many service bureaus. Together they are notified of the payments of all participants.
         case bureaus(Int)
         /// So many subscribers to all payments. They never read what the nodes send.
         case unread(Int)
     }
 
-    /// Who answers questions about the payments.
+    /// Who authorises the payments.
     public enum Banks: Hashable, Sendable {
-        /// The payments ask nobody.
+        /// The payments need no authorisation.
         case absent
-        /// Each payment asks the debtor's bank, and all banks answer at once.
+        /// The debtor's bank authorises each payment at once.
         case responding
         /// The same, until the largest bank dies in the middle of the measurement.
         case dying
@@ -41,7 +41,7 @@ public struct BenchCase: Hashable, Sendable {
     public var batch = 1
     /// The number of connections. All of them use one certificate, like a service bureau.
     public var connections = 16
-    /// For loads without a rate, the most unanswered payments. With `nil`, the load uses its default.
+    /// For loads without a rate, the most unrecovered payments. With `nil`, the load uses its default.
     public var window: Int?
     public var requestsPerConnection: Int?
     public var requestsPerShard: Int?
@@ -56,31 +56,31 @@ public struct BenchCase: Hashable, Sendable {
     /// All cases, in the order in which they run.
     public static let all: [BenchCase] = [
         BenchCase(
-            name: "single-max", summary: "one payment a request, pipelined, 16 connections, as fast as it goes",
+            name: "single-max", summary: "one payment per request, 16 connections, maximum throughput",
             offer: .maximum),
         BenchCase(
-            name: "single-80k", summary: "one payment a request, 16 connections, 80,000/s open loop",
+            name: "single-80k", summary: "one payment per request, 16 connections, 80,000 TPS, open loop",
             offer: .rate(80_000)),
         BenchCase(
-            name: "subscribed-80k", summary: "as single-80k, and 10 service bureaus hear for all participants",
+            name: "subscribed-80k", summary: "as single-80k, and 10 service bureaus receive all notifications",
             offer: .rate(80_000), subscribers: .bureaus(10)),
         BenchCase(
             name: "unread-80k", summary: "as single-80k, and 10 subscribers to all payments read nothing",
             offer: .rate(80_000), subscribers: .unread(10), isStandard: false),
         BenchCase(
-            name: "authorised-80k", summary: "as single-80k, and the debtor's bank is asked for each payment",
+            name: "authorised-80k", summary: "as single-80k, and the debtor's bank authorises each payment",
             offer: .rate(80_000), banks: .responding),
         BenchCase(
             name: "windows-1s", summary: "as single-80k, and every second a settlement window closes and is settled",
             offer: .rate(80_000), settles: true),
         BenchCase(
-            name: "batch-max", summary: "8,000 payments a request, 4 requests in flight per shard", offer: .maximum,
+            name: "batch-max", summary: "8,000 payments per request, 4 requests in flight per shard", offer: .maximum,
             batch: 8_000, requestsPerShard: 4),
         BenchCase(
-            name: "authorised-max", summary: "as batch-max, and the debtor's bank is asked for each payment",
+            name: "authorised-max", summary: "as batch-max, and the debtor's bank authorises each payment",
             offer: .maximum, batch: 8_000, requestsPerShard: 4, banks: .responding),
         BenchCase(
-            name: "batch-64", summary: "64 payments a request, 32 connections, one request in flight on each",
+            name: "batch-64", summary: "64 payments per request, 32 connections, one request in flight on each",
             offer: .maximum, batch: 64, connections: 32, window: 32 * 64, requestsPerConnection: 1),
         BenchCase(
             name: "lone", summary: "one payment in flight: the latency of one payment", offer: .maximum,
@@ -92,13 +92,13 @@ public struct BenchCase: Hashable, Sendable {
             name: "cross-100", summary: "as batch-max, every credit crosses shards, over all creditors",
             offer: .maximum, batch: 8_000, requestsPerShard: 4, credits: .across),
         BenchCase(
-            name: "step", summary: "20,000/s, then 80,000/s from one moment to the next",
+            name: "step", summary: "a step from 20,000 to 80,000 TPS",
             offer: .step(from: 20_000, to: 80_000)),
         BenchCase(
-            name: "failover", summary: "80,000/s while the node that leads most is killed, again and again",
+            name: "failover", summary: "80,000 TPS while the busiest leader is killed repeatedly",
             offer: .kills(rate: 80_000)),
         BenchCase(
-            name: "authorised-dead-bank", summary: "40,000/s that ask their banks; the largest bank dies in the middle",
+            name: "authorised-dead-bank", summary: "40,000 TPS with authorisation; the largest bank fails halfway",
             offer: .rate(40_000), banks: .dying),
         BenchCase(
             name: "long", summary: "50 million payments as batch-max; needs \(LongRun.diskGigabytes) GB of disk",
@@ -108,7 +108,7 @@ public struct BenchCase: Hashable, Sendable {
     /// The cases with these names, in the order of `all`. Without names, the standard cases.
     public static func chosen(_ names: [String]) throws(FlagError) -> [BenchCase] {
         for name in names where !all.contains(where: { $0.name == name }) {
-            throw FlagError("--case '\(name)': choose of \(all.map(\.name).joined(separator: ", "))")
+            throw FlagError("--case '\(name)': choose one of \(all.map(\.name).joined(separator: ", "))")
         }
         return all.filter { names.isEmpty ? $0.isStandard : names.contains($0.name) }
     }

@@ -3,17 +3,17 @@ import Reports
 extension BenchPage {
     /// A page that compares two results.
     public static func html(old: BenchFile, new: BenchFile) -> String {
-        let title = "Measurements of \(old.commit) and \(new.commit)"
+        let title = "Benchmark of \(old.commit) and \(new.commit)"
         let comparison = Comparison(old: old, new: new)
         let body: Markup = """
             <h1>\(title)</h1>
-            <p class='lead'>\(answer(comparison))</p>
+            <p class='lead'>\(conclusion(comparison))</p>
             \(warnings(comparison, old, new))\(changes(comparison))\(cases(comparison))\(conditions(old, new))
             """
         return Page(title: title, body: body).html
     }
 
-    private static func answer(_ comparison: Comparison) -> String {
+    private static func conclusion(_ comparison: Comparison) -> String {
         guard !comparison.rows.isEmpty else { return "No case is in both results." }
         let count = comparison.rows.count(where: \.hasChanged)
         return count == 0
@@ -58,10 +58,10 @@ extension BenchPage {
     /// The main figures of all cases.
     private static func cases(_ comparison: Comparison) -> Markup {
         let figures: [(path: String, title: String, text: (Double) -> String)] = [
-            (path: "acceptedPerSecond", title: "Accepted payments a second", text: Readable.whole),
-            (path: "cpuMicrosPerTransaction", title: "CPU time of a payment", text: micros),
-            (path: "p50Ms", title: "Time to an answer, p50", text: Readable.milliseconds),
-            (path: "p99Ms", title: "Time to an answer, p99", text: Readable.milliseconds),
+            (path: "acceptedPerSecond", title: "Throughput, TPS", text: Readable.whole),
+            (path: "cpuMicrosPerTransaction", title: "CPU time per payment", text: micros),
+            (path: "p50Ms", title: "Latency, p50", text: Readable.milliseconds),
+            (path: "p99Ms", title: "Latency, p99", text: Readable.milliseconds),
         ]
         let tables = figures.map { figure -> Markup in
             var table = SideBySide("case", "old", "new")

@@ -6,7 +6,7 @@ public enum BenchPage {
     private static let latencies = ["p50Ms", "p90Ms", "p99Ms", "p999Ms", "p9999Ms", "maxMs"]
 
     public static func html(_ file: BenchFile) -> String {
-        let title = "Measurements of \(file.commit)"
+        let title = "Benchmark of \(file.commit)"
         let valid = file.cases.count { $0.verdict == "valid" }
         let conditions = file.conditions.map { "\($0.name) \($0.text)" }.joined(separator: " · ")
         let body: Markup = """
@@ -32,7 +32,7 @@ public enum BenchPage {
         }
         return """
             <table>
-            <tr><th>case</th><th>verdict</th><th>accepted a second</th><th></th><th>CPU time of a payment</th></tr>
+            <tr><th>case</th><th>verdict</th><th>throughput, TPS</th><th></th><th>CPU time per payment</th></tr>
             \(rows)</table>
 
             """
@@ -45,7 +45,7 @@ public enum BenchPage {
         }
         guard !rows.isEmpty else { return "" }
         return """
-            <h2>Time to an answer</h2>
+            <h2>Latency</h2>
             <p class='soft'>The dots of a case are p50, p90, p99, p99.9, p99.99, and the slowest payment.</p>
             <div class='plot'>
             \(DotChart("From p50 to the slowest payment", rows, text: Readable.milliseconds).markup)

@@ -12,10 +12,10 @@ public struct BenchPlan: Hashable, Sendable {
 
     public static let fullKills = 10
 
-    public init(cases: [String], seconds: String, kills: Int, shards: Int) throws(FlagError) {
+    public init(cases: [String], duration: String, kills: Int, shards: Int) throws(FlagError) {
         self.cases = try BenchCase.chosen(cases)
-        guard let time = LoadPlan.seconds(seconds), time >= 1, time <= 3_000 else {
-            throw FlagError("--seconds '\(seconds)': give 1 to 3000")
+        guard let time = LoadPlan.seconds(duration), time >= 1, time <= 3_000 else {
+            throw FlagError("--duration '\(duration)': give 1s to 50m")
         }
         guard (1...100).contains(kills) else { throw FlagError("--kills \(kills): give 1 to 100") }
         guard (1...Limits.maximumShards).contains(shards) else {

@@ -20,7 +20,10 @@ extension CaseResult {
         if let long { fields += ["long": long.fields] }
         if let deadBank { fields += ["deadBank": deadBank.fields] }
         if let feeds { fields += ["feeds": feeds.fields + ["linesPerPayment": perPayment(feeds.lines)]] }
-        fields += ["verdict": verdict.rawValue, "void": load.generatorLimited, "notes": failures + inconclusiveReason + notes]
+        fields += [
+            "verdict": verdict.rawValue, "inconclusive": load.generatorLimited,
+            "notes": failures + inconclusiveReason + notes,
+        ]
         return fields.json
     }
 
@@ -56,9 +59,9 @@ extension StepFigures {
 extension FailoverFigures {
     fileprivate var fields: JSONObject {
         [
-            "kills": kills, "medianMs": medianMs, "maximumMs": maximumMs, "unanswered": unanswered,
-            "pauses": failovers.map { pause -> JSONObject in
-                ["kill": pause.kill, "node": pause.node, "shard": pause.shard, "failoverMs": pause.milliseconds]
+            "kills": kills, "medianMs": medianMs, "maximumMs": maximumMs, "unrecovered": unrecovered,
+            "shards": failovers.map { one -> JSONObject in
+                ["kill": one.kill, "node": one.node, "shard": one.shard, "failoverMs": one.milliseconds]
             },
         ]
     }
@@ -98,6 +101,7 @@ public struct BenchReport: Sendable {
 
     /// The report as JSON, with one line for each case.
     public var json: String {
-        "{\"manifest\": \(manifest.fields.json), \"cases\": [\(cases.map { "\n" + $0.json }.joined(separator: ", "))]}\n"
+        let lines = cases.map { "\n" + $0.json }.joined(separator: ", ")
+        return "{\"manifest\": \(manifest.fields.json), \"cases\": [\(lines)]}\n"
     }
 }

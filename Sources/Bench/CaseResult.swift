@@ -72,7 +72,7 @@ public struct CaseResult: Sendable {
 
     public enum Verdict: String, Sendable {
         case valid
-        /// The load generator was the limit, so the figures say nothing about the cluster.
+        /// The load generator was the bottleneck, so the figures say nothing about the cluster.
         case inconclusive
         /// The audit could not check everything.
         case unknown
@@ -80,13 +80,13 @@ public struct CaseResult: Sendable {
         case failed
     }
 
-    /// Explains why the case is void; empty if the load generator was not the limit.
+    /// Explains why the case is inconclusive; empty if the load generator was not the bottleneck.
     var inconclusiveReason: [String] {
         guard load.generatorLimited else { return [] }
         let late = load.sent == 0 ? 0 : Double(load.late) / Double(load.sent) * 100
         return [
-            "void: \(Figure.text(late))% of the payments left 10 ms or more after they were due, and the generator was "
-                + "busy up to \(Int(load.generatorBusy * 100))% of a second"
+            "inconclusive: \(Figure.text(late))% of the payments left 10 ms or more after they were due, and the "
+                + "generator was busy up to \(Int(load.generatorBusy * 100))% of a second"
         ]
     }
 
@@ -111,7 +111,7 @@ public struct StepFigures: Hashable, Sendable {
     public var recoverySeconds: Double?
     /// The highest p99 of any tenth of a second after the change of the rate.
     public var worstP99Ms = 0.0
-    /// The highest number of unanswered payments after the change of the rate.
+    /// The highest number of unrecovered payments after the change of the rate.
     public var backlog = 0
 
     public static let goodMs = 20.0
@@ -140,9 +140,9 @@ public struct StepFigures: Hashable, Sendable {
     }
 }
 
-/// How long shards were interrupted when their leaders were killed.
+/// The failover times of shards when their leaders were killed.
 public struct FailoverFigures: Hashable, Sendable {
-    /// The interruption of one shard that the killed node led.
+    /// The failover of one shard that the killed node led.
     public struct ShardFailover: Hashable, Sendable {
         public var kill: Int
         public var node: UInt32
@@ -172,6 +172,6 @@ public struct FailoverFigures: Hashable, Sendable {
         return values.count % 2 == 1 ? values[middle] : (values[middle - 1] + values[middle]) / 2
     }
     public var maximumMs: Double? { sorted.last }
-    /// The number of interruptions after which the shard did not answer again.
-    public var unanswered: Int { failovers.filter { $0.milliseconds == nil }.count }
+    /// The number of failovers after which the shard did not recover.
+    public var unrecovered: Int { failovers.filter { $0.milliseconds == nil }.count }
 }

@@ -1,7 +1,7 @@
 import ClearingModel
 import Workload
 
-/// What the death of the largest bank costs the others, and what its own payers hear.
+/// What the death of the largest bank costs the others, and what happens to its own payments.
 public struct DeadBankFigures: Hashable, Sendable {
     /// The p99 of the others' payments in the median second before the death, and after it. `nil` if the load was too
     /// short.
@@ -9,7 +9,7 @@ public struct DeadBankFigures: Hashable, Sendable {
     public var after: Double?
     /// How many payments of the dead bank waited until their time was over.
     public var timedOut: UInt64
-    /// How many were refused at once, because the bank had not answered earlier questions.
+    /// How many were refused at once, because the bank had not responded to earlier authorisation requests.
     public var refused: UInt64
     public var refusedP99Ms: Double?
 

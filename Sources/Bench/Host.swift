@@ -21,7 +21,7 @@ public enum Host {
         return withUnsafeBytes(of: &name.release) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
     }
 
-    /// The name of the processor; empty if the kernel does not know it.
+    /// The name of the CPU; empty if the kernel does not know it.
     public static var processorName: String {
         let names = ["model name", "Hardware", "CPU part"]
         for line in (FileStore.read("/proc/cpuinfo") ?? "").split(separator: "\n") {

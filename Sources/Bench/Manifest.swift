@@ -37,7 +37,7 @@ public struct Manifest: Hashable, Sendable {
             "commit": commit, "time": time, "kernel": Host.kernel, "cpu": Host.processorName,
             "cores": Host.processors, "memoryBytes": Host.memoryBytes, "fileSystem": disk,
             "tls": "1.3, both sides authenticated",
-            "fsync": "fdatasync on a majority before every acknowledgement", "nodes": nodes, "shards": shards,
+            "fsync": "fdatasync on a quorum before every acknowledgement", "nodes": nodes, "shards": shards,
             "replicas": 3, "participants": participants, "seed": seed, "mix": mix.rawValue, "seconds": seconds,
             "generatorOnSameCores": true,
         ]

@@ -23,7 +23,7 @@ public struct ProcessUse: Hashable, Sendable {
         return use
     }
 
-    /// What a node has used. `nil` if the process has ended or does not answer.
+    /// What a node has used. `nil` if the process has ended or does not respond.
     public static func node(process: Int32, admin: UInt16) -> ProcessUse? {
         guard let reply = AdminClient.get("/metrics", port: admin, timeoutMilliseconds: 2_000), reply.status == 200,
             var use = of(process)

@@ -3,7 +3,8 @@ import Text
 
 /// What many runs have shown together: the result of `suanpan chaos run --count`.
 ///
-/// A schedule that was drawn from a seed may have idle faults. They are named, but no run is unknown because of them.
+/// A schedule that was drawn from a seed may have ineffective faults. They are named, but no run is unknown because of
+/// them.
 public struct ChaosSummary: Sendable {
     public struct Run: Sendable {
         /// `nil` = the schedule was not drawn.
@@ -28,7 +29,8 @@ public struct ChaosSummary: Sendable {
         runs.append(
             Run(
                 seed: seed, verdict: findings.first?.verdict ?? .valid, reasons: findings.map(\.sentence),
-                directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: evaluation.rows))
+                directory: directory, name: seed.map { "seed \($0)" } ?? "run \(runs.count + 1)", rows: evaluation.rows)
+        )
     }
 
     /// The worst of all runs. `unknown` if there was none.
@@ -61,8 +63,8 @@ public struct ChaosSummary: Sendable {
     private var faultTable: String {
         guard !kinds.isEmpty else { return "" }
         let headings = [
-            ["", "", "", "struck", "median", "95%", "longest"],
-            ["fault", "struck", "idle", "shards", "outage", "interval", "outage"],
+            ["", "", "", "affected", "median", "95%", "longest"],
+            ["fault", "effective", "ineffective", "shards", "outage", "interval", "outage"],
         ]
         let cells = kinds.map { kind, rows -> [String] in
             let outages = Evaluation.Outages(rows.map(\.figures.values))
@@ -95,13 +97,13 @@ public struct ChaosSummary: Sendable {
         }.joined()
     }
 
-    /// The number of faults that struck in valid runs. `nil` if a run with such a fault has failed.
+    /// The number of effective faults in valid runs. `nil` if a run with such a fault has failed.
     private func flawless(_ kind: Fault.Kind) -> Int? {
         var count = 0
         for run in runs {
-            let effective = run.rows.count { $0.kind == kind && $0.isEffective }
-            if effective > 0, run.verdict == .failed { return nil }
-            if run.verdict == .valid { count += effective }
+            let affected = run.rows.count { $0.kind == kind && $0.isEffective }
+            if affected > 0, run.verdict == .failed { return nil }
+            if run.verdict == .valid { count += affected }
         }
         return count
     }
@@ -110,7 +112,7 @@ public struct ChaosSummary: Sendable {
         let names = runs.flatMap { run in
             run.rows.filter(\.isIneffective).map { "  \(run.name), fault \($0.number): \($0.text)\n" }
         }
-        return names.isEmpty ? "" : "Faults that met no payments:\n\(names.joined())"
+        return names.isEmpty ? "" : "Faults that affected no payments:\n\(names.joined())"
     }
 
     /// The runs that are not valid, the worst first.

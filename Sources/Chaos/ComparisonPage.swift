@@ -30,16 +30,16 @@ public enum ComparisonPage {
         func add(_ name: String, _ aim: Change.Aim, _ text: (Double) -> String, _ figure: (Evaluation) -> Double?) {
             table.add(figure: name, figure(first), figure(second), aim: aim, text: text)
         }
-        add("accepted a second", .high, Readable.whole) { evaluation in
+        add("throughput, TPS", .high, Readable.whole) { evaluation in
             Double(evaluation.run.accepted) / max(ReportPage.length(of: evaluation.run), 1)
         }
         add("lost payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.lost) } }
         add("duplicated payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.duplicated) } }
-        add("payments without an answer", .zero, Readable.whole) { Double($0.run.unknown) }
+        add("payments with unknown outcome", .zero, Readable.whole) { Double($0.run.unknown) }
         add("late payments", .low, Readable.whole) { Double($0.run.tenths.map(\.late).reduce(0, +)) }
         add("median outage of a shard", .low, Readable.milliseconds) { $0.outages.median }
         add("longest outage of a shard", .low, Readable.milliseconds) { $0.outages.longest }
-        add("longest time until payments were calm", .low, Readable.seconds) { evaluation in
+        add("longest recovery time", .low, Readable.seconds) { evaluation in
             evaluation.rows.filter(\.isEffective).map { $0.recoveryTime ?? .infinity }.max()
         }
         return """
@@ -59,7 +59,7 @@ public enum ComparisonPage {
         [
             (name: "scenario", text: run.name), (name: "machine", text: run.machine),
             (name: "nodes", text: run.nodes.count.grouped), (name: "shards", text: run.shards.grouped),
-            (name: "payments due a second", text: "\(run.rate.grouped) (\(run.mix))"),
+            (name: "offered load, TPS", text: "\(run.rate.grouped) (\(run.mix))"),
             (name: "faults", text: run.faults.count.grouped),
         ]
     }

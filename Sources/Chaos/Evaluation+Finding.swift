@@ -9,7 +9,7 @@ extension Evaluation {
         private(set) var faults: [Int]
         /// One line. If it concerns faults, it continues `fault 5 …`.
         let text: String
-        /// Whether it only says that a fault met no payments.
+        /// Whether it only says that a fault affected no payments.
         let isIneffective: Bool
 
         private init(_ verdict: Verdict, _ text: String, fault: Int? = nil, isIneffective: Bool = false) {
@@ -28,7 +28,7 @@ extension Evaluation {
 
         /// All findings of a run, the worst first. Faults with the same problem share one.
         static func all(_ run: RunRecord, _ rows: [Row], _ steady: SteadyState) -> [Finding] {
-            let findings = wrongBooks(run) + missedDemands(run, rows) + gaps(run, rows) + flaws(run, steady)
+            let findings = ledgerErrors(run) + missedExpectations(run, rows) + gaps(run, rows) + flaws(run, steady)
             return findings.reduce(into: [Finding]()) { all, finding in
                 if let same = all.firstIndex(where: { $0.verdict == finding.verdict && $0.text == finding.text }) {
                     all[same].faults += finding.faults
@@ -38,22 +38,22 @@ extension Evaluation {
             }
         }
 
-        private static func wrongBooks(_ run: RunRecord) -> [Finding] {
+        private static func ledgerErrors(_ run: RunRecord) -> [Finding] {
             guard let audit = run.audit else { return [] }
             var texts: [String] = []
             if audit.lost > 0 { texts.append("payments lost: \(audit.lost.grouped)") }
             if audit.duplicated > 0 { texts.append("payments duplicated: \(audit.duplicated.grouped)") }
-            if !audit.balances { texts.append("the books do not balance") }
+            if !audit.balances { texts.append("the ledger does not balance") }
             if audit.verdict == "invalid" {
                 texts.append("the audit found errors\(audit.problems.first.map { ", first: \($0)" } ?? "")")
             }
             return texts.map { Finding(.failed, $0) }
         }
 
-        /// Shards and nodes that did not go on, and missed limits. Where shards may stop, neither is asked.
-        private static func missedDemands(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
+        /// Shards and nodes that did not recover, and missed limits. Where shards may stop, neither is required.
+        private static func missedExpectations(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
             guard !run.mayStop else { return [] }
-            // An interrupted run has had no time to become calm.
+            // An interrupted run has had no time to recover.
             let missed = (run.interrupted ? [] : rows).flatMap { row in
                 missedLimits(row, run.limits[row.kind.rawValue]).map { Finding(.failed, $0, fault: row.number) }
             }
@@ -66,8 +66,8 @@ extension Evaluation {
             let afterEnd: Double = row.neverRecoversAfterHealing ? .infinity : row.recoveryTimeAfterHealing ?? 0
             let costs: [(what: String, seconds: Double, limit: Double?)] = [
                 ("stopped a shard", (row.figures.longest ?? 0) / 1_000, limit.outage),
-                ("disturbed payments", row.recoveryTime ?? .infinity, limit.steady),
-                ("disturbed payments after its end", afterEnd, limit.steady),
+                ("degraded latency", row.recoveryTime ?? .infinity, limit.recovery),
+                ("degraded latency after healing", afterEnd, limit.recovery),
             ]
             return costs.compactMap { cost -> String? in
                 guard let limit = cost.limit, cost.seconds > limit else { return nil }
@@ -86,21 +86,22 @@ extension Evaluation {
                     findings.append(Finding(.unknown, "the audit could not check everything\(why)"))
                 }
             } else {
-                findings.append(Finding(.unknown, "the books were not checked"))
+                findings.append(Finding(.unknown, "the ledger was not audited"))
             }
-            // A shard that has stopped cannot be asked again.
+            // A shard that has stopped cannot be queried.
             let mayBeUnknown = run.mayStop && run.lastingOutage != nil
             if run.unknown > 0, !mayBeUnknown {
                 findings.append(
-                    Finding(.unknown, "payments without an outcome, though asked for again: \(run.unknown.grouped)"))
+                    Finding(.unknown, "payments without an outcome, even after a query: \(run.unknown.grouped)"))
             }
             for row in rows {
                 switch row.effect {
                 case .effective: break
                 case .ineffective(let why):
-                    findings.append(Finding(.unknown, "met no payments: \(why)", fault: row.number, isIneffective: true))
+                    findings.append(
+                        Finding(.unknown, "affected no payments: \(why)", fault: row.number, isIneffective: true))
                 case .notInjected(let why):
-                    findings.append(Finding(.unknown, "could not be caused: \(why)", fault: row.number))
+                    findings.append(Finding(.unknown, "could not be injected: \(why)", fault: row.number))
                 }
             }
             return findings
@@ -109,11 +110,11 @@ extension Evaluation {
         /// Why the load was not fit to measure anything.
         private static func flaws(_ run: RunRecord, _ steady: SteadyState) -> [Finding] {
             var texts: [String] = []
-            if run.generatorLimited { texts.append("the load generator was the limit: choose a lower rate") }
+            if run.generatorLimited { texts.append("the load generator was the bottleneck: choose a lower rate") }
             if !steady.hasAccepted(before: run.steady) {
                 texts.append("no payment was accepted before the first fault")
             } else if !steady.isSteady(before: run.steady) {
-                texts.append("payments were slow before the first fault: choose a lower rate, or a longer 'steady'")
+                texts.append("no steady state before the first fault: choose a lower rate, or a longer 'steady'")
             }
             return texts.map { Finding(.inconclusive, $0) }
         }

@@ -1,11 +1,11 @@
 extension Evaluation {
-    /// The result as JUnit XML, which CI systems read: one test case for each fault, and one for the books and
-    /// everything else that concerns the whole run. An idle fault is a skipped test.
+    /// The result as JUnit XML, which CI systems read: one test case for each fault, and one for the ledger and
+    /// everything else that concerns the whole run. An ineffective fault is a skipped test.
     public var junit: String {
         let faults = rows.map { row in
             (name: "\(row.number) \(row.text)", findings: findings.filter { $0.faults.contains(row.number) })
         }
-        let cases = faults + [(name: "books", findings: findings.filter(\.faults.isEmpty))]
+        let cases = faults + [(name: "ledger", findings: findings.filter(\.faults.isEmpty))]
         let tags = cases.map { Self.tag(of: $0.findings) }
         let counts = [("failures", "failure"), ("errors", "error"), ("skipped", "skipped")].map { name, tag in
             " \(name)=\"\(tags.count { $0 == tag })\""

@@ -1,14 +1,15 @@
 import Text
 
 extension Evaluation {
-    /// A summary for the page of a CI job: the verdict, then the faults, then the books.
+    /// A summary for the page of a CI job: the verdict, then the faults, then the ledger.
     public var markdown: String {
         let headings = [
-            "#", "fault", "by", "evidence", "struck shards", "median outage", "longest outage", "calm after",
+            "#", "fault", "mechanism", "evidence", "affected shards", "median outage", "longest outage",
+            "recovery time",
             "late payments",
         ]
         let cells = rows.map { row in
-            ["\(row.number)", row.text, row.fault.way, row.fault.evidence.joined(separator: ", ")] + row.cells
+            ["\(row.number)", row.text, row.fault.mechanism, row.fault.evidence.joined(separator: ", ")] + row.cells
         }
         let table = [headings, headings.map { _ in "---" }] + cells
         var blocks = ["### \(Self.plain(run.name)): \(verdict.rawValue)"]
@@ -17,7 +18,7 @@ extension Evaluation {
             blocks.append(table.map { "| \($0.map(Self.plain).joined(separator: " | ")) |" }.joined(separator: "\n"))
         }
         if let overlap { blocks.append(overlap) }
-        blocks += ["Payments: \(payments)", "Checked: \(checked)", "Again: `\(run.command)`"]
+        blocks += ["Payments: \(payments)", "Audit: \(checked)", "Rerun: `\(run.command)`"]
         return blocks.joined(separator: "\n\n") + "\n"
     }
 

@@ -30,8 +30,8 @@ extension Evaluation {
             let rank = Int(((count - 1.96 * count.squareRoot()) / 2).rounded())
             guard rank > 0 else { return nil }
             // Every fault has at least one outage, so the rank among the outages is never smaller.
-            let place = rank * (values.count + 1) / (faults + 1)
-            return (values[place - 1], values[values.count - place])
+            let position = rank * (values.count + 1) / (faults + 1)
+            return (values[position - 1], values[values.count - position])
         }
 
         /// `nil` for fewer than 300 faults, because one or two of them would decide it.

@@ -1,19 +1,19 @@
 import Text
 
 extension Evaluation {
-    /// Finds the seconds in which payments are as quick as before the first fault. Such a second may begin with any
-    /// tenth.
+    /// Finds the seconds in which payments are as fast as in the baseline the first fault. Such a second may begin with
+    /// any tenth.
     struct SteadyState {
-        /// The time from a fault, or from its end, to the next calm second.
-        struct Unrest: Sendable {
-            /// The places of the tenths in the record.
+        /// The time from a fault, or from its end, to the next steady second.
+        struct Recovery: Sendable {
+            /// The indices of the tenths in the record.
             let tenths: Range<Int>
-            /// `nil` = no second was calm until the load ended.
+            /// `nil` = no second was steady until the load ended.
             let seconds: Double?
         }
 
         private let tenths: [RunRecord.Tenth]
-        /// The places of the tenths with which a calm second begins.
+        /// The indices of the tenths with which a steady second begins.
         private let begins: [Int]
 
         init(_ run: RunRecord) {
@@ -22,15 +22,15 @@ extension Evaluation {
             begins = tenths.indices.filter { tenths[$0...].prefix(10).isSteadySecond(limit: run.lateLimitMs) }
         }
 
-        /// - Parameter back: when the last struck shard accepted payments again. No calm second begins before that. The
-        ///   95% alone do not ensure it: one of 24 shards has less than 5% of the payments.
-        func unrest(after moment: Double, back: Double) -> Unrest {
+        /// - Parameter back: when the last affected shard accepted payments again. No steady second begins before that.
+        ///   The 95% alone do not ensure it: one of 24 shards has less than 5% of the payments.
+        func recovery(after moment: Double, back: Double) -> Recovery {
             let first = tenths.firstIndex { $0.end > moment } ?? tenths.count
             let steady = begins.first { tenths[$0].end > max(moment, back) }
-            return Unrest(
+            return Recovery(
                 tenths: first..<(steady ?? tenths.count),
-                seconds: steady.map { place in
-                    let begin = place == 0 ? 0 : tenths[place - 1].end
+                seconds: steady.map { position in
+                    let begin = position == 0 ? 0 : tenths[position - 1].end
                     return max(0, begin - moment).rounded(places: 3)
                 })
         }
@@ -41,13 +41,13 @@ extension Evaluation {
             tenths.contains { $0.end <= moment + 0.05 && $0.accepted > 0 }
         }
 
-        /// Whether a whole calm second lies before this moment.
+        /// Whether a whole steady second lies before this moment.
         func isSteady(before moment: Double) -> Bool { begins.contains { tenths[$0 + 9].end <= moment + 0.05 } }
     }
 }
 
 extension Collection where Element == RunRecord.Tenth {
-    /// Whether these tenths are a calm second: each has a p99 within the limit, in milliseconds, and at least 95% of
+    /// Whether these tenths are a steady second: each has a p99 within the limit, in milliseconds, and at least 95% of
     /// what was due in the second was decided.
     public func isSteadySecond(limit: Double) -> Bool {
         let due = reduce(0) { $0 + $1.due }

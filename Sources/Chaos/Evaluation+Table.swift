@@ -5,35 +5,36 @@ extension Evaluation {
     var faultTable: String {
         guard !rows.isEmpty else { return "no faults\n" }
         let headings = [
-            ["", "", "struck", "median", "longest", "calm", "late"],
-            ["#", "fault", "shards", "outage", "outage", "after", "payments"],
+            ["", "", "affected", "median", "longest", "recovery", "late"],
+            ["#", "fault", "shards", "outage", "outage", "time", "payments"],
         ]
         func table(_ cells: [[String]]) -> String { Table(rows: headings + cells, right: [0, 2, 3, 4, 5, 6]).text }
         // The names of the faults get what the other columns leave of 79.
         let withoutNames = table(rows.map { ["\($0.number)", ""] + $0.cells }).split(separator: "\n")
-        let width = max(20, 79 + "fault".count - (withoutNames.map(\.count).max() ?? 0))
+        let width = max(16, 79 + "fault".count - (withoutNames.map(\.count).max() ?? 0))
         return table(
             rows.flatMap { row -> [[String]] in
                 let notes = row.notes.flatMap { Self.lines($0, width: width - 2) }.map { "  \($0)" }
                 let names = Self.lines(row.text, width: width) + notes
                 let blank = row.cells.map { _ in "" }
-                return names.enumerated().map { place, name -> [String] in
-                    place == 0 ? ["\(row.number)", name] + row.cells : ["", name] + blank
+                return names.enumerated().map { position, name -> [String] in
+                    position == 0 ? ["\(row.number)", name] + row.cells : ["", name] + blank
                 }
             })
     }
 }
 
 extension Evaluation.Row {
-    /// Struck shards, median and longest outage, calm after, and late payments.
+    /// Affected shards, median and longest outage, recovery time, and late payments.
     var cells: [String] {
         switch effect {
         case .notInjected: return ["-", "-", "-", "-", "-"]
-        case .ineffective: return ["IDLE", "-", "-", "-", "0"]
+        case .ineffective: return ["NONE", "-", "-", "-", "0"]
         case .effective:
             return [
                 "\(figures.values.count)", Evaluation.Outages.text(figures.median),
-                Evaluation.Outages.text(figures.longest), recoveryTime.map { "\(Fixed($0, 1)) s" } ?? "never", late.grouped,
+                Evaluation.Outages.text(figures.longest), recoveryTime.map { "\(Fixed($0, 1)) s" } ?? "never",
+                late.grouped,
             ]
         }
     }
@@ -53,9 +54,9 @@ extension Evaluation.Row {
         } else if fault.caughtUp == nil {
             notes.append("its nodes did not catch up")
         }
-        if neverRecoversAfterHealing, recoveryTime != nil { notes.append("not calm again after its end") }
+        if neverRecoversAfterHealing, recoveryTime != nil { notes.append("no recovery after healing") }
         if let healing = recoveryTimeAfterHealing, healing > max(1, recoveryTime ?? 0) {
-            notes.append("calm \(Fixed(healing, 1)) s after its end")
+            notes.append("recovered \(Fixed(healing, 1)) s after healing")
         }
         return notes
     }

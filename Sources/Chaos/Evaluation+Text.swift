@@ -9,15 +9,16 @@ extension Evaluation {
     public func text(in directory: String, flag: String = "") -> String {
         var facts = [["payments", payments]]
         if run.unknownFirst > 0 {
-            facts.append(["", "\(run.unknownFirst.grouped) of them had no answer at first, and were asked for again"])
+            facts.append(["", "\(run.unknownFirst.grouped) of them were in doubt at first, and were queried again"])
         }
-        facts += [["checked", checked], ["verdict", verdict.rawValue]] + reasons.map { ["", $0] }
+        facts += [["audit", checked], ["verdict", verdict.rawValue]] + reasons.map { ["", $0] }
         if let lastingOutage = run.lastingOutage, run.mayStop {
             facts.append(["", "the cluster did not recover, which the scenario allows: \(lastingOutage)"])
         }
-        if verdict != .valid { facts.append(["again", repetition(of: directory) + flag]) }
+        if verdict != .valid { facts.append(["rerun", repetition(of: directory) + flag]) }
         facts += [
-            ["report", "\(directory)/report.html".shellWord], ["judge", "suanpan chaos check \(directory.shellWord)"],
+            ["report", "\(directory)/report.html".shellWord],
+            ["evaluate", "suanpan chaos check \(directory.shellWord)"],
         ]
         var parts = [Self.lines(title, width: 79).joined(separator: "\n") + "\n", faultTable]
         if let overlap { parts.append("\(overlap)\n") }
@@ -27,12 +28,12 @@ extension Evaluation {
 
     private var title: String {
         let cities = Set(run.nodes.map(\.city)).count
-        let place = cities > 1 ? " in \(cities) cities" : ""
+        let spread = cities > 1 ? " in \(cities) cities" : ""
         let seconds = Int((run.tenths.last?.end ?? 0).rounded())
         var parts = [run.name]
         if let seed = run.seed { parts.append("seed \(seed)") }
-        parts.append("\(run.nodes.count.counted("node"))\(place), \(run.shards.counted("shard"))")
-        parts.append("\(run.rate.grouped)/s for \(seconds) s")
+        parts.append("\(run.nodes.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
+        parts.append("\(run.rate.grouped) TPS for \(seconds) s")
         return parts.joined(separator: " · ")
     }
 
@@ -47,8 +48,9 @@ extension Evaluation {
     /// What the audit has compared.
     var checked: String {
         guard let audit = run.audit else { return "nothing" }
-        return "\(audit.acknowledged.grouped) answers: \(audit.lost.grouped) lost, \(audit.duplicated.grouped) duplicated, "
-            + "the books \(audit.balances ? "balance" : "do not balance")"
+        return
+            "\(audit.acknowledged.grouped) acknowledged: \(audit.lost.grouped) lost, "
+            + "\(audit.duplicated.grouped) duplicated, ledger \(audit.balances ? "balanced" : "not balanced")"
     }
 
     /// Says for which faults the same late payments count. `nil` = for none.
@@ -64,7 +66,7 @@ extension Evaluation {
     /// The command that runs the same again, but without the faults that tested nothing, and at a rate that the load
     /// generator can keep.
     private func repetition(of directory: String) -> String {
-        // If the run was interrupted, some faults had no time to strike. So keep them all.
+        // If the run was interrupted, some faults had no time to take effect. So keep them all.
         let useless = run.interrupted ? [] : rows.filter { !$0.isEffective }.map { "\($0.number)" }
         // A run without any fault would test nothing either.
         let isSome = !useless.isEmpty && useless.count < rows.count

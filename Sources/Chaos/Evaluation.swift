@@ -1,6 +1,6 @@
 import Faults
 
-/// What a run has shown. It follows from the `RunRecord` alone, so a kept run can be judged again.
+/// What a run has shown. It follows from the `RunRecord` alone, so a kept run can be evaluated again.
 ///
 /// ```
 /// RunRecord ──▶ rows: what each fault did ──▶ findings: why the run is not valid ──▶ verdict: the worst of them
@@ -8,7 +8,7 @@ import Faults
 public struct Evaluation: Sendable {
     /// The worst comes first.
     public enum Verdict: String, CaseIterable, Sendable {
-        /// A payment was lost or duplicated, the books do not balance, a shard did not go on, or a limit was missed.
+        /// A payment was lost or duplicated, the ledger do not balance, a shard did not recover, or a limit was missed.
         case failed
         /// Something was not tested, or not checked.
         case unknown

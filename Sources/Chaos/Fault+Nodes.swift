@@ -2,7 +2,7 @@ import ClearingModel
 import Faults
 
 extension Fault.Kind {
-    /// Whether a node causes it in itself, which needs `allowFaults`. The others need only signals and files.
+    /// Whether a node injects it in itself, which needs `allowFaults`. The others need only signals and files.
     public var isInsideNode: Bool {
         switch self {
         case .partition, .slow, .reset, .disk, .clock: true
@@ -32,7 +32,7 @@ extension Fault {
         case .partition(let links): return .partition(try links.fixed(numbers))
         case .slow(let links, let pace): return .slow(try links.fixed(numbers), pace)
         case .reset(let links): return .reset(try links.fixed(numbers))
-        case .disk(let target, let trouble): return .disk(try target.fixed(numbers), trouble)
+        case .disk(let target, let fault): return .disk(try target.fixed(numbers), fault)
         case .clock(let target, let milliseconds):
             return .clock(try target.fixed(numbers), milliseconds: milliseconds)
         case .restart(let target): return .restart(try target.fixed(numbers))
@@ -58,7 +58,7 @@ extension Fault {
         }
     }
 
-    /// Whether a fixed fault can touch the payments of a shard: it hits the leader, or a link from the leader to
+    /// Whether a fixed fault can affect the payments of a shard: it hits the leader, or a link from the leader to
     /// another replica.
     ///
     /// - Parameters:

@@ -27,7 +27,7 @@ extension ReportPage {
             <div>
             <h2>What was checked</h2>
             <table>
-            <tr><th>rule</th><th>checked for</th><th>result</th></tr>
+            <tr><th>invariant</th><th>checked for</th><th>result</th></tr>
             \(rows)</table>
             \(problems)\(certainty(evaluation))</div>
             <div>
@@ -42,19 +42,19 @@ extension ReportPage {
     private static func checksOfPayments(_ run: RunRecord) -> [Check] {
         var checks: [Check]
         if let audit = run.audit {
-            let answers = "\(audit.acknowledged.grouped) answers"
+            let answers = "\(audit.acknowledged.grouped) outcomes"
             checks = [
                 Check(
-                    what: "All copies of the logs agree, and can be read.", howOften: "all nodes",
+                    what: "The logs of all replicas agree, and can be read.", howOften: "all nodes",
                     result: audit.verdict, isGood: audit.verdict == "valid"),
                 Check(
-                    what: "What a sender was told is in the logs of the nodes.", howOften: answers,
+                    what: "Durability: every acknowledged outcome is in the logs.", howOften: answers,
                     result: "\(audit.lost.grouped) lost", isGood: audit.lost == 0),
                 Check(
-                    what: "No payment counts twice.", howOften: answers,
+                    what: "Idempotency: no payment is booked twice.", howOften: answers,
                     result: "\(audit.duplicated.grouped) duplicated", isGood: audit.duplicated == 0),
                 Check(
-                    what: "All that was paid has reached its creditors.", howOften: "all accounts",
+                    what: "Conservation: debits equal credits.", howOften: "all accounts",
                     result: audit.balances ? "yes" : "no", isGood: audit.balances),
             ]
         } else {
@@ -62,11 +62,11 @@ extension ReportPage {
         }
         checks.append(
             Check(
-                what: "Payments without an answer get one when the run asks again.",
+                what: "A query resolves every payment in doubt.",
                 howOften: "\(run.unknownFirst.grouped) payments",
-                result: "\(run.unknown.grouped) without an answer", isGood: run.unknown == 0))
+                result: "\(run.unknown.grouped) unknown", isGood: run.unknown == 0))
         var liveness = Check(
-            what: "Every shard takes payments after the last fault.", howOften: run.shards.counted("shard"),
+            what: "Liveness: every shard accepts payments after the last fault.", howOften: run.shards.counted("shard"),
             result: run.lastingOutage ?? "yes", isGood: run.lastingOutage == nil)
         if run.lastingOutage != nil, run.mayStop { liveness.isGood = nil }
         checks.append(liveness)
@@ -74,11 +74,11 @@ extension ReportPage {
     }
 
     private static func checksOfFaults(_ run: RunRecord, _ evaluation: Evaluation) -> [Check] {
-        let effective = evaluation.rows.filter(\.isEffective).count
+        let affected = evaluation.rows.filter(\.isEffective).count
         var checks = [
             Check(
-                what: "Every fault meets payments.", howOften: run.faults.count.counted("fault"),
-                result: "\(effective) did", isGood: effective == run.faults.count)
+                what: "Every fault affects payments.", howOften: run.faults.count.counted("fault"),
+                result: "\(affected) did", isGood: affected == run.faults.count)
         ]
         for kind in Fault.Kind.allCases {
             guard let limit = run.limits[kind.rawValue] else { continue }
@@ -91,12 +91,12 @@ extension ReportPage {
                         howOften: outages.count.counted("outage"),
                         result: "longest: \(outages.max().map(Readable.milliseconds) ?? "–")"))
             }
-            if let seconds = limit.steady {
+            if let seconds = limit.recovery {
                 let time = Readable.seconds(seconds)
                 let longest = rows.map { $0.recoveryTime ?? .infinity }.max()
                 checks.append(
                     Check(
-                        what: "After \(kind.rawValue), payments are as quick as before within \(time).",
+                        what: "After \(kind.rawValue), the steady state returns within \(time).",
                         howOften: rows.count.counted("fault"),
                         result: "longest: \(longest.map(Readable.seconds) ?? "–")"))
             }
@@ -108,9 +108,9 @@ extension ReportPage {
     private static func certainty(_ evaluation: Evaluation) -> Markup {
         let count = evaluation.rows.filter(\.isEffective).count
         guard evaluation.verdict == .valid, count > 3 else { return "" }
-        // No failure in n tries: with 95% certainty, fewer than 3 in n fail.
+        // No failure in n tries: with 95% confidence, fewer than 3 in n fail.
         return """
-            <p class='soft'>\(count) faults did no harm. So, with 95% certainty, fewer than \(300 / count)% of such \
+            <p class='soft'>\(count) faults did no harm. So, with 95% confidence, fewer than \(300 / count)% of such \
             faults do harm.</p>
 
             """
@@ -119,15 +119,15 @@ extension ReportPage {
     private static func untested(_ run: RunRecord) -> [String] {
         let missing = Fault.Kind.allCases.filter { kind in !run.faults.contains { $0.kind == kind } }
         var gaps = [
-            "Disks that lose unsynced writes when the power goes. The simulator tests them: make sim.",
+            "Disks that lose unsynced writes on power loss. The simulator tests them: make sim.",
             "Real networks. All messages stayed on one machine, which loses and reorders none.",
             "Clocks of several machines. All nodes read the same clock, apart from the clock faults of this run.",
-            "The speed of several machines. When a node was down, the others had its share of the processor.",
+            "The capacity of separate machines. When a node was down, the others had its share of the CPU.",
         ]
         if !missing.isEmpty {
             gaps.append("Faults of these kinds: \(missing.map(\.rawValue).joined(separator: ", ")).")
         }
-        if run.mix == "transfers" { gaps.append("Payments that ask a bank. The mix 'clearing' has them.") }
+        if run.mix == "transfers" { gaps.append("Payments with authorisation. The mix 'clearing' has them.") }
         if run.generatorLimited { gaps.append("The planned load. The load generator could not keep up.") }
         if run.interrupted { gaps.append("The rest of the scenario. Somebody interrupted the run.") }
         return gaps

@@ -12,13 +12,13 @@ extension ReportPage {
     }
 
     private static func facts(_ row: Evaluation.Row) -> [String] {
-        if case .notInjected(let why) = row.effect { return ["The fault was not caused: \(why)."] }
+        if case .notInjected(let why) = row.effect { return ["The fault was not injected: \(why)."] }
         let fault = row.fault
         let end = fault.end.map { "ended at \(Readable.seconds($0))" } ?? "never ended"
         var times = "Began at \(Readable.seconds(fault.begin)), \(end)"
         if let caughtUp = fault.caughtUp { times += "; the nodes had caught up at \(Readable.seconds(caughtUp))" }
         var facts = ["\(times)."]
-        if case .ineffective(let why) = row.effect { facts.append("The fault met no payments: \(why).") }
+        if case .ineffective(let why) = row.effect { facts.append("The fault affected no payments: \(why).") }
         if !fault.evidence.isEmpty { facts.append("Evidence: \(fault.evidence.joined(separator: "; ")).") }
         return facts
     }

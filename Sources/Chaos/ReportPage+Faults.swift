@@ -21,9 +21,9 @@ extension ReportPage {
         return """
             <h2>Faults</h2>
             <p class='soft'>A click on a fault shows the five seconds around it, and what the nodes logged.</p>
-            <div class='row head'><span></span><span>fault</span><span>struck</span><span>shards</span>\
-            <span>median outage</span><span>longest outage</span><span>calm after fault</span>\
-            <span>calm after healing</span><span>late payments</span></div>
+            <div class='row head'><span></span><span>fault</span><span>effective</span><span>shards</span>\
+            <span>median outage</span><span>longest outage</span><span>recovery time</span>\
+            <span>recovery after heal</span><span>late payments</span></div>
             \(rows)\(overlap)
             """
     }
@@ -31,7 +31,7 @@ extension ReportPage {
     private static func cells(_ row: Evaluation.Row) -> Markup {
         let numbers: [Markup] = figures(of: row).map { "<span>\($0)</span>" }
         return """
-            <span>\(row.number)</span><span>\(row.text) <span class='soft'>\(row.fault.way)</span></span>\
+            <span>\(row.number)</span><span>\(row.text) <span class='soft'>\(row.fault.mechanism)</span></span>\
             <span>\(effect(of: row))</span>\(numbers)
             """
     }
@@ -39,8 +39,8 @@ extension ReportPage {
     private static func effect(of row: Evaluation.Row) -> Markup {
         switch row.effect {
         case .effective: "yes"
-        case .ineffective: "<b class='doubt'>IDLE</b>"
-        case .notInjected: "<b class='bad'>not caused</b>"
+        case .ineffective: "<b class='doubt'>NO</b>"
+        case .notInjected: "<b class='bad'>not injected</b>"
         }
     }
 
@@ -60,8 +60,8 @@ extension ReportPage {
     static func outages(_ runs: [(name: String, evaluation: Evaluation)]) -> Markup {
         let rows = Fault.Kind.allCases.flatMap { kind -> [DotChart.Row] in
             runs.compactMap { run -> DotChart.Row? in
-                let effective = run.evaluation.rows.filter { $0.kind == kind && $0.isEffective }
-                let outages = Evaluation.Outages(effective.map(\.figures.values))
+                let affected = run.evaluation.rows.filter { $0.kind == kind && $0.isEffective }
+                let outages = Evaluation.Outages(affected.map(\.figures.values))
                 guard let median = outages.median else { return nil }
                 let name = runs.count == 1 ? kind.rawValue : "\(kind.rawValue), \(run.name)"
                 var row = DotChart.Row(name, outages.values, median: median)
@@ -75,7 +75,7 @@ extension ReportPage {
         return """
             <h2>Outages</h2>
             <p class='soft'>A dot is the outage of one shard after one fault. The black line is the median. After six \
-            faults, a grey field shows where the true median is, with 95% certainty. A dashed line is a limit of the \
+            faults, a grey band shows the 95% confidence interval of the median. A dashed line is a limit of the \
             scenario.</p>
             <div class='plot'>
             \(chart.markup)

@@ -3,9 +3,9 @@ import Reports
 import Text
 
 extension ReportPage {
-    /// The first screen: the answer, and how to get it again.
+    /// The first screen: the verdict, and how to repeat the run.
     static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
-        let answers = evaluation.verdict == .valid ? [answer(run)] : evaluation.reasons.map(sentence)
+        let answers = evaluation.verdict == .valid ? [conclusion(run)] : evaluation.reasons.map(sentence)
         let lead: [Markup] = answers.map { "<p class='lead'>\($0)</p>\n" }
         let about: Markup = run.about.isEmpty ? "" : "<p class='soft'>\(run.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
@@ -19,9 +19,9 @@ extension ReportPage {
             """
     }
 
-    private static func answer(_ run: RunRecord) -> String {
+    private static func conclusion(_ run: RunRecord) -> String {
         let answer = "No payment was lost or duplicated."
-        return run.lastingOutage == nil ? "\(answer) In the end, every shard took payments again." : answer
+        return run.lastingOutage == nil ? "\(answer) In the end, every shard accepted payments again." : answer
     }
 
     private static func sentence(_ reason: String) -> String {
@@ -34,7 +34,7 @@ extension ReportPage {
         let place = cities == 1 ? "in one city" : "in \(cities) cities"
         var facts = [
             "\(run.nodes.count.counted("node")) \(place)", run.shards.counted("shard"),
-            "\(run.rate.grouped) payments a second (\(run.mix)) for \(Readable.seconds(length(of: run)))",
+            "\(run.rate.grouped) TPS (\(run.mix)) for \(Readable.seconds(length(of: run)))",
         ]
         if let seed = run.seed { facts.append("seed \(seed)") }
         facts += [WallTime(milliseconds: run.started).minute, run.machine]
@@ -46,14 +46,14 @@ extension ReportPage {
         let duplicated = run.audit?.duplicated.grouped ?? "?"
         let late = run.tenths.reduce(0) { $0 + $1.late }
         let longest = evaluation.rows.compactMap(\.figures.longest).max()
-        let effective = evaluation.rows.filter(\.isEffective).count
+        let affected = evaluation.rows.filter(\.isEffective).count
         return [
             (value: run.accepted.grouped, name: "accepted of \(run.sent.grouped) payments"),
             (value: lost, name: "lost"), (value: duplicated, name: "duplicated"),
-            (value: run.unknown.grouped, name: "without an answer"),
-            (value: late.grouped, name: "later than \(Readable.milliseconds(run.lateLimitMs))"),
+            (value: run.unknown.grouped, name: "outcome unknown"),
+            (value: late.grouped, name: "slower than \(Readable.milliseconds(run.lateLimitMs))"),
             (value: longest.map(Readable.milliseconds) ?? "–", name: "longest outage of a shard"),
-            (value: "\(effective) of \(run.faults.count)", name: "faults met payments"),
+            (value: "\(affected) of \(run.faults.count)", name: "faults affected payments"),
         ]
     }
 }

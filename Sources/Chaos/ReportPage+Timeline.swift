@@ -25,7 +25,7 @@ extension ReportPage {
         let frame = Frame([run])
         let axis = axis(run, frame, hasRows: true)
         return """
-            <h2>What happened</h2>
+            <h2>Timeline</h2>
             <p class='soft'>Times count from the beginning of the load. The numbered grey bands are the faults.</p>
             <div class='plot'>
             \(axis.names)
@@ -55,7 +55,7 @@ extension ReportPage {
         let due = points(run) { Double($0.due) * 10 }
         let accepted = points(run) { Double($0.accepted) * 10 }
         return TimeChart(
-            "Payments a second", [.init("accepted", .area, accepted), .init("due", .thin, due)], on: axis,
+            "Throughput, TPS", [.init("accepted", .area, accepted), .init("offered", .thin, due)], on: axis,
             scale: frame.payments, text: Readable.whole)
     }
 
@@ -63,7 +63,7 @@ extension ReportPage {
         let middle = points(run) { $0.p50Ms > 0 ? $0.p50Ms : nil }
         let high = points(run) { $0.p99Ms > 0 ? $0.p99Ms : nil }
         let chart = TimeChart(
-            "Time to an answer", [.init("p50", .blue, middle), .init("p99", .orange, high)], on: axis,
+            "Latency", [.init("p50", .blue, middle), .init("p99", .orange, high)], on: axis,
             scale: frame.latencies, text: Readable.milliseconds)
         return chart.with(limit: run.lateLimitMs, name: "late above \(Readable.milliseconds(run.lateLimitMs))")
     }
@@ -75,8 +75,8 @@ extension ReportPage {
 
     static func nodes(_ run: RunRecord, _ axis: TimeAxis) -> Lanes {
         let states: [(look: Lanes.Look, name: String)] = [
-            (look: .quiet, name: "up"), (look: .busy, name: "catching up"), (look: .still, name: "frozen"),
-            (look: .lost, name: "dead"),
+            (look: .quiet, name: "up"), (look: .busy, name: "catching up"), (look: .still, name: "paused"),
+            (look: .lost, name: "down"),
         ]
         let lanes = run.nodes.map { node -> Lanes.Lane in
             let spans = run.nodeSpans.filter { $0.of == node.id }.map { span -> Lanes.Span in
@@ -102,6 +102,6 @@ extension ReportPage {
             (look: Lanes.Look.colour(place), name: "node \(node.id)")
         }
         let legend = leaders + [(look: Lanes.Look.lost, name: "no leader")]
-        return Lanes("Leaders of the shards", lanes, legend: legend, on: axis)
+        return Lanes("Raft leaders", lanes, legend: legend, on: axis)
     }
 }

@@ -1,11 +1,11 @@
 import Faults
 
 /// Everything that a run has measured. The runner writes it as `run.json`. Verdict, table and report are made from it
-/// alone, so `suanpan chaos check` can judge a run again.
+/// alone, so `suanpan chaos check` can evaluate a run again.
 ///
 /// All times are in seconds from the beginning of the load.
 public struct RunRecord: Codable, Sendable {
-    public static let currentVersion = 1
+    public static let currentVersion = 2
 
     public struct Node: Codable, Hashable, Sendable {
         public var id: UInt32
@@ -40,39 +40,39 @@ public struct RunRecord: Codable, Sendable {
         public var kind: Faults.Fault.Kind
         /// For people, with the nodes that were meant at the moment: `kill of node 3, which led 4`.
         public var text: String
-        /// How it was caused: `signal`, `link gate`, `disk gate` …
-        public var way: String
+        /// How it was injected: `signal`, `link gate`, `disk gate` …
+        public var mechanism: String
         public var nodes: [UInt32]
         public var begin: Double
         /// When it was healed; `nil` = never.
         public var end: Double?
         /// When the nodes had caught up after that; `nil` = never.
         public var caughtUp: Double?
-        /// Why it was not caused; `nil` = it was.
+        /// Why it was not injected; `nil` = it was.
         public var failure: String?
         /// What shows that the fault was there: `node 3: process gone`, `1204 bytes delayed` …
         public var evidence: [String] = []
-        /// The shards that it could touch. Empty = it met no payments.
+        /// The shards that it could affect. Empty = it affected no payments.
         public var shards: [Outage] = []
 
         public init(
-            number: Int, kind: Faults.Fault.Kind, text: String, way: String, nodes: [UInt32], begin: Double
+            number: Int, kind: Faults.Fault.Kind, text: String, mechanism: String, nodes: [UInt32], begin: Double
         ) {
             self.number = number
             self.kind = kind
             self.text = text
-            self.way = way
+            self.mechanism = mechanism
             self.nodes = nodes
             self.begin = begin
         }
     }
 
-    /// One shard that a fault could touch.
+    /// One shard that a fault could affect.
     public struct Outage: Codable, Hashable, Sendable {
         public var shard: UInt16
-        /// Whether payments to this shard were under way when the fault began.
+        /// Whether payments to this shard were in flight when the fault began.
         public var hadPayments: Bool
-        /// From the fault until the load heard of the first payment that was accepted afterwards. For faults that do
+        /// From the fault until the load observed the first payment that was accepted afterwards. For faults that do
         /// not stop leaders at once: the longest gap between acceptances during the fault, without the usual gap.
         /// `nil` = none was accepted.
         public var milliseconds: Double?
@@ -87,7 +87,7 @@ public struct RunRecord: Codable, Sendable {
     public struct Span: Codable, Hashable, Sendable {
         /// The id of the node, or of the shard.
         public var of: UInt32
-        /// For a node `up`, `frozen`, `dead` or `catching up`. For a shard the number of its leader, or `none`.
+        /// For a node `up`, `paused`, `down` or `catching up`. For a shard the number of its leader, or `none`.
         public var value: String
         public var begin: Double
         public var end: Double
@@ -99,7 +99,7 @@ public struct RunRecord: Codable, Sendable {
         }
     }
 
-    /// How many payments of a shard the load heard to be accepted, in each hundredth of a second.
+    /// How many payments of a shard the load saw accepted, in each hundredth of a second.
     public struct Series: Codable, Hashable, Sendable {
         public var shard: UInt16
         public var counts: [UInt32]
@@ -123,7 +123,7 @@ public struct RunRecord: Codable, Sendable {
     public struct Audit: Codable, Hashable, Sendable {
         /// `valid`, `invalid` or `unknown`.
         public var verdict: String
-        /// Decisions that the load has heard. All of them were looked up in the logs.
+        /// Decisions that were acknowledged to the load. All of them were looked up in the logs.
         public var acknowledged: UInt64
         public var lost: UInt64
         public var duplicated: UInt64
@@ -149,15 +149,15 @@ public struct RunRecord: Codable, Sendable {
     public var command: String
     /// Milliseconds since 1970, when the load began.
     public var started: UInt64
-    /// Processor and cores of the machine.
+    /// CPU and cores of the machine.
     public var machine: String
     public var nodes: [Node]
     public var shards: Int
     public var rate: Int
     public var mix: String
-    /// The end of the calm time before the first fault.
+    /// The end of the baseline before the first fault.
     public var steady: Double
-    /// A payment that takes longer is late: 20 ms, or twice the p99 of the calm time.
+    /// A payment that takes longer is late: 20 ms, or twice the p99 of the baseline.
     public var lateLimitMs: Double
     public var limits: [String: Scenario.Limit] = [:]
     public var mayStop: Bool
@@ -174,7 +174,7 @@ public struct RunRecord: Codable, Sendable {
     public var accepted: UInt64 = 0
     public var rejected: UInt64 = 0
     public var refused: UInt64 = 0
-    /// Payments without an outcome: at the end of the load, and after their ids were asked for again.
+    /// Payments without an outcome: at the end of the load, and after their ids were queried.
     public var unknownFirst: UInt64 = 0
     public var unknown: UInt64 = 0
     /// What was wrong in the end, if a shard took no payments, or a node did not come back. `nil` = all went on.

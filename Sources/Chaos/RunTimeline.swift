@@ -37,9 +37,9 @@ public struct RunTimeline: Sendable {
 
     /// What is due first, if anything is due now. It stays due until the run says that it has happened.
     public func due(at now: Double) -> Due? {
-        let all = steps.indices.compactMap { place -> Due? in
-            let step = steps[place]
-            switch states[place] {
+        let all = steps.indices.compactMap { position -> Due? in
+            let step = steps[position]
+            switch states[position] {
             case .waits(let earliest):
                 return beginning(of: step).map { Due(action: .begin, step: step, time: max($0, earliest)) }
             // A restart ends by itself.
@@ -57,7 +57,7 @@ public struct RunTimeline: Sendable {
         switch step.begins {
         case .at(let time): return time
         case .after(let number):
-            guard let place = index(of: number), case .over(let time) = states[place] else { return nil }
+            guard let position = index(of: number), case .over(let time) = states[position] else { return nil }
             return time + step.wait
         }
     }
@@ -65,14 +65,14 @@ public struct RunTimeline: Sendable {
     private func index(of number: Int) -> Int? { steps.firstIndex { $0.number == number } }
 
     private mutating func set(_ number: Int, _ state: State) {
-        if let place = index(of: number) { states[place] = state }
+        if let position = index(of: number) { states[position] = state }
     }
 
     /// A step cannot begin yet.
     public mutating func postpone(_ number: Int, to time: Double) { set(number, .waits(until: time)) }
     public mutating func begin(_ number: Int, at time: Double) { set(number, .lasts(since: time)) }
     public mutating func end(_ number: Int) { set(number, .ended) }
-    /// The nodes of a step are back, or it could not be caused. The steps that wait for it begin now.
+    /// The nodes of a step are back, or it could not be injected. The steps that wait for it begin now.
     public mutating func finish(_ number: Int, at time: Double) { set(number, .over(at: time)) }
 
     /// The nodes of a step do not come back. Returns the steps that wait for it: they never begin.
@@ -80,8 +80,8 @@ public struct RunTimeline: Sendable {
         // Nothing begins at this time.
         set(number, .over(at: .infinity))
         var lost: [Scenario.Step] = []
-        for (place, step) in steps.enumerated() where step.begins == .after(number) {
-            if case .waits = states[place] { lost += [step] + giveUp(step.number) }
+        for (position, step) in steps.enumerated() where step.begins == .after(number) {
+            if case .waits = states[position] { lost += [step] + giveUp(step.number) }
         }
         return lost
     }

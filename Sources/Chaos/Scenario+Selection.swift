@@ -11,19 +11,19 @@ extension Scenario {
         func stays(_ number: Int) -> Bool { only?.contains(number) != false && !without.contains(number) }
         var part = self
         part.steps = steps.filter { stays($0.number) }
-        for place in part.steps.indices {
+        for position in part.steps.indices {
             // A chain of steps that wait for one another is at most as long as the scenario.
             for _ in steps {
-                guard case .after(let number) = part.steps[place].begins, !stays(number),
+                guard case .after(let number) = part.steps[position].begins, !stays(number),
                     let missing = steps.first(where: { $0.number == number })
                 else { break }
-                part.steps[place].begins = missing.begins
-                part.steps[place].wait += missing.wait + missing.seconds
+                part.steps[position].begins = missing.begins
+                part.steps[position].wait += missing.wait + missing.seconds
             }
             // Only a step that waits for another one has a pause.
-            if case .at(let time) = part.steps[place].begins {
-                part.steps[place].begins = .at(time + part.steps[place].wait)
-                part.steps[place].wait = 0
+            if case .at(let time) = part.steps[position].begins {
+                part.steps[position].begins = .at(time + part.steps[position].wait)
+                part.steps[position].wait = 0
             }
         }
         return part

@@ -26,7 +26,7 @@ extension Scenario.Step {
 }
 
 extension Fault {
-    /// Whether both faults have hold of the same: they stop the same process, or disturb the same disk, clock or links
+    /// Whether both faults affect the same target: they stop the same process, or disturb the same disk, clock or links
     /// in two ways. If nobody knows yet which nodes are meant, there is no contradiction.
     fileprivate func contradicts(_ other: Fault, in cluster: Scenario.Cluster?) -> Bool {
         guard kind.part == other.kind.part else { return false }
@@ -58,7 +58,7 @@ extension Fault {
 extension Fault.Kind {
     enum Part { case process, links, disk, clock }
 
-    /// What the fault has hold of.
+    /// What the fault affects.
     var part: Part {
         switch self {
         case .kill, .pause, .powerOff, .restart, .wipe: .process

@@ -3,19 +3,20 @@ import Settings
 extension Fault {
     private static let example = #"{"kill": "3"}"#
 
-    /// Reads one fault from JSON, with the keys of a scenario: `{"kill": "3"}`, `{"partition": {"from": "1", "to": "2"}}`.
+    /// Reads one fault from JSON, with the keys of a scenario: `{"kill": "3"}`, `{"partition": {"from": "1", "to":
+    /// "2"}}`.
     ///
-    /// Somebody who breaks a cluster by hand ends the fault by hand too. So the text has no times, and the one behind
+    /// Somebody who injects a fault by hand heals it by hand too. So the text has no times, and the one behind
     /// `stall` does not count.
     public init(json: String) throws(ConfigurationError) {
         // JSON is YAML.
         guard let value = try YAMLValue.parse(json, file: "fault") else {
             throw ConfigurationError(
-                file: "fault", problem: "here stands no fault", remedy: "write one, as in \(Self.example)")
+                file: "fault", problem: "no fault is given", remedy: "write one, as in \(Self.example)")
         }
         let kind = try Kind(of: value, besides: [], example: Self.example)
         let block = try value.block("the fault", keys: [kind.rawValue])
-        // Nobody knows here which nodes exist, and how much the links carry.
+        // Nobody knows here which nodes exist, and how much traffic the links have.
         let reader = FaultReader(cluster: nil, rate: 0)
         self = try reader.fault(kind, try block.required(kind.rawValue))
     }
@@ -33,12 +34,12 @@ extension Fault.Kind {
             let name = try key.text("a fault")
             if others.contains(name) { continue }
             if UInt32(name) != nil {
-                throw key.error("'\(name)' stands alone", "write several nodes in brackets, as in [3, 4]")
+                throw key.error("'\(name)' has no key", "write several nodes in brackets, as in [3, 4]")
             }
             kinds.append(try Self(key, or: others))
             if kinds.count > 1 { throw key.error("'\(name)' is a second fault", "write it in a line of its own") }
         }
-        guard let kind = kinds.first else { throw block.error("here stands no fault", "write one, as in \(example)") }
+        guard let kind = kinds.first else { throw block.error("no fault is given", "write one, as in \(example)") }
         self = kind
     }
 }

@@ -1,23 +1,23 @@
 import ClearingModel
 
-/// One fault, as a scenario, a command or a button causes it. The catalogue is in docs/operating/chaos.md.
+/// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/operating/chaos.md.
 public enum Fault: Hashable, Sendable {
     /// The processes end at once. They start again when the fault is over.
     case kill(Target)
-    /// The processes stand still, and go on when the fault is over. Their connections stay open.
+    /// The processes are paused, and continue when the fault is over. Their connections stay open.
     case pause(Target)
-    /// The machines fall silent at once. Their processes start anew when the fault is over.
+    /// The machines lose power: no connection is closed. Their processes start anew when the fault is over.
     case powerOff(Target)
     /// Nothing passes. Connections stay open.
     case partition(Links)
-    /// Everything passes late, or only so many bytes a second.
+    /// Everything passes late, or only so many bytes per second.
     case slow(Links, Pace)
     /// Connections break, and break again each time they come back.
     case reset(Links)
     case disk(Target, DiskFault)
     /// The wall clocks are wrong by this time. Positive = ahead.
     case clock(Target, milliseconds: Int64)
-    /// The nodes stop in order and start again, one after the other.
+    /// The nodes shut down cleanly and start again, one after the other.
     case restart(Target)
     /// The disks are lost. The nodes come back with empty ones, and their shards take them in again.
     case wipe(Target)
@@ -28,13 +28,13 @@ public enum Fault: Hashable, Sendable {
         case around(Target)
         /// The links between two groups of nodes. `isOneWay`: only what goes from the first to the second.
         case between(Target, Target, isOneWay: Bool)
-        /// Every node reaches only its neighbours in the order of their numbers. So all majorities are different.
+        /// Every node reaches only its neighbours in the order of their numbers. So all quorums are different.
         case ring
         /// The links between all clients and these nodes.
         case clients(Target)
     }
 
-    /// What a slow link still carries.
+    /// The delay and bandwidth of a slow link.
     public struct Pace: Hashable, Sendable {
         /// One way.
         public var delayMilliseconds: UInt32

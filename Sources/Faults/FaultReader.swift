@@ -14,7 +14,7 @@ struct FaultReader {
 
     /// Says which nodes, sites and shards exist. `nil` = this is known only when the scenario runs.
     let cluster: Scenario.Cluster?
-    /// Payments a second.
+    /// Payments per second.
     let rate: Int
 
     func fault(_ kind: Fault.Kind, _ value: YAMLValue) throws(ConfigurationError) -> Fault {
@@ -119,7 +119,7 @@ struct FaultReader {
         }
         if let rate = block["rate"] { pace.bytesPerSecond = try bytes(rate) }
         guard pace != Fault.Pace() else {
-            throw value.error("'slow' does not say how slow", "add 'delay: 50ms', or 'rate: 500KB' for bytes a second")
+            throw value.error("'slow' does not say how slow", "add 'delay: 50ms', or 'rate: 500KB' for the bandwidth")
         }
         return pace
     }
@@ -137,7 +137,7 @@ struct FaultReader {
         guard let unit = units.first(where: { text.hasSuffix($0.name) }),
             let count = UInt64(text.dropLast(unit.name.count)), (1...1 << 40).contains(count)
         else {
-            throw value.error("rate is '\(text)'", "give bytes a second with their unit, as in 500KB or 2MB")
+            throw value.error("rate is '\(text)'", "give bytes per second with a unit, as in 500KB or 2MB")
         }
         return count * unit.bytes
     }
@@ -147,10 +147,10 @@ struct FaultReader {
     private func disk(_ value: YAMLValue) throws(ConfigurationError) -> Fault {
         let block = try value.block("'disk'", keys: Self.diskKeys)
         let node = try target(try block.required("node"))
-        let troubles = Self.diskKeys.dropFirst().filter { block[$0] != nil }
-        guard troubles.count == 1 else {
+        let faults = Self.diskKeys.dropFirst().filter { block[$0] != nil }
+        guard faults.count == 1 else {
             throw value.error(
-                "'disk' needs one trouble, but has \(troubles.count)",
+                "'disk' needs one fault, but has \(faults.count)",
                 "give 'stall: 800ms', 'slow: 20ms', 'full: true', 'failWrite: 1' or 'failSync: 1'")
         }
         if let delay = block["slow"] { return .disk(node, .slow(milliseconds: try milliseconds(delay, "slow"))) }

@@ -1,7 +1,7 @@
 import ClearingModel
 
 extension Scenario {
-    /// How much a drawn schedule may break at one time.
+    /// The blast radius of a drawn schedule: how much may fail at one time.
     public enum Profile: String, CaseIterable, Sendable {
         /// Any faults, but of one node at a time.
         case minority
@@ -34,13 +34,13 @@ extension Scenario {
 /// Draws faults in rounds. All faults of a round hit the same victim: a node, or a city. The next round waits until the
 /// victim has caught up. So the victims of two rounds never fail together.
 ///
-///     calm ──── cut of node 3 ──────────── caught up, pause ──── freeze of node 1 ──── …
-///                  └─ kill of node 3 ─┘
+///     baseline ──── partition of node 3 ────── caught up, wait ──── pause of node 1 ──── …
+///                      └─ kill of node 3 ─┘
 ///
 /// With the profile `all`, each fault has a victim of its own, which may be any nodes.
 struct FaultDraw {
-    /// How long faults last, in milliseconds. After a silence of 150 to 600 ms other nodes elect a leader. So some
-    /// faults end before that, some meanwhile, and some later.
+    /// How long faults last, in milliseconds. After an election timeout of 150 to 600 ms other nodes elect a leader. So
+    /// some faults end before that, some meanwhile, and some later.
     private static let lengths = [100...149, 150...600, 601...1_500, 1_501...3_000]
     /// A restart ends by itself. The plan expects this time.
     private static let restartLength = 1_000
@@ -51,7 +51,7 @@ struct FaultDraw {
     var every = 5.0
     /// The most faults of one round.
     var atOnce = 2
-    /// From the calm time to the end of the last fault, in seconds.
+    /// From the baseline to the end of the last fault, in seconds.
     var length = 30.0
 
     private let profile: Scenario.Profile
@@ -75,7 +75,7 @@ struct FaultDraw {
         if nodes.count == 1 { kinds.removeAll { $0.part == .links } }
     }
 
-    /// Whether enough copies of all payments are left if a victim loses its disks.
+    /// Whether enough replicas of all payments are left if a victim loses its disks.
     var mayWipe: Bool { (profile == .minority || profile == .disk) && cluster.replicas > 1 }
 
     mutating func steps(from steady: Double) -> [Scenario.Step] {
@@ -175,10 +175,10 @@ extension FaultDraw {
         case .clock: return .clock(target, milliseconds: pick([-60_000, -3_000, -700, 300, 3_000, 60_000]))
         case .disk:
             let operation = number(in: 1...50)
-            var troubles: [Fault.DiskFault] = [.stall, .slow(milliseconds: 20), .full]
+            var faults: [Fault.DiskFault] = [.stall, .slow(milliseconds: 20), .full]
             // A failing disk ends the process, so that no other fault finds it.
-            if isAlone { troubles += [.failWrite(operation), .failSync(operation)] }
-            return .disk(target, pick(troubles))
+            if isAlone { faults += [.failWrite(operation), .failSync(operation)] }
+            return .disk(target, pick(faults))
         }
     }
 

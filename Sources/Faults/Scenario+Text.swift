@@ -43,7 +43,7 @@ private func block(_ fields: [String]) -> String { "{\(fields.filter { !$0.isEmp
 
 extension Scenario.Limit {
     fileprivate var yaml: String {
-        block([outage.map { "outage: \($0.timeText)" } ?? "", calm.map { "calm: \($0.timeText)" } ?? ""])
+        block([outage.map { "outage: \($0.timeText)" } ?? "", recovery.map { "recovery: \($0.timeText)" } ?? ""])
     }
 }
 
@@ -75,7 +75,7 @@ extension Fault {
             target.yaml
         case .partition(let links), .reset(let links): links.yaml
         case .slow(let links, let pace): block(links.fields + pace.fields)
-        case .disk(let target, let trouble): block(["node: \(target.yaml)", trouble.field(seconds: seconds)])
+        case .disk(let target, let fault): block(["node: \(target.yaml)", fault.field(seconds: seconds)])
         case .clock(let target, let milliseconds):
             block([
                 "node: \(target.yaml)",

@@ -1,6 +1,7 @@
-/// A test of a cluster under load: what is broken, when, and what is expected. docs/operating/chaos.md has the file format.
+/// A test of a cluster under load: which faults are injected, when, and what is expected. docs/operating/chaos.md has
+/// the file format.
 ///
-///     load ──▶ calm (`Load.steady`) ──▶ faults, each with its beginning and its end ──▶ everything heals ──▶ audit
+///     load ──▶ baseline (`Load.steady`) ──▶ faults, each with its beginning and its end ──▶ everything heals ──▶ audit
 ///
 /// All times are in seconds from the beginning of the load.
 public struct Scenario: Hashable, Sendable {
@@ -15,9 +16,9 @@ public struct Scenario: Hashable, Sendable {
     }
 
     public struct Load: Hashable, Sendable {
-        /// Payments a second.
+        /// Payments per second.
         public var rate = 20_000
-        /// `transfers` (nobody is asked) or `clearing` (most payments ask a bank).
+        /// `transfers` (no authorisation) or `clearing` (most payments need it).
         public var mix = "transfers"
         /// How long the load runs before the first fault may begin. What is normal is measured in this time.
         public var steady = 5.0
@@ -52,11 +53,11 @@ public struct Scenario: Hashable, Sendable {
     public struct Limit: Codable, Hashable, Sendable {
         /// The longest outage of a shard.
         public var outage: Double?
-        /// The longest time until payments are as quick as before.
-        public var calm: Double?
-        public init(outage: Double? = nil, calm: Double? = nil) {
+        /// The longest recovery time: until payments are as fast as in the baseline.
+        public var recovery: Double?
+        public init(outage: Double? = nil, recovery: Double? = nil) {
             self.outage = outage
-            self.calm = calm
+            self.recovery = recovery
         }
     }
 
@@ -69,7 +70,7 @@ public struct Scenario: Hashable, Sendable {
     public var load = Load()
     public var steps: [Step] = []
     public var limits: [Fault.Kind: Limit] = [:]
-    /// True if faults may take away the majority of some shard for good. Then the shard may stop, but never be wrong.
+    /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.
     public var mayStop = false
 
     public init(name: String, about: String = "") {

@@ -24,7 +24,7 @@ public enum ScenarioFile {
         if let value = top["mayStop"] { scenario.mayStop = try value.flag("mayStop") }
         if let faults = top["faults"] {
             if let random = top["random"] {
-                throw random.error("'random' stands beside 'faults'", "keep one of the two")
+                throw random.error("'random' cannot go with 'faults'", "keep one of the two")
             }
             scenario.steps = try StepReader.read(faults, of: scenario)
         } else if let random = top["random"] {
@@ -67,8 +67,8 @@ public enum ScenarioFile {
         }
         guard cluster.nodes >= cluster.grid.count else {
             throw value.error(
-                "\(cluster.nodes) nodes cannot stand in \(cluster.grid.count) data centres",
-                "add nodes, or ask for fewer sites")
+                "\(cluster.nodes) nodes cannot fill \(cluster.grid.count) data centres",
+                "add nodes, or choose fewer sites")
         }
         guard cluster.replicas % 2 == 1, cluster.replicas <= cluster.nodes else {
             throw value.error(
@@ -97,15 +97,15 @@ public enum ScenarioFile {
         var limits: [Fault.Kind: Scenario.Limit] = [:]
         for kind in Fault.Kind.allCases {
             guard let value = block[kind.rawValue] else { continue }
-            let fields = try value.block("'\(kind.rawValue)'", keys: ["outage", "calm"])
+            let fields = try value.block("'\(kind.rawValue)'", keys: ["outage", "recovery"])
             limits[kind] = Scenario.Limit(
-                outage: try fields["outage"]?.seconds("outage"), calm: try fields["calm"]?.seconds("calm"))
+                outage: try fields["outage"]?.seconds("outage"), recovery: try fields["recovery"]?.seconds("recovery"))
         }
         return limits
     }
 
-    /// `random: {kinds: [kill, partition], every: 5s, atOnce: 2, budget: minority, for: 30s, seed: 7}`. Each key may be left
-    /// out. Without a seed, the same text always gives the same faults.
+    /// `random: {kinds: [kill, partition], every: 5s, atOnce: 2, budget: minority, for: 30s, seed: 7}`. Each key may be
+    /// left out. Without a seed, the same text always gives the same faults.
     private static func draw(
         _ value: YAMLValue, text: String, cluster: Scenario.Cluster?
     ) throws(ConfigurationError) -> FaultDraw {

@@ -14,7 +14,7 @@ public struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     let cities: Int
     private let dataCentres: Int
 
-    /// Reads a text such as `3x2`. A city has at most 26 data centres, because letters tell them apart.
+    /// Reads a text such as `3x2`. A city has at most 26 data centres, because letters distinguish them.
     public init?(_ text: String) {
         let numbers = text.lowercased().split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
         guard numbers.count == 2, (1...Self.cityNames.count).contains(numbers[0]), (1...26).contains(numbers[1]) else {
@@ -58,7 +58,7 @@ extension Scenario.Cluster {
     var dataCentres: [String] { grid.places(nodes: grid.count).map(\.dataCentre) }
 
     /// The nodes of `site:NAME`, where NAME is a city, a data centre or the number of a data centre. Empty = there is
-    /// no such place.
+    /// no such site.
     public func nodes(at name: String) -> [NodeID] {
         let dataCentres = self.dataCentres
         let number = Int(name) ?? 0

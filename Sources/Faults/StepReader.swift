@@ -46,13 +46,13 @@ struct StepReader {
         var step = Scenario.Step(number, begins, fault, seconds: try length(number, fault, value, block["for"]))
         if let wait = block["wait"] {
             guard case .after = begins else {
-                throw wait.error("'wait' stands beside 'at'", "leave it out: only 'after' can have a 'wait'")
+                throw wait.error("'wait' cannot go with 'at'", "leave it out: only 'after' can have a 'wait'")
             }
             step.wait = try wait.seconds("wait")
         }
         for other in steps where step.contradicts(other, in: scenario.cluster) {
             throw value.error(
-                "fault \(number) begins while fault \(other.number) still has hold of the same",
+                "fault \(number) begins while fault \(other.number) still affects the same target",
                 "let one begin after the other has ended, or choose other nodes")
         }
         return step
@@ -63,7 +63,7 @@ struct StepReader {
             let seconds = try at.seconds("at")
             guard seconds >= scenario.load.steady else {
                 throw at.error(
-                    "fault \(number) begins before the calm time of \(scenario.load.steady.timeText) is over",
+                    "fault \(number) begins before the steady state of \(scenario.load.steady.timeText) is over",
                     "let it begin later, or give the load a shorter 'steady'")
             }
             return .at(seconds)
@@ -75,8 +75,8 @@ struct StepReader {
         guard let earlier = steps.first(where: { $0.number == awaited }) else {
             let known = steps.map { "\($0.number)" }.joined(separator: ", ")
             throw after.error(
-                "fault \(number) waits for fault \(awaited), which does not stand above it",
-                known.isEmpty ? "write 'at: 5s' instead" : "above it stand \(known)")
+                "fault \(number) waits for fault \(awaited), which is not listed before it",
+                known.isEmpty ? "write 'at: 5s' instead" : "the faults above it are \(known)")
         }
         guard earlier.seconds < .infinity else {
             throw after.error(

@@ -1,4 +1,4 @@
-/// The processor time of all nodes: a part for every second, and a part for each payment. From the trials that passed.
+/// The CPU time of all nodes: a part for every second, and a part for each payment. From the trials that passed.
 ///
 /// It says what payments cost, but not how many more fit: payments become cheaper when there are more of them.
 struct CostCurve: Sendable {

@@ -1,9 +1,9 @@
 import ClearingModel
 import Glibc
 
-/// What ends first when payments grow.
+/// What runs out first when payments grow.
 enum Resource: CaseIterable, Sendable {
-    case speed
+    case throughput
     case memory
     case disk
     /// The shard of the largest debtor. More machines do not make it faster.
@@ -11,7 +11,7 @@ enum Resource: CaseIterable, Sendable {
 
     var name: String {
         switch self {
-        case .speed: "speed"
+        case .throughput: "throughput"
         case .memory: "memory"
         case .disk: "disk"
         case .debtor: "the largest debtor's shard"
@@ -21,7 +21,7 @@ enum Resource: CaseIterable, Sendable {
 
 /// How much growth so many machines take, and how many machines some growth needs.
 ///
-/// Growth is a multiple of the payments at the time of the question: 1.4 = 40% more.
+/// Growth is a multiple of the payments at the date of the requirements: 1.4 = 40% more.
 struct Fleet: Sendable {
     /// Machines are planned to do only this part of what was measured, and to fill this part of their memory and disk.
     static let usableSpeed = 0.7
@@ -35,18 +35,18 @@ struct Fleet: Sendable {
     let record: PlanRecord
     let requirements: PlanRequirements
     let survival: PlanRequirements.Survival
-    /// Payments a second in the busiest hour of the busiest day.
+    /// Payments per second in the busiest hour of the busiest day.
     let peak: Double
-    /// Payments a second over a whole day.
+    /// Payments per second over a whole day.
     let average: Double
     /// The cores of a machine that count.
     let cores: Double
     /// How many times as fast as a measured node such a machine is.
     let speed: Double
-    /// Payments a second that one machine may get.
+    /// Payments per second that one machine may get.
     private let ratePerMachine: Double
 
-    /// `nil` if nobody asks for a forecast, or the run has found no rate.
+    /// `nil` if no forecast is wanted, or the run has found no rate.
     init?(_ record: PlanRecord, _ requirements: PlanRequirements, _ survival: PlanRequirements.Survival) {
         guard let peak = requirements.peak, let rate = record.ratePerNode(after: survival.measured) else { return nil }
         self.record = record
@@ -64,7 +64,7 @@ struct Fleet: Sendable {
     /// The growth at which a resource ends. `nil` = nobody knows it.
     func growth(_ resource: Resource, machines: Int) -> Double? {
         switch resource {
-        case .speed:
+        case .throughput:
             let left = survival.machinesLeft(of: machines, cities: record.cluster.cities)
             return Double(left) * ratePerMachine / peak
         case .memory: return space(requirements.machine.memoryBytes, record.memoryBytesPerPayment, machines)
@@ -101,7 +101,7 @@ struct Fleet: Sendable {
     /// The fewest machines that take some growth. `nil` = no cluster is so large.
     ///
     /// - Parameter resources: only these count.
-    func machines(for growth: Double, _ resources: [Resource] = [.speed, .memory, .disk]) -> Int? {
+    func machines(for growth: Double, _ resources: [Resource] = [.throughput, .memory, .disk]) -> Int? {
         sizes.first { size in
             resources.allSatisfy { (self.growth($0, machines: size) ?? .infinity) >= growth }
         }

@@ -17,7 +17,7 @@ extension Forecast {
         var peaks: [String]
         /// Over a whole day, with the middle growth.
         var average: String
-        /// The machines that speed, memory and disk need. `-` = nobody knows it.
+        /// The machines that throughput, memory and disk need. `-` = nobody knows it.
         var needs: [String]
         /// The machines that are enough for all of them.
         var machines: Int
@@ -42,20 +42,20 @@ extension Forecast {
             if record.flaw(of: found) != nil { return "\(range), not exact" }
             switch found.verdict {
             case .unconfirmed: return "\(range), unconfirmed"
-            case .atLeast: return "or more: the limit was not reached"
+            case .atLeast: return "or more: never saturated"
             case .never: return "too slow at any rate"
             case .found, .noisy: if outage == nil { return range }
             }
         }
         guard let outage else { return "" }
         let time = outage.seconds.map { "outage \(Fixed($0, 2)) s" } ?? "outage without end"
-        return "\(time), \(Double(outage.latePayments).rate) paid late"
+        return "\(time), \(Double(outage.latePayments).rate) late payments"
     }
 
     private static func row(_ overload: PlanRecord.Overload) -> Measured {
         let name = "after an overload"
         if let seconds = overload.recoveryTime {
-            return Measured(name: name, rate: "-", detail: "within the limit again after \(Fixed(seconds, 1)) s")
+            return Measured(name: name, rate: "-", detail: "within the SLO again after \(Fixed(seconds, 1)) s")
         }
         return Measured(name: name, rate: overload.recoveryRate.rate, detail: "no recovery at a higher rate")
     }
@@ -63,7 +63,7 @@ extension Forecast {
     func years(_ fleet: Fleet) -> [Year] {
         (0...requirements.years).map { count -> Year in
             let growth = fleet.growth(after: count)
-            let needs = [Resource.speed, .memory, .disk].map { resource -> String in
+            let needs = [Resource.throughput, .memory, .disk].map { resource -> String in
                 guard fleet.growth(resource, machines: 1) != nil else { return "-" }
                 return fleet.machines(for: growth, [resource]).map { "\($0)" } ?? ">\(Limits.maximumNodes)"
             }
@@ -81,12 +81,12 @@ extension Forecast {
 }
 
 extension Trial.Loss {
-    /// `all six machines`, `one city silent`
+    /// `all six machines`, `one city down`
     func name(nodes: Int) -> String {
         switch self {
         case .nothing: nodes == 1 ? "the only machine" : "all \(nodes.machines)"
-        case .node: "one machine silent"
-        case .city: "one city silent"
+        case .node: "one machine down"
+        case .city: "one city down"
         }
     }
 }

@@ -20,7 +20,7 @@ extension Forecast {
         }
         let debtor = record.debtor.map { debtor -> (name: String, text: String) in
             let (rate, most) = (debtor.share * fleet.peak * growth, debtor.shardRate * fleet.speed)
-            return (name: "largest debtor", text: "\(rate.rate)/s, its shard takes \(most.rate)")
+            return (name: "largest debtor", text: "\(rate.rate) TPS, its shard takes \(most.rate)")
         }
         let restart = record.restartMicrosPerPayment.map { (name: "restart", text: ($0 * payments / 1e6).duration) }
         let facts = [
@@ -31,14 +31,14 @@ extension Forecast {
     }
 
     /// What else a planner must know.
-    var remarks: [String] { [quorum, availability, cost].compactMap { $0 } + doubts }
+    var remarks: [String] { [quorum, availability, cost].compactMap { $0 } + caveats }
 
     private var quorum: String? {
         let both = PlanRequirements.Survival.both
         let cluster = record.cluster
         let isPossible = both.isPossible(replicas: cluster.replicas, cities: cluster.cities)
         guard survival == .city, !isPossible else { return nil }
-        return "While a city is away, one more lost machine stops its shards: \(cluster.text). To survive both takes "
+        return "While a city is down, one more lost machine stops its shards: \(cluster.text). To survive both takes "
             + "\(both.remedy)."
     }
 
@@ -56,7 +56,7 @@ extension Forecast {
         guard !times.isEmpty else { return nil }
         let all = times.reduce(0) { $0 + $1.seconds }
         let texts = times.map { "\(Fixed($0.seconds, 2)) s because of lost \($0.name)" }
-        return "derived: each shard stands still for \(Fixed(all, 2)) s a year, \(texts.joined(separator: ", "))"
+        return "derived: each shard is unavailable for \(Fixed(all, 2)) s a year, \(texts.joined(separator: ", "))"
     }
 
     private var cost: String? {
@@ -64,47 +64,49 @@ extension Forecast {
             // Busy nodes put more payments into each entry. With more payments, they may need no more time at all.
             let payment =
                 curve.microsPerPayment < 0.005
-                ? "" : "a payment takes \(Fixed(curve.microsPerPayment, 2)) µs of processor time, and "
+                ? "" : "a payment takes \(Fixed(curve.microsPerPayment, 2)) µs of CPU time, and "
             return "derived: \(payment)the cluster takes \(Fixed(curve.idle, 2)) cores at any rate"
         }
     }
 
     /// Why the figures may be wrong.
-    private var doubts: [String] {
-        var doubts: [String] = []
+    private var caveats: [String] {
+        var caveats: [String] = []
         let nodes = record.cluster.nodes
         if record.searches.contains(where: { $0.loss != .nothing }), record.machine.coresPerNode == nil {
-            doubts.append("The nodes shared the processor, so the rates after a loss are too high.")
+            caveats.append("The nodes shared the CPU, so the rates after a loss are too high.")
         }
         if let rate = record.safeRate, let whole = record.search(.nothing)?.found.rate, rate < whole {
-            doubts.append("After an overload the cluster recovers only at \(rate.rate)/s. The forecast uses this rate.")
+            caveats.append(
+                "After an overload the cluster recovers only at \(rate.rate) TPS. The forecast uses this rate.")
         }
         let unconfirmed = record.searches.filter { $0.found.verdict == .unconfirmed }
             .map { $0.loss.name(nodes: nodes) }
         if !unconfirmed.isEmpty {
-            doubts.append("Only short trials support these rates: \(unconfirmed.joined(separator: ", ")).")
+            caveats.append("Only short trials support these rates: \(unconfirmed.joined(separator: ", ")).")
         }
-        guard let fleet else { return doubts }
+        guard let fleet else { return caveats }
         if !unmeasured.isEmpty {
-            doubts.append("Not measured: \(unmeasured.joined(separator: ", ")). So the forecast may be too good.")
+            caveats.append("Not measured: \(unmeasured.joined(separator: ", ")). So the forecast may be too good.")
         }
         if requirements.machine.memoryBytes == nil || requirements.machine.diskBytes == nil {
-            doubts.append("Memory and disk count only if --machine says how much of them a machine has.")
+            caveats.append("Memory and disk count only if --machine says how much of them a machine has.")
         }
         if let cores = requirements.machine.cores, cores > fleet.cores {
-            doubts.append(
+            caveats.append(
                 "Only \(fleet.cores.rounded(places: 2).json) of the \(cores.json) cores of a machine count. A measured "
                     + "node had \(record.coresPerNode.rounded(places: 2).json), and one thread does most of its work.")
         }
         if fleet.machines(for: fleet.growth(after: requirements.years)) == nil {
-            doubts.append("The planned years need more than \(Limits.maximumNodes) machines. No cluster can have them.")
+            caveats.append(
+                "The planned years need more than \(Limits.maximumNodes) machines. No cluster can have them.")
         }
         if fleet.planned > 2 * nodes {
-            doubts.append(
+            caveats.append(
                 "\(fleet.planned.machines.sentence) are more than twice the \(nodes.word) that were measured. "
                     + "Measure a larger cluster before you buy them.")
         }
-        return doubts
+        return caveats
     }
 
     /// What the forecast should know, and this run has not measured. Short runs leave out most of it.
@@ -130,18 +132,18 @@ extension Forecast {
         let kept = requirements.retainedDays + Fleet.openDays
         let (speed, space) = (Fleet.usableSpeed.percent, Fleet.usableSpace.percent)
         return [
-            Assumption(name: "usual peak", value: "\((fleet.peak / requirements.events).rate)/s", flag: "--peak"),
+            Assumption(name: "usual peak", value: "\((fleet.peak / requirements.events).rate) TPS", flag: "--peak"),
             Assumption(name: "busiest day", value: "\(requirements.events.json) × the usual peak", flag: "--events"),
-            Assumption(name: "average", value: "\(fleet.average.rate)/s", flag: "--average"),
+            Assumption(name: "average", value: "\(fleet.average.rate) TPS", flag: "--average"),
             Assumption(name: "growth in a year", value: rates, flag: "--growth"),
             Assumption(name: "must survive", value: survival.name, flag: "--survive"),
             Assumption(name: "a machine has", value: machine, flag: "--machine"),
-            Assumption(name: "a machine falls silent", value: Self.often(requirements.faults.node), flag: "--faults"),
-            Assumption(name: "a city falls silent", value: Self.often(requirements.faults.city), flag: "--faults"),
-            Assumption(name: "payments are kept for", value: "\(kept) days", flag: "--retain"),
-            Assumption(name: "a machine does at most", value: "\(speed) of what was measured", flag: ""),
+            Assumption(name: "a machine fails", value: Self.often(requirements.faults.node), flag: "--faults"),
+            Assumption(name: "a city fails", value: Self.often(requirements.faults.city), flag: "--faults"),
+            Assumption(name: "retention", value: "\(kept) days", flag: "--retain"),
+            Assumption(name: "utilisation at most", value: "\(speed) of the measured capacity", flag: ""),
             Assumption(name: "memory and disk are at most", value: "\(space) full", flag: ""),
-            Assumption(name: "twice the machines or cores carry", value: "twice as much", flag: ""),
+            Assumption(name: "capacity grows", value: "linearly with machines and cores", flag: ""),
         ]
     }
 

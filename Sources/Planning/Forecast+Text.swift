@@ -3,7 +3,7 @@ import Text
 extension Forecast {
     /// For people, the verdict first. A line has fewer than 80 columns.
     public var text: String {
-        var parts = [answer.map { "\($0)\n" }.joined(), measuredTable]
+        var parts = [conclusion.map { "\($0)\n" }.joined(), measuredTable]
         if let fleet { parts.append(yearTable(fleet)) }
         let facts = (fleet.map { [limits($0)] } ?? []) + remarks
         parts.append(facts.map { "\($0)\n" }.joined())
@@ -13,7 +13,7 @@ extension Forecast {
 
     private var measuredTable: String {
         Table(
-            ["", "payments/s", "within \(record.slo.name)", "source"],
+            ["", "TPS", "within \(record.slo.name)", "source"],
             rows: measured.map { [$0.name, $0.rate, $0.detail, "measured"] }, right: [1]
         ).text
     }
@@ -21,7 +21,7 @@ extension Forecast {
     private func yearTable(_ fleet: Fleet) -> String {
         let headings = [
             ["", "low", "middle", "high", "", "", "", "", "cost per"],
-            ["year", "peak", "peak", "peak", "speed", "memory", "disk", "average", "million"],
+            ["year", "peak", "peak", "peak", "TPS", "memory", "disk", "average", "million"],
         ]
         let cells = years(fleet).map { year in
             ["\(year.number)"] + year.peaks + year.needs + [year.average, year.price]

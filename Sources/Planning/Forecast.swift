@@ -1,7 +1,7 @@
 import ClearingModel
 import Text
 
-/// What a cluster carries, how long it is enough, and what to buy. Made from a measurement and a question alone.
+/// A cluster's capacity, how long it is enough, and what to buy. Made from a measurement and the requirements alone.
 public struct Forecast: Sendable {
     /// Why there is no forecast.
     private struct Obstacle: Sendable {
@@ -12,7 +12,7 @@ public struct Forecast: Sendable {
     let record: PlanRecord
     let requirements: PlanRequirements
     let survival: PlanRequirements.Survival
-    /// `nil` = there is no forecast: nobody has asked for one, or something is in the way.
+    /// `nil` = there is no forecast: none is wanted, or an obstacle prevents it.
     let fleet: Fleet?
     private let obstacle: Obstacle?
 
@@ -31,22 +31,22 @@ public struct Forecast: Sendable {
     public var exitCode: Int32 {
         if let obstacle { return obstacle.code }
         let short = fleet?.ends(machines: record.cluster.nodes).filter { $0.growth < 1 } ?? []
-        // More speed than was measured does not help if memory ends before.
-        if isLowerBound { return short.contains { $0.resource != .speed } ? 1 : 3 }
+        // More throughput than was measured does not help if memory runs out first.
+        if isLowerBound { return short.contains { $0.resource != .throughput } ? 1 : 3 }
         return short.isEmpty ? 0 : 1
     }
 
-    /// The answer in sentences, the verdict first.
-    var answer: [String] {
+    /// The conclusion in sentences, the verdict first.
+    var conclusion: [String] {
         if let obstacle { return [obstacle.text] }
-        let doubt = "The cluster may carry more: no trial has reached its limit."
-        return sentences + (isLowerBound ? [doubt] : [])
+        let caveat = "The capacity may be higher: no trial has saturated the cluster."
+        return sentences + (isLowerBound ? [caveat] : [])
     }
 
     private var sentences: [String] {
         guard let fleet else {
             let rate = (record.safeRate ?? 0).rate
-            return ["The cluster carries \(rate) payments a second within \(record.slo.name)."]
+            return ["The capacity is \(rate) TPS within \(record.slo.name)."]
         }
         let (planned, measured) = (fleet.planned, record.cluster.nodes)
         let verdict = fate(of: planned, planned.machines.sentence, fleet)
@@ -59,10 +59,10 @@ public struct Forecast: Sendable {
         let verb = machines == 1 ? "is" : "are"
         let ends = fleet.ends(machines: machines)
         guard let first = ends.first, first.growth >= 1 else {
-            return "\(subject) \(verb) not enough today, because of \(ends.first?.resource.name ?? "speed")."
+            return "\(subject) \(verb) not enough today, because of \(ends.first?.resource.name ?? "throughput")."
         }
         guard let month = self.month(of: first.growth) else { return "\(subject) \(verb) enough for 50 years." }
-        var text = "\(subject) \(verb) enough until \(month): \(first.resource.name) ends first"
+        var text = "\(subject) \(verb) enough until \(month): \(first.resource.name) runs out first"
         if ends.count > 1, let next = self.month(of: ends[1].growth) {
             text += ", \(ends[1].resource.name) in \(next)"
         }
@@ -83,10 +83,10 @@ public struct Forecast: Sendable {
     }
 }
 
-// MARK: - What is in the way
+// MARK: - Obstacles
 
 extension Forecast {
-    /// The searches on which the answer rests.
+    /// The searches on which the conclusion rests.
     private var searches: [PlanRecord.Search] { Self.searches(record, survival) }
 
     private static func searches(_ record: PlanRecord, _ survival: PlanRequirements.Survival) -> [PlanRecord.Search] {
@@ -108,13 +108,13 @@ extension Forecast {
         if requirements.slo(usual: slo) != slo {
             return Obstacle(
                 code: 2,
-                text: "The run has measured another limit: \(slo.name), and \(slo.errors.percent) errors. "
+                text: "The run has measured another SLO: \(slo.name), and \(slo.errors.percent) errors. "
                     + "Measure again, without --from.")
         }
         guard let whole = record.search(.nothing)?.found, let safeRate = record.safeRate else {
             return Obstacle(
                 code: 2,
-                text: "The run ended before it knew what the cluster carries. Measure again, with more time: --budget.")
+                text: "The run ended before it found the capacity. Measure again, with more time: --budget.")
         }
         let searches = Self.searches(record, survival)
         func state(_ search: PlanRecord.Search) -> String {
@@ -124,17 +124,17 @@ extension Forecast {
             let rate = search.found.range.upperBound.rate
             return Obstacle(
                 code: 1,
-                text: "\(state(search))not even \(rate) payments a second keep \(slo.name).".sentence
-                    + " Allow more time with --slo.")
+                text: "\(state(search))not even \(rate) TPS meet \(slo.name).".sentence
+                    + " Allow more latency with --slo.")
         }
         for search in searches {
             guard let flaw = record.flaw(of: search.found) else { continue }
             let range = record.range(of: search.found)
-            let rate = "\(state(search))the cluster carries \(range) payments a second within \(slo.name).".sentence
+            let rate = "\(state(search))the capacity is \(range) TPS within \(slo.name).".sentence
             return Obstacle(code: 2, text: "\(rate) \(flaw)")
         }
         if whole.rate == 0 {
-            return Obstacle(code: 3, text: "The load generator was the limit in every trial: nothing is known.")
+            return Obstacle(code: 3, text: "The load generator was the bottleneck in every trial: nothing is known.")
         }
         if safeRate == 0 {
             return Obstacle(code: 1, text: "After an overload, the cluster does not recover at any rate.")

@@ -27,16 +27,16 @@ public struct PlanComparison {
         for loss in Trial.Loss.allCases {
             let state = loss == .nothing ? "" : ", \(loss.name(nodes: 0))"
             rows += [
-                row("payments a second\(state)", .high, \.rate) { $0.exactRate(loss) },
+                row("capacity, TPS\(state)", .high, \.rate) { $0.exactRate(loss) },
                 row("outage\(state)", .low, Readable.seconds) { $0.outage(loss)?.seconds },
             ]
         }
         rows += [
-            row("payments a second after an overload", .high, \.rate) { $0.overload == nil ? nil : $0.safeRate },
-            row("payments a second of one shard", .high, \.rate) { $0.debtor?.shardRate },
-            row("memory of a payment", .low, Self.bytes) { $0.memoryBytesPerPayment },
-            row("disk of a payment", .low, Self.bytes) { $0.diskBytesPerPayment },
-            row("processor time of a payment", .low, Self.micros) { CostCurve($0)?.microsPerPayment },
+            row("capacity after an overload, TPS", .high, \.rate) { $0.overload == nil ? nil : $0.safeRate },
+            row("capacity of one shard, TPS", .high, \.rate) { $0.debtor?.shardRate },
+            row("memory per payment", .low, Self.bytes) { $0.memoryBytesPerPayment },
+            row("disk per payment", .low, Self.bytes) { $0.diskBytesPerPayment },
+            row("CPU time per payment", .low, Self.micros) { CostCurve($0)?.microsPerPayment },
         ]
         self.rows = rows.filter { $0.old != nil || $0.new != nil }
         conditions = zip(Self.conditions(of: old), Self.conditions(of: new)).map { before, now in
@@ -51,11 +51,11 @@ public struct PlanComparison {
         let (machine, cluster) = (record.machine, record.cluster)
         let share = machine.coresPerNode.map { "\($0.rounded(places: 2).json) cores for each node" }
         return [
-            (name: "processor", text: machine.name),
+            (name: "CPU", text: machine.name),
             (name: "cores", text: "\(machine.cores), \(share ?? "shared by all nodes")"),
             (name: "memory", text: Double(machine.memoryBytes).bytes), (name: "nodes", text: "\(cluster.nodes)"),
             (name: "shards", text: "\(cluster.shards), with \(cluster.text)"), (name: "load", text: record.load),
-            (name: "limit", text: "\(record.slo.name), \(record.slo.errors.percent) errors"),
+            (name: "SLO", text: "\(record.slo.name), \(record.slo.errors.percent) errors"),
         ]
     }
 

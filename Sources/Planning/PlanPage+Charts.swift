@@ -13,13 +13,13 @@ extension PlanPage {
             let chart = CurveChart(
                 loss.name(nodes: record.cluster.nodes).sentence, dots(trials, slo),
                 x: .init(rates, text: Readable.whole), y: .init(latencies, text: Readable.milliseconds)
-            ).with(slo: slo.milliseconds, name: "limit: \(slo.name)")
+            ).with(limit: slo.milliseconds, name: "SLO: \(slo.name)")
             guard let rate = record.search(loss)?.found.rate, rate > 0 else { return chart.markup }
-            return chart.with(mark: rate, name: "\(rate.rate)/s").markup
+            return chart.with(mark: rate, name: "\(rate.rate) TPS").markup
         }
         return """
             <h2>\(title)</h2>
-            <p class='soft'>Measured. Each dot is a trial at a fixed rate: payments a second from left to right.</p>
+            <p class='soft'>Measured. Each dot is a trial at a fixed rate: TPS from left to right.</p>
             <div class='plot'>
             \(charts)
             </div>
@@ -29,11 +29,12 @@ extension PlanPage {
 
     private static func dots(_ trials: [Trial], _ slo: ServiceLevelObjective) -> [CurveChart.Series] {
         let looks: [(look: CurveChart.Series.Look, name: String)] = [
-            (.dots, "passed"), (.orangeDots, "failed"), (.blackDots, "void: the load generator was the limit"),
+            (.dots, "passed"), (.orangeDots, "failed"),
+            (.blackDots, "inconclusive: the load generator was the bottleneck"),
         ]
         return looks.map { look, name -> CurveChart.Series in
             let points = trials.filter { self.look(of: $0, slo) == look }.map { trial in
-                // A trial without an answer has no latency.
+                // A trial without any reply has no latency.
                 CurveChart.Point(trial.rate, trial.latencyMs > 0 ? trial.latencyMs : .infinity)
             }
             return CurveChart.Series(name, look, points)
@@ -65,14 +66,14 @@ extension PlanPage {
         let capacity = first.growth * fleet.peak
         let highest = fleet.peak(after: end, rate: growth.high)
         var chart = CurveChart(
-            "Payments a second at the peak",
+            "Peak load, TPS",
             [
                 .init("between low and high growth", .area, curve(growth.low) + curve(growth.high).reversed()),
                 .init("middle growth", .blue, curve(growth.middle)),
             ],
             x: .init(.linear(to: end), text: { forecast.time(after: $0).month }),
             y: .init(.linear(to: max(highest, min(capacity, 2 * highest)) * 1.05), text: Readable.whole)
-        ).with(slo: capacity, name: "\(fleet.planned.machines): \(capacity.rate)/s")
+        ).with(limit: capacity, name: "\(fleet.planned.machines): \(capacity.rate) TPS")
         for (name, rate) in [("high growth", growth.high), ("middle", growth.middle), ("low", growth.low)] {
             let years = Fleet.years(until: first.growth, rate: rate)
             if years <= end { chart = chart.with(mark: years, name: "\(name): \(forecast.time(after: years).month)") }

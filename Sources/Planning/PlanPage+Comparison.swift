@@ -14,8 +14,8 @@ extension PlanPage {
             <p class='soft'>Figures that differ by up to a third count as the same: results of the same program differ \
             as much from hour to hour.</p>
             \(figures.markup)<h2>Conditions</h2>
-            \(conditions.markup)\(latencies("Time to an answer, old run", old))\
-            \(latencies("Time to an answer, new run", new))
+            \(conditions.markup)\(latencies("Latency, old run", old))\
+            \(latencies("Latency, new run", new))
             """
         return Page(title: title, body: body).html
     }

@@ -4,28 +4,28 @@ import Text
 
 /// The report of `suanpan plan`: one HTML file, for people. Its parts, in the order of the page:
 ///
-///     summary      the verdict, and what the cluster carries
+///     summary      the verdict, and the cluster's capacity
 ///     latencies    every trial as a dot, with everything, without a machine, and without a city
-///     forecast     how payments grow, what ends first, what to buy, and what a payment costs
+///     forecast     how payments grow, what runs out first, what to buy, and what a payment costs
 ///     assumptions  everything that nobody has measured, and how to change it
 ///     trials       the figures of every trial, and the conditions of the run
 public enum PlanPage {
     public static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
         let forecast = Forecast(record, requirements)
         let body: Markup = """
-            \(summary(forecast))\(latencies("Time to an answer", record))\(growth(forecast))\(purchases(forecast))\
+            \(summary(forecast))\(latencies("Latency", record))\(growth(forecast))\(purchases(forecast))\
             \(assumptions(forecast))\(trials(record))\(conditions(record))
             """
-        return Page(title: forecast.answer[0], body: body).html
+        return Page(title: forecast.conclusion[0], body: body).html
     }
 
     private static func summary(_ forecast: Forecast) -> Markup {
-        let answers: [Markup] = forecast.answer.dropFirst().map { "<p class='lead'>\($0)</p>\n" }
+        let answers: [Markup] = forecast.conclusion.dropFirst().map { "<p class='lead'>\($0)</p>\n" }
         let remarks: [Markup] = forecast.remarks.map { "<p>\($0.sentence)</p>\n" }
         let rates = forecast.measured.map { [$0.name, $0.rate, $0.detail, "measured"] }
-        let header = ["", "payments a second", "within \(forecast.record.slo.name)", "source"]
+        let header = ["", "TPS", "within \(forecast.record.slo.name)", "source"]
         return """
-            <h1>\(forecast.answer[0])</h1>
+            <h1>\(forecast.conclusion[0])</h1>
             \(answers)<code class='command'>\(forecast.record.command)</code>
             \(table(header, rates))\(remarks)
             """
@@ -53,7 +53,7 @@ public enum PlanPage {
         }
         guard !rows.isEmpty else { return "" }
         let header = [
-            "cluster", "payments a second", "measured for", "latency", "p50", "p99", "processor time", "throttled",
+            "cluster", "TPS", "measured for", "latency", "p50", "p99", "CPU time", "throttled",
             "result",
         ]
         return "<h2>All trials</h2>\n\(table(header, rows))"
@@ -64,7 +64,7 @@ public enum PlanPage {
         let references = record.references.map(\.rate).joined(separator: ", ")
         let more = [
             ["version", record.commit], ["begun", WallTime(milliseconds: record.started).minute],
-            ["as fast as possible", references.isEmpty ? "not measured" : "\(references) payments a second"],
+            ["maximum throughput", references.isEmpty ? "not measured" : "\(references) TPS"],
         ]
         return "<h2>Conditions</h2>\n\(table(["condition", "value"], rows + more))"
     }

@@ -2,7 +2,7 @@ extension PlanRecord {
     func search(_ loss: Trial.Loss) -> Search? { searches.first { $0.loss == loss } }
     func outage(_ loss: Trial.Loss) -> Outage? { outages.first { $0.loss == loss } }
 
-    /// The highest rate within the limit from which the whole cluster also recovers after an overload. Above it, the
+    /// The highest rate within the SLO from which the whole cluster also recovers after an overload. Above it, the
     /// cluster works only until something disturbs it.
     var safeRate: Double? {
         guard let rate = search(.nothing)?.found.rate else { return nil }
@@ -10,7 +10,7 @@ extension PlanRecord {
         return min(rate, overload.recoveryRate)
     }
 
-    /// What one node carries: with the whole cluster, or after the loss if that is less.
+    /// The capacity of one node: with the whole cluster, or after the loss if that is less.
     func ratePerNode(after loss: Trial.Loss) -> Double? {
         guard let rate = safeRate, cluster.nodes > 0 else { return nil }
         let whole = rate / Double(cluster.nodes)
@@ -47,6 +47,6 @@ extension PlanRecord {
         "\((found.range.lowerBound / noise).rate) to \((found.range.upperBound * noise).rate)"
     }
 
-    /// Processor time that each node could use, in cores.
+    /// CPU time that each node could use, in cores.
     var coresPerNode: Double { machine.coresPerNode ?? Double(machine.cores) / Double(max(cluster.nodes, 1)) }
 }

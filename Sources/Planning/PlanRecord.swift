@@ -1,15 +1,15 @@
 /// Everything that a run of `suanpan plan` has measured. Forecast and report are made from it alone, so
-/// `suanpan plan --from` can answer new questions without a cluster.
+/// `suanpan plan --from` can evaluate new requirements without a cluster.
 public struct PlanRecord: Codable, Hashable, Sendable {
-    public static let currentVersion = 2
+    public static let currentVersion = 3
 
     /// The computer on which all nodes ran.
     public struct Machine: Codable, Hashable, Sendable {
-        /// The name of the processor.
+        /// The name of the CPU.
         public var name: String
         public var cores: Int
         public var memoryBytes: UInt64
-        /// The processor time that each node had for itself, in cores. `nil` = the nodes shared all cores. Then the
+        /// The CPU time that each node had for itself, in cores. `nil` = the nodes shared all cores. Then the
         /// others had more when one was gone, so the rates without it are too high.
         public var coresPerNode: Double?
 
@@ -25,7 +25,7 @@ public struct PlanRecord: Codable, Hashable, Sendable {
         public var nodes: Int
         public var cities: Int
         public var shards: Int
-        /// Copies of each shard.
+        /// Replicas of each shard.
         public var replicas: Int
 
         public init(nodes: Int, cities: Int, shards: Int, replicas: Int) {
@@ -36,7 +36,7 @@ public struct PlanRecord: Codable, Hashable, Sendable {
         }
     }
 
-    /// The highest rate within the limit, while the cluster had lost something.
+    /// The highest rate within the SLO, while the cluster had lost something.
     public struct Search: Codable, Hashable, Sendable {
         public var loss: Trial.Loss
         /// How many nodes were left.
@@ -50,14 +50,14 @@ public struct PlanRecord: Codable, Hashable, Sendable {
         }
     }
 
-    /// What happened when a node or a city fell silent under load.
+    /// What happened when a node or a city failed under load.
     public struct Outage: Codable, Hashable, Sendable {
         public var loss: Trial.Loss
-        /// Payments a second that were due all the time.
+        /// Payments per second that were due all the time.
         public var rate: Double
         /// The longest time in which a shard accepted nothing. `nil` = until the load ended.
         public var seconds: Double?
-        /// Payments that took longer than the limit.
+        /// Payments that took longer than the SLO.
         public var latePayments: UInt64
 
         public init(loss: Trial.Loss, rate: Double, seconds: Double?, latePayments: UInt64) {
@@ -70,11 +70,11 @@ public struct PlanRecord: Codable, Hashable, Sendable {
 
     /// What happened after ten seconds with more payments than the cluster can take.
     public struct Overload: Codable, Hashable, Sendable {
-        /// Payments a second in these ten seconds.
+        /// Payments per second in these ten seconds.
         public var rate: Double
-        /// Seconds until payments kept the limit again, at 0.9 of the rate that was found. `nil` = not within 5 s.
+        /// Seconds until payments met the SLO again, at 0.9 of the rate that was found. `nil` = not within 5 s.
         public var recoveryTime: Double?
-        /// The highest rate at which they kept the limit again: 0.9 of the rate that was found, or less. 0 = there was
+        /// The highest rate at which they met the SLO again: 0.9 of the rate that was found, or less. 0 = there was
         /// none.
         public var recoveryRate: Double
 
@@ -89,7 +89,7 @@ public struct PlanRecord: Codable, Hashable, Sendable {
     public struct Debtor: Codable, Hashable, Sendable {
         /// Its part of all payments.
         public var share: Double
-        /// Payments a second that its shard takes within the limit.
+        /// Payments per second that its shard takes within the SLO.
         public var shardRate: Double
 
         public init(share: Double, shardRate: Double) {
@@ -109,14 +109,14 @@ public struct PlanRecord: Codable, Hashable, Sendable {
     public var load: String
     public var machine: Machine
     public var cluster: Cluster
-    /// What was asked when the run began. `suanpan plan --from` changes parts of it.
+    /// The requirements when the run began. `suanpan plan --from` changes parts of it.
     public var requirements: PlanRequirements
-    /// The limit that was measured.
+    /// The SLO that was measured.
     public var slo: ServiceLevelObjective { requirements.slo() }
 
     /// In the order in which they ran.
     public var trials: [Trial] = []
-    /// How many payments a second the cluster took as fast as possible: at first, in the middle, and at the end. If
+    /// How many payments per second the cluster took in a closed loop: at first, in the middle, and at the end. If
     /// these rates differ much, something else used the machine.
     public var references: [Double] = []
     public var searches: [Search] = []

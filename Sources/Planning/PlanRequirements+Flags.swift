@@ -9,10 +9,11 @@ extension PlanRequirements {
     /// Reads the flags of `suanpan plan`. `nil` = the flag was not given.
     ///
     /// - Parameters:
-    ///   - earlier: the question of an earlier run, for `--from`. Its answers stay where no flag changes them.
+    ///   - earlier: the requirements of an earlier run, for `--from`. They stay where no flag changes them.
     ///   - date: now, in milliseconds since 1970.
     public init(
-        _ earlier: PlanRequirements? = nil, date: UInt64, slo: String? = nil, errors: String? = nil, peak: String? = nil,
+        _ earlier: PlanRequirements? = nil, date: UInt64, slo: String? = nil, errors: String? = nil,
+        peak: String? = nil,
         average: String? = nil, events: String? = nil, growth: String? = nil, years: String? = nil,
         survive: String? = nil, machine: String? = nil, retain: String? = nil, faults: String? = nil
     ) throws(FlagError) {
@@ -39,7 +40,7 @@ extension PlanRequirements {
         if let survive {
             guard let known = Survival(rawValue: survive) else {
                 let names = Survival.allCases.map(\.rawValue).joined(separator: ", ")
-                throw FlagError("--survive '\(survive)': choose of \(names)")
+                throw FlagError("--survive '\(survive)': choose one of \(names)")
             }
             self.survive = known
         }

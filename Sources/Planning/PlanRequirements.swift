@@ -1,8 +1,8 @@
-/// What a planner wants to know: the flags of `suanpan plan` that need no measurement.
+/// The requirements of a plan: the flags of `suanpan plan` that need no measurement.
 ///
 /// Everything here is an assumption: nobody has measured how many payments people will make.
 public struct PlanRequirements: Codable, Hashable, Sendable {
-    /// What the cluster may lose without missing the limit for long.
+    /// What the cluster may lose without missing the SLO for long.
     public enum Survival: String, Codable, CaseIterable, Sendable {
         case nothing
         case node
@@ -28,23 +28,23 @@ public struct PlanRequirements: Codable, Hashable, Sendable {
         public init() {}
     }
 
-    /// How often a machine, or a whole city, falls silent in a year.
+    /// How often a machine, or a whole city, fails in a year.
     public struct Faults: Codable, Hashable, Sendable {
         public var node = 1.0
         public var city = 0.1
         public init() {}
     }
 
-    /// Parts of the limit. `nil` = as measured, or as usual.
+    /// Parts of the SLO. `nil` = as measured, or as usual.
     public var quantile: Double?
     public var milliseconds: Double?
     public var errors: Double?
 
     /// Milliseconds since 1970. `peak` and `average` are the rates of this time.
     public var date: UInt64
-    /// Payments a second in the busiest hour of a usual day. `nil` = no forecast is wanted.
+    /// Payments per second in the busiest hour of a usual day. `nil` = no forecast is wanted.
     public var peak: Double?
-    /// Payments a second over a whole day. `nil` = a quarter of the peak.
+    /// Payments per second over a whole day. `nil` = a quarter of the peak.
     public var average: Double?
     /// The peak of the busiest day in a year, divided by the peak of a usual day.
     public var events = 1.6
@@ -59,9 +59,9 @@ public struct PlanRequirements: Codable, Hashable, Sendable {
 
     public init(date: UInt64) { self.date = date }
 
-    /// What people accept.
+    /// The service level objective.
     ///
-    /// - Parameter usual: what counts if no flag says anything. For an earlier run, this is the limit that it measured.
+    /// - Parameter usual: what counts if no flag says anything. For an earlier run, this is the SLO that it measured.
     public func slo(usual: ServiceLevelObjective = ServiceLevelObjective()) -> ServiceLevelObjective {
         ServiceLevelObjective(
             quantile: quantile ?? usual.quantile, milliseconds: milliseconds ?? usual.milliseconds,

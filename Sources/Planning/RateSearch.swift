@@ -1,6 +1,6 @@
 import Glibc
 
-/// Finds the highest rate that keeps a limit. A pure state machine: trials come in, the next rate goes out.
+/// Finds the highest rate that meets an SLO. A pure state machine: trials come in, the next rate goes out.
 ///
 /// ```
 ///  runner: next() ──▶ .trial(rate, seconds) ──▶ load on a real cluster ──▶ observe(Trial) ──▶ next() …
@@ -21,11 +21,11 @@ public struct RateSearch: Sendable {
             case found
             /// Not confirmed, because the budget or the number of trials was too small.
             case unconfirmed
-            /// The load generator was the limit, or no trial failed: the cluster carries at least this much.
+            /// The load generator was the bottleneck, or no trial failed: the rate is a lower bound of the capacity.
             case atLeast
             /// The trials contradict each other: only the range is known.
             case noisy
-            /// Not even the lowest rate keeps the limit.
+            /// Not even the lowest rate meets the SLO.
             case never
         }
 
@@ -52,8 +52,8 @@ public struct RateSearch: Sendable {
     private static let retreat = 4.0
     private static let closeEnough = 1.05
     private static let confirmations = 3
-    /// The first failed confirmation lowers the rate by 3%, the second one by 6%, and so on. Long trials often find less
-    /// than short ones, because they see more of what happens seldom.
+    /// The first failed confirmation lowers the rate by 3%, the second one by 6%, and so on. Long trials often find
+    /// less than short ones, because they see more of what happens seldom.
     private static let lowering = 0.03
     /// The trials contradict each other if they confirm only a lower part of the best rate.
     private static let leastConfirmed = 0.5
@@ -67,7 +67,7 @@ public struct RateSearch: Sendable {
     /// The rates of all trials that passed, and of all others.
     private var passed: [Double] = []
     private var missed: [Double] = []
-    /// Those of the others at which the cluster was the limit, and not the load generator.
+    /// Those of the others at which the cluster was the bottleneck, and not the load generator.
     private var failed: [Double] = []
     /// The rates that passed again in a long trial. `nil` = the search has no rate to confirm yet.
     private var confirmed: [Double]?
@@ -75,12 +75,12 @@ public struct RateSearch: Sendable {
     private var refusals = 0.0
     /// Whether the next trial repeats one that failed because of a pause.
     private var isRepeating = false
-    /// Whether the load generator was the limit at the lowest rate that did not pass.
+    /// Whether the load generator was the bottleneck at the lowest rate that did not pass.
     private var isGeneratorLimit = false
     private var found: Found?
 
     /// - Parameters:
-    ///   - start: the first rate: half of what the cluster takes as fast as possible.
+    ///   - start: the first rate: half of what the cluster takes in a closed loop.
     ///   - seconds: the length of the shortest trial.
     ///   - isQuick: leaves out the long trials that confirm the rate.
     public init(slo: ServiceLevelObjective, start: Double, seconds: Double = 20, isQuick: Bool = false) {
@@ -92,7 +92,7 @@ public struct RateSearch: Sendable {
         rate = start
     }
 
-    /// What the runner does now. The answer stays the same until a trial is observed.
+    /// What the runner does now. The step stays the same until a trial is observed.
     public func next() -> Step {
         if let found { return .done(found) }
         let seconds = slo.trialSeconds(at: rate, least: self.seconds)

@@ -1,7 +1,7 @@
 import ClearingModel
 
 extension PlanRequirements.Survival {
-    /// What was lost in the trials that tell most about this loss.
+    /// What was lost in the trials that show most about this loss.
     var measured: Trial.Loss {
         switch self {
         case .nothing: .nothing
@@ -31,7 +31,7 @@ extension PlanRequirements.Survival {
         }
     }
 
-    /// Whether every shard keeps a majority of its replicas, if these are spread evenly over the cities.
+    /// Whether every shard keeps a quorum of its replicas, if these are spread evenly over the cities.
     func isPossible(replicas: Int, cities: Int) -> Bool {
         machinesLeft(of: replicas, cities: cities) > replicas / 2
     }
@@ -44,8 +44,8 @@ extension PlanRequirements.Survival {
             // More replicas are no remedy if they need as many cities.
             if let cities, cities < ways.last?.cities ?? Int.max { ways.append((replicas, cities)) }
         }
-        return ways.enumerated().map { place, way in
-            place > 0
+        return ways.enumerated().map { position, way in
+            position > 0
                 ? "\(way.replicas) in \(way.cities)"
                 : "\(way.replicas) replicas in \(way.cities) \(way.cities == 1 ? "city" : "cities")"
         }.joined(separator: ", or ")

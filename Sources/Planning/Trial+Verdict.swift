@@ -1,17 +1,17 @@
 import Text
 
-/// Whether a trial kept the limit.
+/// Whether a trial met the SLO.
 public enum TrialVerdict: Hashable, Sendable {
     case passes
     case fails(why: String)
-    /// The load generator was the limit, so the trial says nothing about the cluster.
+    /// The load generator was the bottleneck, so the trial says nothing about the cluster.
     case inconclusive(why: String)
 
     public var text: String {
         switch self {
         case .passes: "passed"
         case .fails(let why): "failed: \(why)"
-        case .inconclusive(let why): "void: \(why)"
+        case .inconclusive(let why): "inconclusive: \(why)"
         }
     }
 }
@@ -24,7 +24,7 @@ extension ServiceLevelObjective {
         max(least, 100 / ((1 - quantile) * rate))
     }
 
-    /// A trial with more payments without an answer has failed, and need not go on.
+    /// A trial with more payments in flight has failed, and need not go on.
     public func mostInFlight(at rate: Double) -> Double { 3 * rate * milliseconds / 1_000 }
 
     /// For people: `p99 20 ms`.
@@ -39,18 +39,20 @@ extension Trial {
         // Latency counts from the moment when a payment was due. So a load that was sent late cannot make it better.
         guard let miss = miss(of: slo) else { return .passes }
         if generatorBusy > 0.95 { return .inconclusive(why: "the load generator was busy all the time") }
-        if late >= 0.01 { return .inconclusive(why: "the load generator sent \(late.percent) of the payments too late") }
+        if late >= 0.01 {
+            return .inconclusive(why: "the load generator sent \(late.percent) of the payments too late")
+        }
         return .fails(why: miss)
     }
 
-    /// Which part of the limit the trial did not keep. `nil` = it kept all of it.
+    /// Which part of the SLO the trial did not keep. `nil` = it kept all of it.
     private func miss(of slo: ServiceLevelObjective) -> String? {
-        let errors = declined + unknown
-        if inFlight > slo.mostInFlight(at: rate) { return "\(inFlight.rate) payments waited for an answer" }
-        if errors > slo.errors { return "\(errors.percent) declined or without an answer" }
+        let errors = refused + unknown
+        if inFlight > slo.mostInFlight(at: rate) { return "\(inFlight.rate) payments were in flight" }
+        if errors > slo.errors { return "\(errors.percent) refused or timed out" }
         if decidedPerSecond < 0.99 * rate { return "only \((decidedPerSecond / rate).percent) decided" }
         if latencyMs > slo.milliseconds { return "too slow" }
-        if growthPerSecond >= 0.001 * rate { return "more and more payments waited for an answer" }
+        if growthPerSecond >= 0.001 * rate { return "the backlog kept growing" }
         return nil
     }
 }

@@ -6,29 +6,29 @@ public struct Trial: Codable, Hashable, Sendable {
     public enum Loss: String, Codable, CaseIterable, Sendable { case nothing, node, city }
 
     public var loss: Loss
-    /// Payments a second that were due, and how many of them were decided in time.
+    /// Payments per second that were due, and how many of them were decided in time.
     public var rate: Double
     public var decidedPerSecond: Double
     /// Length of the measurement, without the warm-up.
     public var seconds: Double
-    /// The latency at the quantile of the limit, and others for the report. In milliseconds, from the moment when a
+    /// The latency at the quantile of the SLO, and others for the report. In milliseconds, from the moment when a
     /// payment was due.
     public var latencyMs: Double
     public var p50Ms: Double
     public var p99Ms: Double
-    /// The part of the time in which the latency was within the limit.
+    /// The part of the time in which the latency was within the SLO.
     public var shareWithinSLO: Double
-    /// Parts of all payments: declined because of overload, and without a known outcome.
-    public var declined: Double
+    /// Parts of all payments: refused because of overload, and without a known outcome.
+    public var refused: Double
     public var unknown: Double
-    /// Payments without an answer at the end, and by how many a second their number grew.
+    /// Payments in flight at the end, and by how many a second their number grew.
     public var inFlight: Double
     public var growthPerSecond: Double
     /// How busy the load generator's thread was in its busiest second (1 = all the time), and the part of the payments
     /// that it sent more than 10 ms late.
     public var generatorBusy: Double
     public var late: Double
-    /// Processor time of all nodes, in seconds, and the time in which their share of the processor was used up.
+    /// CPU time of all nodes, in seconds, and the time in which their share of the CPU was used up.
     public var nodeSeconds: Double
     public var throttledSeconds: Double
 
@@ -41,7 +41,7 @@ public struct Trial: Codable, Hashable, Sendable {
         p50Ms = 0
         p99Ms = 0
         shareWithinSLO = 0
-        declined = 0
+        refused = 0
         unknown = 0
         inFlight = 0
         growthPerSecond = 0
@@ -52,7 +52,7 @@ public struct Trial: Codable, Hashable, Sendable {
     }
 }
 
-/// What people accept: `p99=20ms`, and how many payments may be declined or stay unknown.
+/// The service level objective (SLO): `p99=20ms`, and how many payments may be refused or stay unknown.
 public struct ServiceLevelObjective: Codable, Hashable, Sendable {
     /// For example 0.99.
     public var quantile: Double

@@ -1,7 +1,7 @@
 /// A drawing that is as wide as its surroundings. Texts keep their size, and paths stretch.
 ///
-/// Places from left to right are parts of the width: 0 is left, and 1 is right. Places from top to bottom are pixels.
-/// Texts at the left of place 0 stand beside the drawing, where the page leaves room for them.
+/// Positions from left to right are parts of the width: 0 is left, and 1 is right. Positions from top to bottom are
+/// pixels. Texts at the left of position 0 stand beside the drawing, where the page leaves room for them.
 struct Canvas {
     /// Paths have a finer grid, so that their coordinates are whole numbers. Those are shorter.
     private static let columns = 4_000
@@ -21,7 +21,7 @@ struct Canvas {
 
     static func across(_ place: Double) -> Markup { "\(100 * place)%" }
 
-    /// The coordinate of a place in a path, from left to right.
+    /// The coordinate of a position in a path, from left to right.
     static func column(_ place: Double) -> Int { Int((place * Double(columns)).rounded()) }
 
     /// The coordinate of a pixel in a path, from top to bottom.

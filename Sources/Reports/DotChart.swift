@@ -5,7 +5,7 @@ public struct DotChart {
         /// Infinite values stand at the right end.
         public var values: [Double]
         public var median: Double
-        /// Where the true median is, with 95% certainty. `nil` = unknown.
+        /// Where the true median is, with 95% confidence. `nil` = unknown.
         public var interval: ClosedRange<Double>?
         /// The highest value that is allowed.
         public var limit: Double?
@@ -73,7 +73,7 @@ public struct DotChart {
     }
 
     private func dots(_ values: [Double], middle: Double) -> String {
-        // The place where each line becomes free again.
+        // The position where each line becomes free again.
         var free = [Double](repeating: 0, count: Self.lines.count)
         return values.sorted().map { value -> String in
             let place = scale.place(value)

@@ -3,7 +3,7 @@ public struct Lanes {
     public enum Look: Hashable, Sendable {
         /// All is well: a thin line.
         case quiet
-        /// Something is under way: a thick line.
+        /// Something is in flight: a thick line.
         case busy
         /// Nothing moves: a hatched bar.
         case still

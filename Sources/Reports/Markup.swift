@@ -26,7 +26,7 @@ public struct Markup: ExpressibleByStringInterpolation, Sendable {
         public mutating func appendInterpolation(_ parts: [Markup]) { for part in parts { html += part.html } }
         public mutating func appendInterpolation(_ text: String) { html += Markup.escaped(text) }
         public mutating func appendInterpolation(_ number: Int) { html += String(number) }
-        /// A place or a length in a drawing, with at most two decimals.
+        /// A position or a length in a drawing, with at most two decimals.
         public mutating func appendInterpolation(_ number: Double) {
             html += (number.isFinite ? number : 0).rounded(places: 2).json
         }

@@ -1,6 +1,6 @@
 /// A report in one HTML file. It needs no script, and loads nothing: neither from the network nor from other files.
 ///
-/// The body is HTML with these classes: `plot` has room for the names of charts at the left, `lead` is the answer,
+/// The body is HTML with these classes: `plot` has room for the names of charts at the left, `lead` is the conclusion,
 /// `soft` is less important, and `good`, `bad`, `doubt` colour a word. `Page+Style.swift` has them all.
 public struct Page {
     private let title: String

@@ -15,7 +15,7 @@ public enum Readable {
         value.isFinite ? "\(value.rounded(places: value < 99.95 ? 1 : 0).json) s" : "never"
     }
 
-    /// The beginning of a text that is too long for its place. Chinese characters take two columns.
+    /// The beginning of a text that is too long for its position. Chinese characters take two columns.
     public static func short(_ text: String, columns: Int) -> String {
         var width = 0
         for place in text.indices {

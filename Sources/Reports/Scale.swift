@@ -1,6 +1,7 @@
 import Glibc
 
-/// An axis: it gives each value a place from 0 (its beginning) to 1 (its end). Values beyond an end stand at the end.
+/// An axis: it gives each value a position from 0 (its beginning) to 1 (its end). Values beyond an end stand at the
+/// end.
 public struct Scale: Sendable {
     /// The values that have a label.
     public let ticks: [Double]

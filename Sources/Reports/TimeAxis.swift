@@ -63,7 +63,7 @@ public struct TimeAxis: Sendable {
     public var names: Markup {
         guard !bands.isEmpty else { return "" }
         var marks: Markup = ""
-        // The place where each row becomes free again.
+        // The position where each row becomes free again.
         var free: [Double] = []
         for band in bands.sorted(by: { $0.begin < $1.begin }) {
             let (first, last) = (place(band.begin), place(band.end))

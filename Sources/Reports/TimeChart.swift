@@ -157,7 +157,7 @@ extension TimeChart.Series {
     /// More points than this are narrower than a screen.
     private static let mostPoints = 1_000
 
-    /// The points that are drawn. Of points that would stand in the same place, the lowest and the highest remain.
+    /// The points that are drawn. Of points that would stand in the same position, the lowest and the highest remain.
     var thinnedPoints: [TimeChart.Point] {
         guard points.count > Self.mostPoints else { return points }
         let size = (2 * points.count + Self.mostPoints - 1) / Self.mostPoints

@@ -3,8 +3,8 @@ import Client
 import ClientConnection
 import Synchronization
 
-/// What a load hears, for each shard and millisecond: how many payments were accepted, and the latest ledger time among
-/// them. `Acceptances` tells from it how long a shard accepted nothing.
+/// What a load observes, for each shard and millisecond: how many payments were accepted, and the latest ledger time
+/// among them. `Acceptances` derives from it how long a shard accepted nothing.
 ///
 /// The load's event loop collects the rows without a lock, and hands them over 50 times a second. Other threads may
 /// read them at any time.
@@ -22,8 +22,8 @@ public final class AcceptanceLog: Sendable {
 
     public init() {}
 
-    /// What was heard since a moment. While the load runs, the last 20 ms are missing.
-    public func heard(since moment: MonotonicTime = .zero) -> Acceptances {
+    /// What was recorded since a moment. While the load runs, the last 20 ms are missing.
+    public func recorded(since moment: MonotonicTime = .zero) -> Acceptances {
         let first = Acceptances.milliseconds(from: start, to: moment)
         let parts = parts.withLock { $0 }
         let recent = parts.reversed().prefix { $0.end >= first }.reversed()
@@ -34,7 +34,7 @@ public final class AcceptanceLog: Sendable {
     struct Writer {
         private let log: AcceptanceLog
         private let capacity: Int
-        /// One row for each shard. `count` 0 = nothing was heard yet.
+        /// One row for each shard. `count` 0 = nothing was accepted yet.
         private var open: [Acceptances.Row]
         private var closed: [Acceptances.Row] = []
         private var millisecond: UInt32 = 0
@@ -52,7 +52,7 @@ public final class AcceptanceLog: Sendable {
             Acceptances.Row(shard: ShardID(UInt16(shard)), millisecond: millisecond, count: 0, ledgerTime: .zero)
         }
 
-        /// Call this in every turn of the event loop, and before a series of calls of `ended`.
+        /// Call this in every iteration of the event loop, and before a series of calls of `ended`.
         mutating func turn(_ now: MonotonicTime) {
             millisecond = max(millisecond, Acceptances.milliseconds(from: log.start, to: now))
             if millisecond >= handedOver + AcceptanceLog.handOverMilliseconds { handOver() }

@@ -1,8 +1,8 @@
 import ClearingModel
 
-/// When shards accepted payments, as a load has heard it. It is exact to a millisecond.
+/// When shards accepted payments, as a load has observed it. It is exact to a millisecond.
 public struct Acceptances: Sendable {
-    /// The payments of one shard that the load heard to be accepted within one millisecond.
+    /// The payments of one shard whose acceptance the load observed within one millisecond.
     public struct Row: Hashable, Sendable {
         public var shard: ShardID
         public var count: UInt16
@@ -47,39 +47,39 @@ public struct Acceptances: Sendable {
         let (first, last) = (milliseconds(begin), milliseconds(end))
         var counts = [UInt32](repeating: 0, count: Int(max(first, last) - first) / 10)
         for row in rows[shard] ?? [] where row.millisecond >= first {
-            let place = Int(row.millisecond - first) / 10
-            if place < counts.count { counts[place] += UInt32(row.count) }
+            let position = Int(row.millisecond - first) / 10
+            if position < counts.count { counts[position] += UInt32(row.count) }
         }
         return counts
     }
 
-    /// When the load heard of the first payment that a shard decided after a moment, and accepted. `nil` = of none.
+    /// When the load observed the first payment that a shard decided after a moment, and accepted. `nil` = of none.
     public func first(of shard: ShardID, decidedAfter time: WallTime) -> MonotonicTime? {
         rows[shard]?.first { $0.ledgerTime > time }.map { start + .milliseconds(UInt64($0.millisecond) + 1) }
     }
 
-    // MARK: - Silence
+    // MARK: - Gaps
 
-    /// How long a shard accepted nothing because of a fault that stopped it at once: the longest silence between
+    /// How long a shard accepted nothing because of a fault that stopped it at once: the longest gap between
     /// `begin` and the first payment that the shard decided after `time`, and accepted. In milliseconds; `nil` = there
     /// is no such payment.
     ///
     /// Nobody knows exactly when a fault begins. So `begin` is a moment just before, and `time` a moment just after.
-    public func silence(of shard: ShardID, from begin: MonotonicTime, toDecisionAfter time: WallTime) -> Double? {
+    public func gap(of shard: ShardID, from begin: MonotonicTime, toDecisionAfter time: WallTime) -> Double? {
         // If the clock of the old leader was ahead, its last decisions seem to be later than `time`. But the load has
-        // heard all of them after 100 ms.
-        let lastNews = milliseconds(begin) + 100
-        return silence(of: shard, from: begin) { $0.ledgerTime > time && $0.millisecond >= lastNews }
+        // received all of them after 100 ms.
+        let lastReply = milliseconds(begin) + 100
+        return gap(of: shard, from: begin) { $0.ledgerTime > time && $0.millisecond >= lastReply }
     }
 
-    /// The longest silence that begins between the two moments. In milliseconds; `nil` = the shard accepted nothing
+    /// The longest gap that begins between the two moments. In milliseconds; `nil` = the shard accepted nothing
     /// more from `end` on.
-    public func silence(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double? {
+    public func gap(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double? {
         let end = milliseconds(end)
-        return silence(of: shard, from: begin) { $0.millisecond >= end }
+        return gap(of: shard, from: begin) { $0.millisecond >= end }
     }
 
-    private func silence(of shard: ShardID, from begin: MonotonicTime, until isLast: (Row) -> Bool) -> Double? {
+    private func gap(of shard: ShardID, from begin: MonotonicTime, until isLast: (Row) -> Bool) -> Double? {
         var last = milliseconds(begin)
         var longest: UInt32 = 0
         for row in rows[shard] ?? [] where row.millisecond >= last {
@@ -90,11 +90,11 @@ public struct Acceptances: Sendable {
         return nil
     }
 
-    /// The median of the silences between the two moments, in milliseconds; 0 if there are none.
+    /// The median of the gaps between the two moments, in milliseconds; 0 if there are none.
     public func usualGap(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double {
         let range = milliseconds(begin)...max(milliseconds(begin), milliseconds(end))
         let moments = (rows[shard] ?? []).map(\.millisecond).filter { range.contains($0) }
-        let silences = zip(moments, moments.dropFirst()).map { $1 - $0 }.filter { $0 > 0 }.sorted()
-        return silences.isEmpty ? 0 : Double(silences[silences.count / 2])
+        let gaps = zip(moments, moments.dropFirst()).map { $1 - $0 }.filter { $0 > 0 }.sorted()
+        return gaps.isEmpty ? 0 : Double(gaps[gaps.count / 2])
     }
 }

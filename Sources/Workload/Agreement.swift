@@ -3,15 +3,15 @@ import ClearingModel
 /// An agreement, as the payer's bank keeps it: one institution may debit one account.
 public struct Agreement: Hashable, Sendable {
     public enum Status: String, Sendable {
-        /// The bank has said yes, and has not heard yet how the signing has ended. Nobody uses the agreement too early,
-        /// because only the accepted record tells its number.
+        /// The bank has approved, and does not know yet how the signing has ended. Nobody uses the agreement too early,
+        /// because only the accepted record carries its number.
         case signing
         case active
         /// The bank refuses all debits until the payer ends the suspension.
         case suspended
         /// The bank refuses all debits for ever.
         case rescinded
-        /// The bank has said yes, but the signing was not accepted. So there is no agreement.
+        /// The bank has approved, but the signing was not accepted. So there is no agreement.
         case void
     }
 
@@ -30,10 +30,10 @@ public struct Agreement: Hashable, Sendable {
     /// do not keep such agreements, and take them as valid. The payments of a load name them.
     @inlinable public static func earlierNumber(account: UInt64) -> UInt64 { account >> 2 | 1 << 62 }
 
-    /// The agreement that a bank makes when it says yes to a signing.
+    /// The agreement that a bank makes when it approves a signing.
     ///
-    /// Its number is the place of the question in the log. So if two programs answer for the same bank, they give the
-    /// same number. If another agreement has this number, `AgreementBook.add` chooses the next free one.
+    /// Its number is the position of the request in the log. So if two programs respond for the same bank, they give
+    /// the same number. If another agreement has this number, `AgreementBook.add` chooses the next free one.
     public init(signing request: Instruction, at place: Decision) {
         number = (place.index << 13 | UInt64(place.slot)) << 9 | UInt64(place.shard.rawValue)
         signing = request.id
@@ -82,7 +82,7 @@ public struct Agreement: Hashable, Sendable {
 }
 
 extension Instruction {
-    /// Whether this is a debit that asks the payer's bank, and whose agreement the bank has to look up.
+    /// Whether this is a debit that the payer's bank authorises, and whose agreement the bank has to look up.
     var needsAgreement: Bool {
         kind == .agreementDebit && flags == Self.debtorAuthorises
             && (debtorAccount == 0 || agreement != Agreement.earlierNumber(account: debtorAccount))

@@ -28,24 +28,24 @@ public final class AgreementBook {
 
     /// In the order of their numbers.
     public func all() throws(LoadError) -> [Agreement] {
-        try readNews()
+        try readChanges()
         return agreements.values.filter { $0.status != .void }.sorted { $0.number < $1.number }
     }
 
     /// `nil` = no bank keeps an agreement with this number.
     public func find(_ number: UInt64) throws(LoadError) -> Agreement? {
-        try readNews()
+        try readChanges()
         guard let agreement = agreements[number], agreement.status != .void else { return nil }
         return agreement
     }
 
-    /// Keeps a new agreement. If the bank has heard the same question before, nothing changes.
+    /// Keeps a new agreement. If the bank has received the same request before, nothing changes.
     ///
     /// - Returns: the agreement as the bank keeps it. It has another number if its own one was taken: after a loss of
-    ///   payments, new questions get the places of the lost ones in the log.
+    ///   payments, new requests get the positions of the lost ones in the log.
     @discardableResult
     public func add(_ agreement: Agreement) throws(LoadError) -> Agreement {
-        try readNews()
+        try readChanges()
         var agreement = agreement
         while let known = agreements[agreement.number] {
             if known.signing == agreement.signing { return known }
@@ -79,7 +79,7 @@ public final class AgreementBook {
     }
 
     /// Reads what this program and others have written since the last time.
-    private func readNews() throws(LoadError) {
+    private func readChanges() throws(LoadError) {
         var buffer = [UInt8](repeating: 0, count: 4_096)
         while true {
             let count = pread(descriptor, &buffer, buffer.count, offset)

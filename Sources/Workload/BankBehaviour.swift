@@ -1,12 +1,12 @@
 import ClearingModel
 import Glibc
 
-/// How simulated banks answer questions. The same question always gets the same answers.
+/// How simulated banks respond to authorisation requests. The same request always gets the same responses.
 public struct BankBehaviour: Hashable, Sendable {
     public struct Decline: Hashable, Sendable {
         /// One of `Outcome.declineReasons`.
         public var reason: Outcome
-        /// The share of all questions that get this answer, from 0 to 1.
+        /// The share of all requests that get this response, from 0 to 1.
         public var share: Double
         public init(_ reason: Outcome, share: Double) {
             self.reason = reason
@@ -14,22 +14,23 @@ public struct BankBehaviour: Hashable, Sendable {
         }
     }
 
-    /// Half of the answers take at most `medianMilliseconds`, and 99% at most `tailMilliseconds`. 0 = at once.
+    /// Half of the responses take at most `medianMilliseconds`, and 99% at most `tailMilliseconds`. 0 = at once.
     public var medianMilliseconds = 0.0
     public var tailMilliseconds = 0.0
-    /// All other answers are yes.
+    /// All other responses are approvals.
     public var declines: [Decline] = []
-    /// In seconds from the start of the banks. A question that comes in this time gets no answer.
+    /// In seconds from the start of the banks. A request that comes in this time gets no response.
     public var silence: Range<Double>?
-    /// The share of answers that come after the time of their payment.
+    /// The share of responses that come after the time of their payment.
     public var late = 0.0
-    /// The share of questions that get an answer, and then the opposite one, as if two systems of a bank disagreed.
+    /// The share of requests that get a response, and then the opposite one, as if two systems of a bank disagreed.
     public var contradicting = 0.0
-    /// The share of answers that come twice.
+    /// The share of responses that come twice.
     public var repeated = 0.0
     public var seed: UInt64 = 1
 
-    /// As in reality: nearly all answers take 20 to 200 ms, and 4% of them are no. Most of these payers lack money.
+    /// As in reality: nearly all responses take 20 to 200 ms, and 4% of them are declines. Most of these payers lack
+    /// money.
     public static let usual: BankBehaviour = {
         var behaviour = BankBehaviour()
         (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (60, 200)
@@ -41,17 +42,17 @@ public struct BankBehaviour: Hashable, Sendable {
         return behaviour
     }()
 
-    /// From an answer to the second answer to the same question.
+    /// From a response to the second response to the same request.
     private static let pause: UInt64 = 10
 
     public init() {}
 
-    /// Whether all questions get a yes at once.
+    /// Whether all requests get an approval at once.
     private var isPlain: Bool {
         medianMilliseconds == 0 && late == 0 && contradicting == 0 && repeated == 0 && declines.isEmpty
     }
 
-    /// - Parameter seconds: when the question came, in seconds from the start of the banks.
+    /// - Parameter seconds: when the request came, in seconds from the start of the banks.
     public func responses(to request: Instruction, at seconds: Double) -> BankResponses {
         if let silence, silence.contains(seconds) { return BankResponses() }
         if isPlain { return BankResponses(first: BankResponse()) }
@@ -79,7 +80,7 @@ public struct BankBehaviour: Hashable, Sendable {
         return nil
     }
 
-    /// The delays have a log-normal distribution. No payment waits longer than ten minutes, so no answer does either.
+    /// The delays have a log-normal distribution. No payment waits longer than ten minutes, so no response does either.
     private func delay(_ random: inout SeededRandom) -> UInt64 {
         var delay = medianMilliseconds
         if delay > 0, tailMilliseconds > delay {
@@ -91,7 +92,8 @@ public struct BankBehaviour: Hashable, Sendable {
         return UInt64(min(delay, 600_000))
     }
 
-    /// Half a second after the time of the payment. A bank always has its own answer time, which is usually one second.
+    /// Half a second after the time of the payment. A bank always has its own response timeout, which is usually one
+    /// second.
     private static func tooLate(_ request: Instruction) -> UInt64 {
         UInt64(max(request.timeoutOrReason, Participant.defaultResponseTimeout)) * 100 + 500
     }
@@ -109,9 +111,9 @@ extension Outcome {
     }
 }
 
-/// What a bank says to one question.
+/// A bank's responses to one authorisation request.
 public struct BankResponses: Hashable, Sendable {
-    /// `nil` = the bank does not answer.
+    /// `nil` = the bank does not respond.
     public var first: BankResponse?
     public var second: BankResponse?
 
@@ -120,7 +122,7 @@ public struct BankResponses: Hashable, Sendable {
         self.second = second
     }
 
-    /// Turns a yes into a no.
+    /// Turns an approval into a decline.
     mutating func refuse(_ reason: Outcome) {
         if first?.reason == nil { first?.reason = reason }
         if second?.reason == nil { second?.reason = reason }
@@ -128,9 +130,9 @@ public struct BankResponses: Hashable, Sendable {
 }
 
 public struct BankResponse: Hashable, Sendable {
-    /// Why the bank says no; `nil` = it says yes.
+    /// Why the bank declines; `nil` = it approves.
     public var reason: Outcome?
-    /// From the question to the answer.
+    /// From the request to the response.
     public var delayMilliseconds: UInt64
 
     public init(reason: Outcome? = nil, delayMilliseconds: UInt64 = 0) {

@@ -5,7 +5,7 @@ import Wire
 /// The work of the banks, without sockets and clocks.
 ///
 /// ```
-///   question ──▶ BankBehaviour ──at once──▶ BankOutbox ──▶ cluster ──▶ result ──▶ booked, or reversed
+///    request ──▶ BankBehaviour ──at once──▶ BankOutbox ──▶ cluster ──▶ result ──▶ booked, or reversed
 ///                      └──▶ BankQueue ──when due──▶ ▲                     │
 ///                                                   └──── no result ──────┘
 /// ```
@@ -15,7 +15,8 @@ struct BankDesk {
     private let behaviour: BankBehaviour
     private let agreements: AgreementBook
     private var queue = BankQueue()
-    /// Each certificate has two lanes: one for first answers, and one for second answers, whose results do not count.
+    /// Each certificate has two lanes: one for first responses, and one for second responses, whose results do not
+    /// count.
     private var outbox: BankOutbox
     private(set) var result = BankResult()
 
@@ -25,19 +26,19 @@ struct BankDesk {
         outbox = BankOutbox(lanes: identities * 2)
     }
 
-    /// The number of answers that have not left, or have no result yet.
+    /// The number of responses that have not left, or have no result yet.
     var waiting: Int { queue.count + outbox.count }
 
-    // MARK: - Questions
+    // MARK: - Requests
 
     /// - Parameter milliseconds: the time from the start of the banks.
     mutating func receive(_ lines: [FeedLine], identity: Int, at milliseconds: UInt64) throws(LoadError) {
         let seconds = Double(milliseconds) / 1_000
-        for place in lines.indices {
-            switch lines[place].decision.outcomeCode {
-            case Outcome.reserved.rawValue: try response(lines[place], lane: identity * 2, at: milliseconds, seconds)
+        for position in lines.indices {
+            switch lines[position].decision.outcomeCode {
+            case Outcome.reserved.rawValue: try response(lines[position], lane: identity * 2, at: milliseconds, seconds)
             case Outcome.accepted.rawValue: result.notified += 1
-            // How a question has ended. The result of the answer says that too.
+            // How an authorisation has ended. The result of the response says that too.
             default: break
             }
         }
@@ -60,7 +61,7 @@ struct BankDesk {
         if let second = responses.second { give(second, approved, to: request, lane: lane + 1, at: milliseconds) }
     }
 
-    /// The yes to a signing. The bank stores the agreement before it says yes.
+    /// The approval to a signing. The bank stores the agreement before it approves.
     private func sign(_ line: FeedLine, _ responses: BankResponses) throws(LoadError) -> Instruction {
         var agreement = Agreement(signing: line.payment, at: line.decision)
         if let first = responses.first, first.reason == nil { agreement = try agreements.add(agreement) }
@@ -73,7 +74,7 @@ struct BankDesk {
         return agreement.refusal(of: debit)
     }
 
-    /// - Parameter approved: the record with which the bank says yes.
+    /// - Parameter approved: the record with which the bank approves.
     @inline(__always)
     private mutating func give(
         _ response: BankResponse, _ approved: Instruction, to request: Instruction, lane: Int, at milliseconds: UInt64
@@ -86,22 +87,22 @@ struct BankDesk {
         }
     }
 
-    // MARK: - Answers
+    // MARK: - Responses
 
     mutating func release(at milliseconds: UInt64) {
         if queue.count > 0 { queue.release(at: milliseconds, into: &outbox) }
     }
 
-    /// The next batch of answers that has to leave now.
+    /// The next batch of responses that has to leave now.
     mutating func nextBatch() -> Int? { outbox.next() }
     func responses(of batch: Int) -> [Instruction] { outbox.responses(of: batch) }
     func identity(of batch: Int) -> Int { outbox.lane(of: batch) / 2 }
 
-    /// The client has taken the first `taken` answers of a batch. It leaves answers out only if the cluster has been
-    /// silent for a long time. Their payments end with a time-out.
+    /// The client has taken the first `taken` responses of a batch. It leaves responses out only if the cluster has
+    /// been silent for a long time. Their payments end with a timeout.
     mutating func sent(_ batch: Int, taken: Int) { outbox.end(outbox.responses(of: batch).count - taken, of: batch) }
 
-    /// - Parameter mayRepeat: whether an answer without a result is sent again.
+    /// - Parameter mayRepeat: whether a response without a result is sent again.
     mutating func ended(_ completions: [Completion], mayRepeat: Bool) throws(LoadError) {
         for completion in completions {
             let (batch, position) = (Int(completion.token), Int(completion.position))
@@ -126,7 +127,7 @@ struct BankDesk {
 }
 
 extension RecordResult {
-    /// Whether the same answer may still decide the payment.
+    /// Whether the same response may still decide the payment.
     fileprivate var isOpen: Bool {
         switch self {
         case .unknown: true

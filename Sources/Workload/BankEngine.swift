@@ -4,13 +4,13 @@ import ClientConnection
 import NIOCore
 import Wire
 
-/// Running banks, on one event loop. All answers of a turn leave together.
+/// Running banks, on one event loop. All responses of a loop iteration leave together.
 final class BankEngine: ClientDriverOwner {
     enum Phase {
-        /// Some subscriptions have no answer yet. The banks already answer the questions that come.
+        /// Some subscriptions are not confirmed yet. The banks already respond to the requests that arrive.
         case subscribing
-        case answering
-        /// The banks hear no more questions. They wait for the results of their answers.
+        case responding
+        /// The banks take no more requests. They wait for the results of their responses.
         case draining
         case ended
     }
@@ -21,15 +21,15 @@ final class BankEngine: ClientDriverOwner {
     private(set) var phase = Phase.subscribing
     private var desk: BankDesk
     private var signings: OpenSignings
-    /// The subscriptions without an answer, numbered by certificate and shard.
-    private var unheard: Set<Int>
+    /// The unconfirmed subscriptions, numbered by certificate and shard.
+    private var pending: Set<Int>
     private let start = Clocks.monotonic()
     /// The last report: its number, and the figures at that time.
     private var second = 0
     private var reported = BankResult()
     /// How often somebody had stopped the banks when they began to drain.
     private var stops = 0
-    /// How long an answer waits for its result. After that it is sent again.
+    /// How long a response waits for its result. After that it is sent again.
     private static let timeout = MonotonicTime.Span.seconds(10)
 
     init(_ configuration: BankConfiguration, loop: any EventLoop, finished: EventLoopPromise<BankResult>) throws {
@@ -38,7 +38,7 @@ final class BankEngine: ClientDriverOwner {
         let agreements = try AgreementBook(path: configuration.agreementFile)
         desk = BankDesk(configuration.behaviour, identities: configuration.identities.count, agreements: agreements)
         signings = try OpenSignings(in: agreements, of: configuration.identities)
-        unheard = Set(0..<configuration.identities.count * configuration.topology.shardCount)
+        pending = Set(0..<configuration.identities.count * configuration.topology.shardCount)
         var client = ClientConfiguration()
         client.name = "suanpan simulate bank"
         driver = try ClientDriver(
@@ -48,82 +48,83 @@ final class BankEngine: ClientDriverOwner {
 
     func begin() {
         driver.start()
-        let filter: FeedFilter = configuration.subscribesToBookings ? [.authorisations, .debits, .credits] : .authorisations
+        let filter: FeedFilter =
+            configuration.subscribesToBookings ? [.authorisations, .debits, .credits] : .authorisations
         let cursor = FeedCursor(configuration.topology, from: configuration.isFromStart ? .zero : Subscribe.now)
         for identity in configuration.identities.indices {
             driver.subscribe(
                 to: .none, filter: filter, from: cursor, identity: identity, token: UInt64(identity),
                 now: Clocks.monotonic())
         }
-        signings.ask(driver, now: Clocks.monotonic())
+        signings.query(driver, now: Clocks.monotonic())
     }
 
     private func milliseconds(_ now: MonotonicTime) -> UInt64 { (now - start).nanoseconds / 1_000_000 }
 
-    // MARK: - Questions and results
+    // MARK: - Requests and results
 
     func driver(_ driver: ClientDriver, ended output: ClientOutput) {
         do throws(LoadError) {
             if !output.completions.isEmpty { try desk.ended(output.completions, mayRepeat: phase != .draining) }
-            if !output.calls.isEmpty { try signings.hear(output.calls) }
+            if !output.calls.isEmpty { try signings.receive(output.calls) }
             guard !output.feeds.isEmpty else { return }
             let now = milliseconds(Clocks.monotonic())
-            for (token, news) in output.feeds {
-                switch news {
+            for (token, event) in output.feeds {
+                switch event {
                 case .refused(let refusal): end(.failure(ClientError.refused(refusal)))
-                case .received(let part): try hear(part, identity: Int(token), now)
+                case .received(let part): try receive(part, identity: Int(token), now)
                 }
             }
         } catch {
-            // Without their agreements, the banks must not answer.
+            // Without their agreements, the banks must not respond.
             end(.failure(error))
         }
     }
 
-    private func hear(_ part: FeedPart, identity: Int, _ now: UInt64) throws(LoadError) {
-        guard phase == .subscribing || phase == .answering else { return }
-        try desk.hear(part.lines, identity: identity, at: now)
+    private func receive(_ part: FeedPart, identity: Int, _ now: UInt64) throws(LoadError) {
+        guard phase == .subscribing || phase == .responding else { return }
+        try desk.receive(part.lines, identity: identity, at: now)
         guard phase == .subscribing else { return }
-        unheard.remove(identity * configuration.topology.shardCount + Int(part.shard.rawValue) - 1)
-        guard unheard.isEmpty else { return }
-        phase = .answering
+        pending.remove(identity * configuration.topology.shardCount + Int(part.shard.rawValue) - 1)
+        guard pending.isEmpty else { return }
+        phase = .responding
         configuration.ready()
     }
 
-    // MARK: - Turns
+    // MARK: - Loop iterations
 
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         guard phase != .ended else { return }
         desk.release(at: milliseconds(now))
         while let batch = desk.nextBatch() {
             let taken = driver.submit(
-                desk.answers(of: batch), identity: desk.identity(of: batch), deadline: now + Self.timeout,
+                desk.responses(of: batch), identity: desk.identity(of: batch), deadline: now + Self.timeout,
                 token: UInt64(batch), now: now)
             desk.sent(batch, taken: taken)
         }
-        if isTick { look(now) }
+        if isTick { poll(now) }
     }
 
     /// Reports once a second, and ends the banks when it is time.
-    private func look(_ now: MonotonicTime) {
+    private func poll(_ now: MonotonicTime) {
         let elapsed = Double((now - start).nanoseconds) / 1e9
         if elapsed >= Double(second + 1) {
             report()
-            signings.ask(driver, now: now)
+            signings.query(driver, now: now)
         }
-        let told = configuration.stops()
+        let requested = configuration.stops()
         switch phase {
-        case .subscribing, .answering:
-            guard told > 0 || elapsed >= configuration.seconds ?? .infinity else { return }
+        case .subscribing, .responding:
+            guard requested > 0 || elapsed >= configuration.seconds ?? .infinity else { return }
             phase = .draining
-            stops = told
+            stops = requested
             if desk.waiting > 0 {
-                configuration.live("waiting for the results of \(desk.waiting) answers; Ctrl-C ends the wait")
+                configuration.live("waiting for the results of \(desk.waiting) responses; Ctrl-C ends the wait")
             }
         case .draining:
-            guard desk.waiting == 0 || told > stops else { return }
+            guard desk.waiting == 0 || requested > stops else { return }
             var result = desk.result
-            result.interrupted = told > 0
+            result.interrupted = requested > 0
             result.errors = driver.errors
             end(.success(result))
         case .ended: break
@@ -133,14 +134,14 @@ final class BankEngine: ClientDriverOwner {
     private func report() {
         second += 1
         guard phase != .subscribing else {
-            let shards = Set(unheard.map { $0 % configuration.topology.shardCount }).count
+            let shards = Set(pending.map { $0 % configuration.topology.shardCount }).count
             let error = driver.errors.last.map { ": \($0)" } ?? ""
-            return configuration.live("no node tells the questions of \(shards) shards yet\(error)")
+            return configuration.live("no subscription to \(shards) shards yet\(error)")
         }
         // Bookings have no column, so they alone get no line.
-        var news = desk.result
-        news.told = reported.told
-        guard news != reported else { return }
+        var current = desk.result
+        current.notified = reported.notified
+        guard current != reported else { return }
         configuration.live(desk.result.text(second: second, since: reported))
         reported = desk.result
     }

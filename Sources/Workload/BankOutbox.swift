@@ -1,12 +1,12 @@
 import ClearingModel
 
-/// Answers on their way to the cluster. Each lane has an open batch, which leaves with the next turn. A batch stays
-/// here until all its answers have results.
+/// Responses on their way to the cluster. Each lane has an open batch, which leaves with the next loop iteration. A
+/// batch stays here until all its responses have results.
 struct BankOutbox {
     private struct Batch {
         var responses: [Instruction] = []
         var lane = 0
-        /// The number of answers without a result.
+        /// The number of responses without a result.
         var left = 0
     }
 
@@ -16,7 +16,7 @@ struct BankOutbox {
     private var open: [Int]
     /// The lanes with an open batch.
     private var waiting: [Int] = []
-    /// The number of answers without a result, over all batches.
+    /// The number of responses without a result, over all batches.
     private(set) var count = 0
 
     init(lanes: Int) { open = [Int](repeating: -1, count: lanes) }
@@ -52,7 +52,7 @@ struct BankOutbox {
     func lane(of batch: Int) -> Int { batches[batch].lane }
     func isApproval(_ batch: Int, _ position: Int) -> Bool { batches[batch].responses[position].act == .accept }
 
-    /// So many answers of a batch have results, or will have none.
+    /// So many responses of a batch have results, or will have none.
     @inline(__always)
     mutating func end(_ number: Int, of batch: Int) {
         batches[batch].left -= number

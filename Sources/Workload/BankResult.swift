@@ -1,32 +1,32 @@
 import ClearingModel
 import Text
 
-/// What simulated banks have heard and said, and what became of the payments.
+/// The requests and responses of simulated banks, and what became of the payments.
 public struct BankResult: Hashable, Sendable {
     public var requests: UInt64 = 0
-    /// Questions that the banks have left without an answer, because they were silent.
+    /// Requests that got no response, because the banks had an outage.
     public var ignored: UInt64 = 0
     public var approved: UInt64 = 0
     public var declined: UInt64 = 0
     /// Payments that were accepted.
     public var booked: UInt64 = 0
-    /// Payments that were not accepted although the bank had said yes.
+    /// Payments that were not accepted although the bank had approved.
     public var reversed: UInt64 = 0
-    /// Answers that the cluster has refused for good. Nobody knows how their payments have ended.
+    /// Responses that the cluster has refused for good. Nobody knows how their payments have ended.
     public var refused: UInt64 = 0
-    /// Accepted payments of which the subscriptions have told.
+    /// Accepted payments of which the banks were notified.
     public var notified: UInt64 = 0
     /// Whether somebody has stopped the banks.
     public var interrupted = false
     /// Problems with connections, as text.
     public var errors: [String] = []
-    /// How often each code was the reason of a no, and the outcome of an answered payment.
+    /// How often each code was the reason of a decline, and the outcome of a payment with a response.
     private var reasons = [UInt64](repeating: 0, count: 256)
     private var outcomes = [UInt64](repeating: 0, count: 256)
 
     public init() {}
 
-    /// Counts a question. `response` is the first answer to it.
+    /// Counts a request. `response` is the first response to it.
     @inline(__always)
     mutating func requested(_ response: BankResponse?) {
         requests += 1
@@ -55,7 +55,7 @@ public struct BankResult: Hashable, Sendable {
 
     /// Payments whose outcome the banks do not know, or not yet.
     public var open: UInt64 { requests - ignored - outcomes.reduce(0, +) }
-    /// Payments whose time was over before the answer.
+    /// Payments whose time was over before the response.
     public var late: UInt64 {
         outcomes[Int(Outcome.debtorTimeout.rawValue)] + outcomes[Int(Outcome.creditorTimeout.rawValue)]
     }
@@ -63,32 +63,36 @@ public struct BankResult: Hashable, Sendable {
     // MARK: - For people and scripts
 
     /// Wide enough for the numbers below them.
-    private static let columns = ["time   ", "questions", "answered", "    yes", "     no", "   late", "   open"]
+    private static let columns = ["time   ", "requests", "responses", "approved", "declined", "   late", "   open"]
 
     /// The names of the columns of `text`.
     public static var heading: String { Table.row(columns) }
 
     /// What has happened since `earlier`, for people, below `heading`. Only `open` counts from the start.
     public func text(second: Int, since earlier: BankResult) -> String {
-        let figures = { (one: BankResult) in [one.requests, one.approved + one.declined, one.approved, one.declined, one.late] }
+        let figures = { (one: BankResult) in
+            [one.requests, one.approved + one.declined, one.approved, one.declined, one.late]
+        }
         let cells = zip(figures(self), figures(earlier)).map { "\($0 - $1)" }
         return Table.row(Self.columns, ["\(second) s:"] + cells + ["\(open)"])
     }
 
     public var json: String {
         let fields: JSONObject = [
-            "questions": requests, "ignored": ignored, "yes": approved, "no": Self.object(reasons), "booked": booked,
-            "reversed": reversed, "refused": refused, "open": open, "told": notified, "outcomes": Self.object(outcomes),
+            "requests": requests, "ignored": ignored, "approved": approved, "declined": Self.object(reasons),
+            "booked": booked,
+            "reversed": reversed, "refused": refused, "open": open, "notified": notified,
+            "outcomes": Self.object(outcomes),
         ]
         return fields.json
     }
 
     public var table: String {
-        var rows = [["questions", "\(requests)"], ["not answered", "\(ignored)"], ["yes", "\(approved)"]]
-        rows += Self.counts(reasons).map { ["no: \($0.name)", "\($0.count)"] }
+        var rows = [["requests", "\(requests)"], ["no response", "\(ignored)"], ["approved", "\(approved)"]]
+        rows += Self.counts(reasons).map { ["declined: \($0.name)", "\($0.count)"] }
         rows += [["booked", "\(booked)"], ["reversed", "\(reversed)"]]
         rows += Self.counts(outcomes).map { ["outcome: \($0.name)", "\($0.count)"] }
-        rows += [["answers refused", "\(refused)"], ["outcome not known", "\(open)"]]
+        rows += [["responses refused", "\(refused)"], ["outcome unknown", "\(open)"]]
         if notified > 0 { rows.append(["paid or received", "\(notified)"]) }
         return Table(["banks", ""], rows: rows).text
     }

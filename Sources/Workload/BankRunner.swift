@@ -10,20 +10,20 @@ public struct BankConfiguration: Sendable {
     /// Where the banks keep the agreements that payers sign.
     public var agreementFile: String
     public var behaviour = BankBehaviour()
-    /// Whether the banks also hear of every payment that they pay or receive, as real banks do to book it.
+    /// Whether the banks also are notified of every payment that they pay or receive, as real banks do to book it.
     public var subscribesToBookings = false
-    /// Whether the banks also answer the questions that waited before they came. For that, the nodes look through all
-    /// payments that they keep.
+    /// Whether the banks also respond to the requests that were pending before they started. For that, the nodes scan
+    /// all retained payments.
     public var isFromStart = false
     /// The banks end after this time. With `nil`, they end when somebody stops them.
     public var seconds: Double?
-    /// Called when every shard tells its questions.
+    /// Called when the subscriptions to all shards are confirmed.
     public var ready: @Sendable () -> Void = {}
     /// Called with a line of progress after each second in which something has happened, and when the banks have to
     /// wait. `ready`, `live` and `stops` are called on the event loop of the banks.
     public var live: @Sendable (String) -> Void = { _ in }
-    /// Called once a millisecond: how often somebody has asked the banks to stop. After the first time they hear no
-    /// more questions. The next time ends the wait for the last results.
+    /// Called once a millisecond: how often a stop was requested. After the first time the banks take no more requests.
+    /// The next time ends the wait for the last results.
     public var stops: @Sendable () -> Int = { 0 }
 
     public init(topology: ClusterTopology, identities: [ClientIdentity], agreementFile: String) {
@@ -38,7 +38,7 @@ public enum BankRunner {
     ///
     /// - Throws: `ClientError.refused` if the cluster refuses a subscription.
     public static func run(_ configuration: BankConfiguration) throws -> BankResult {
-        guard !configuration.identities.isEmpty else { throw LoadError.invalid("there is no bank that could answer") }
+        guard !configuration.identities.isEmpty else { throw LoadError.invalid("there is no bank to simulate") }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         defer { try? group.syncShutdownGracefully() }
         let loop = group.next()

@@ -3,7 +3,7 @@ import Client
 import Synchronization
 import Wire
 
-/// Writes what subscribers hear to a journal. An audit compares it with the log.
+/// Writes the notifications of subscribers to a journal. An audit compares it with the log.
 public final class FeedJournal: Sendable {
     private struct State {
         let file: LineFile
@@ -17,13 +17,13 @@ public final class FeedJournal: Sendable {
     /// The number of lines so far.
     public var lines: UInt64 { state.withLock { $0.lines } }
 
-    /// - Parameter participants: those for whom the subscription hears.
-    public func hear(_ part: FeedPart, for participants: Set<ParticipantID>) {
+    /// - Parameter participants: those whom the subscription covers.
+    public func receive(_ part: FeedPart, for participants: Set<ParticipantID>) {
         state.withLock { state in
             let file = state.file
             for line in part.lines {
                 state.format.append(
-                    line.payment.id, .decided(line.decision), shard: part.shard, told: line.role(of: participants),
+                    line.payment.id, .decided(line.decision), shard: part.shard, roles: line.role(of: participants),
                     to: &file.buffer)
                 file.lineEnded()
             }
@@ -36,7 +36,7 @@ public final class FeedJournal: Sendable {
 }
 
 extension FeedLine {
-    /// What these participants are in the payment. Only the instructing participant hears of a rejected one.
+    /// What these participants are in the payment. Only the instructing participant is notified of a rejected one.
     public func role(of participants: Set<ParticipantID>) -> FeedFilter {
         var role: FeedFilter = []
         if participants.contains(payment.id.instructing) { role.insert(.instructed) }

@@ -5,7 +5,7 @@ import Histogram
 import Synchronization
 import Wire
 
-/// Counts the payments that subscribers hear of, and measures how late they hear of them.
+/// Counts the payments that subscribers are notified of, and measures how late they are notified of them.
 ///
 /// The delay counts from the ledger time of a payment. The leader takes this time before it writes the payment to disk,
 /// so the delay includes the disks.
@@ -19,9 +19,9 @@ public final class FeedMeter: Sendable {
 
     public init() {}
 
-    /// Call this with everything that the subscriptions hear.
-    public func hear(_ news: FeedEvent) {
-        switch news {
+    /// Call this with every event of the subscriptions.
+    public func receive(_ event: FeedEvent) {
+        switch event {
         case .refused(let refusal): state.withLock { $0.refusal = refusal }
         case .received(let part):
             let now = Clocks.wall().rawValue
@@ -37,22 +37,22 @@ public final class FeedMeter: Sendable {
     /// Begins a new measurement, and forgets everything before it.
     public func begin() { state.withLock { $0.delays.reset() } }
 
-    /// What was heard since `begin`.
+    /// What was recorded since `begin`.
     /// - Throws: `ClientError.refused` if a subscription was refused.
     public func figures() throws -> FeedFigures {
-        let heard = state.withLock { $0 }
-        if let refusal = heard.refusal { throw ClientError.refused(refusal) }
+        let recorded = state.withLock { $0 }
+        if let refusal = recorded.refusal { throw ClientError.refused(refusal) }
         return FeedFigures(
-            lines: heard.delays.totalCount, p50Ms: LoadStatistics.milliseconds(heard.delays, 50),
-            p99Ms: LoadStatistics.milliseconds(heard.delays, 99))
+            lines: recorded.delays.totalCount, p50Ms: LoadStatistics.milliseconds(recorded.delays, 50),
+            p99Ms: LoadStatistics.milliseconds(recorded.delays, 99))
     }
 }
 
-/// What subscribers heard during a measurement.
+/// The notifications of a measurement.
 public struct FeedFigures: Hashable, Sendable {
     /// A payment is a line for each certificate that names one of its participants.
     public var lines: UInt64
-    /// From the ledger time of a payment until a subscriber heard of it.
+    /// From the ledger time of a payment until a subscriber was notified.
     public var p50Ms: Double
     public var p99Ms: Double
 

@@ -130,7 +130,7 @@ final class KeptJournal {
 /// `outcome` is the name of the decision, `unknown`, `idConflict`, or the name of a refusal. A refusal means that
 /// nothing was decided. Without a decision, the fields after `shard` are 0. A duplicate has those of the original.
 ///
-/// A payment that a subscriber has heard of also has the field `told`: what its participants are in the payment.
+/// A payment that a subscriber was notified of also has the field `roles`: what its participants are in the payment.
 struct JournalFormat {
     private var ids = IDWriter()
     private let outcomes = (0...UInt8.max).map { Array((Outcome(rawValue: $0)?.name ?? "other").utf8) }
@@ -139,7 +139,7 @@ struct JournalFormat {
     private let conflict = Array("idConflict".utf8)
 
     mutating func append(
-        _ id: TransactionID, _ result: RecordResult, shard: ShardID, told: FeedFilter? = nil, to bytes: inout [UInt8]
+        _ id: TransactionID, _ result: RecordResult, shard: ShardID, roles: FeedFilter? = nil, to bytes: inout [UInt8]
     ) {
         bytes.append(contentsOf: "{\"id\":\"".utf8)
         ids.append(id, to: &bytes)
@@ -162,9 +162,9 @@ struct JournalFormat {
         bytes.append(number: UInt64(decision?.window.rawValue ?? 0))
         bytes.append(contentsOf: ",\"ledgerTime\":".utf8)
         bytes.append(number: decision?.ledgerTime.rawValue ?? 0)
-        if let told {
-            bytes.append(contentsOf: ",\"told\":".utf8)
-            bytes.append(number: UInt64(told.rawValue))
+        if let roles {
+            bytes.append(contentsOf: ",\"roles\":".utf8)
+            bytes.append(number: UInt64(roles.rawValue))
         }
         bytes.append(contentsOf: "}\n".utf8)
     }

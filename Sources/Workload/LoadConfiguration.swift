@@ -11,13 +11,13 @@ public struct LoadConfiguration: Sendable {
     public var mix = LoadMix.transfers
     public var credits = LoadCredits.mixed
     public var authorisations = LoadAuthorisations.mixed
-    /// How long a bank may take to answer, in units of 100 ms.
+    /// How long a bank may take to respond, in units of 100 ms.
     public var responseTimeout = LoadAuthorisations.usualTimeout
-    /// What payers do after a failure, if the load asks banks. Their next payments are a part of the plan's rate. With
-    /// `nil`, all payers give up.
+    /// What payers do after a failure, if the load requests authorisations. Their next payments are a part of the
+    /// plan's rate. With `nil`, all payers give up.
     public var payers: PayerBehaviour?
-    /// If set, all payers are new: they sign an agreement, and pay for the first time. `mix` and `authorisations` do not
-    /// count then.
+    /// If set, all payers are new: they sign an agreement, and pay for the first time. `mix` and `authorisations` do
+    /// not count then.
     public var signing: LoadSigning?
     public var seed: UInt64 = 1
     /// The most payments in one request. With 1, each payment has its own request.
@@ -26,7 +26,7 @@ public struct LoadConfiguration: Sendable {
     public var lingerMilliseconds = 5
     /// The number of connections of each identity, spread over the nodes. With `nil`, one connection to each node.
     public var connections: Int?
-    /// The most unanswered requests on one connection, and of one shard. With `nil`, a connection has as many as a node
+    /// The most requests in flight on one connection, and of one shard. With `nil`, a connection has as many as a node
     /// reads, and a shard has no limit. Further payments wait here, and this time counts as latency.
     public var requestsPerConnection: Int?
     public var requestsPerShard: Int?
@@ -38,7 +38,7 @@ public struct LoadConfiguration: Sendable {
     public var window: Int?
     /// Length of the warm-up at the beginning of the plan. Payments of the warm-up do not count.
     public var warmUpSeconds = 0.0
-    /// Asked all the time during the warm-up: `true` ends it early.
+    /// Polled during the warm-up: `true` ends it early.
     public var endsWarmUp: @Sendable () -> Bool = { false }
     /// The most payments without an outcome. Payments that wait for their bank count too. Further payments are not
     /// sent, and count as `notSent`.
@@ -67,10 +67,10 @@ public struct LoadConfiguration: Sendable {
     public var phase: @Sendable (LoadPhase) -> Void = { _ in }
     /// Records when each shard accepts payments.
     public var acceptances: AcceptanceLog?
-    /// Asked at the end of every interval: the payments that took longer than this are its `LoadInterval.slow`.
+    /// Called at the end of every interval: the payments that took longer than this are its `LoadInterval.slow`.
     public var slowMs: @Sendable () -> Double = { .infinity }
-    /// Called a few times a second: how often somebody has asked the load to stop. The first time ends the plan early.
-    /// Once the plan is over, the next time ends the wait for the last answers. The result is valid in both cases.
+    /// Called a few times a second: how often a stop was requested. The first time ends the plan early.
+    /// Once the plan is over, the next time ends the wait for the last replies. The result is valid in both cases.
     public var stops: @Sendable () -> Int = { 0 }
 
     public init(topology: ClusterTopology, identities: [ClientIdentity], population: Population, plan: LoadPlan) {
@@ -85,8 +85,8 @@ public struct LoadConfiguration: Sendable {
 
     /// A payment is late if it is sent this much after its intended time.
     static let lateNanoseconds: UInt64 = 10_000_000
-    /// If the generator's thread was busier, it was the limit, not the cluster. Late payments alone do not show that:
-    /// on a busy machine the thread waits for a core.
+    /// If the generator's thread was busier, it was the bottleneck, not the cluster. Late payments alone do not show
+    /// that: on a busy machine the thread waits for a core.
     static let busyLimit = 0.95
 
     var paymentsInFlight: Int { window ?? requestsPerShard.map { $0 * batch * topology.shardCount } ?? 32_768 }
@@ -106,7 +106,7 @@ public struct LoadConfiguration: Sendable {
 public enum LoadPhase: Sendable {
     /// The warm-up is over. From now on everything counts.
     case measuring
-    /// The load sends no new payments, and waits for the open answers.
+    /// The load sends no new payments, and waits for the payments in flight.
     case draining
 }
 
@@ -119,7 +119,7 @@ public enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .noIdentity:
-            "no certificate of an instructing participant: the load plays only identities whose certificates it has"
+            "no certificate of an instructing participant: the load needs one for each simulated institution"
         case .notConnected(let errors): "no node can be reached" + (errors.last.map { ": \($0)" } ?? "")
         case .file(let path, let code): "\(path) cannot be written: errno \(code)"
         case .invalid(let what): what

@@ -6,8 +6,8 @@ import Wire
 /// How payments end.
 ///
 /// ```
-///   plain payment   ──▶ reply: outcome
-///   asked payment   ──▶ reply: reserved ──▶ the bank answers ──▶ line of the subscription: outcome
+///   plain payment      ──▶ reply: outcome
+///   authorised payment ──▶ reply: reserved ──▶ the bank responds ──▶ notification: outcome
 /// ```
 extension LoadEngine {
     /// Subscribes to the outcomes of all payments that this load will send.
@@ -71,7 +71,7 @@ extension LoadEngine {
             end(.failure(LoadError.invalid("the load cannot receive what banks have answered: \(reason)")))
         case .received(let part):
             if !silentFeeds.isEmpty { silentFeeds.remove(feed(of: identity, part.shard)) }
-            // A line with the act `payment` tells the same as the reply: nobody was asked, or the payment was rejected.
+            // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.
             for line in part.lines where line.payment.act != .payment {
                 if line.payment.act == .accept || line.payment.act == .reject { bankResponses += 1 }
                 if configuration.signing != nil { generator.newPayers?.notified(line, &statistics.counts.signing) }
@@ -90,7 +90,7 @@ extension LoadEngine {
     /// Ends the payments whose outcome has not come in time.
     func endOverdue(_ now: MonotonicTime) {
         let elapsed = (now - start).nanoseconds
-        // The client ends requests without a reply by itself, up to some milliseconds after the time-out.
+        // The client ends requests without a reply by itself, up to some milliseconds after the timeout.
         let maximumWait = (timeout + .milliseconds(100)).nanoseconds
         while let (id, intended) = openPayments.endOldest(sentBefore: elapsed - min(elapsed, maximumWait)) {
             ended(id, .unknown, configuration.topology.slots.route(id), intended: intended, elapsed)

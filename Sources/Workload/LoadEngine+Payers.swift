@@ -2,8 +2,8 @@ import ClearingModel
 import Client
 import ClientConnection
 
-/// Payers who go on after a failed payment. Their purchase is paid once, because a note says first which payment takes
-/// the place of the failed one.
+/// Payers who resume after a failed payment. Their purchase is paid once, because a note says first which payment
+/// replaces the failed one.
 extension LoadEngine {
     /// Sends the notes of the payers who have repaired the cause by now. When the plan is over, the others give up.
     func resumePurchases(_ now: MonotonicTime) {

@@ -3,9 +3,9 @@ import Client
 import ClientConnection
 import NIOCore
 
-/// What a running load tells, and its end.
+/// What a running load reports, and its end.
 extension LoadEngine {
-    /// Tells once why the load waits, if it has waited for half a second.
+    /// Reports once why the load waits, if it has waited for half a second.
     func reportWait(_ reason: @autoclosure () -> String, ifLonger since: MonotonicTime, _ now: MonotonicTime) {
         guard !isWaitReported, now - since > .milliseconds(500) else { return }
         isWaitReported = true
@@ -20,9 +20,9 @@ extension LoadEngine {
             now, elapsed: (now - start).nanoseconds, inFlight: outstanding + lanes.waiting, isWarmUp: !isWarm,
             slowMs: configuration.slowMs())
         var reasons = driver.core.blockers(now: now)
-        // If shards decide nothing, or the load cannot hear the banks, the banks are not the reason.
+        // If shards decide nothing, or the load gets no notifications, the banks are not the reason.
         if reasons.isEmpty, areBanksSilent(now) {
-            reasons = [driver.refusal == nil ? "no bank answers" : "connections are refused"]
+            reasons = [driver.refusal == nil ? "no bank responds" : "connections are refused"]
         }
         bankResponses = 0
         interval.reason = reasons.joined(separator: ", ")
@@ -31,13 +31,13 @@ extension LoadEngine {
             series.buffer.append(contentsOf: interval.csv.utf8)
             series.lineEnded()
         }
-        // After a wait, the last interval has the answers that the user has waited for. It may be very short. Its rates
+        // After a wait, the last interval has the replies that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.
         if isWaitReported { interval.seconds = max(interval.seconds, configuration.intervalSeconds) }
         if interval.isLong(for: configuration.intervalSeconds) { configuration.live(interval.text) }
     }
 
-    /// Whether no bank has answered since the last report, although a payment waits longer than a bank usually takes.
+    /// Whether no bank has responded since the last report, although a payment waits longer than a bank usually takes.
     private func areBanksSilent(_ now: MonotonicTime) -> Bool {
         guard bankResponses == 0, let sent = openPayments.oldestSent else { return false }
         return (now - start).nanoseconds > sent + UInt64(Participant.defaultResponseTimeout) * 100_000_000

@@ -12,7 +12,7 @@ final class LoadEngine: ClientDriverOwner {
     enum Phase {
         case connecting(since: MonotonicTime)
         case running
-        /// The plan is over. The load waits for the open answers.
+        /// The plan is over. The load waits for the payments in flight.
         case draining(since: MonotonicTime)
         case ended
     }
@@ -29,14 +29,14 @@ final class LoadEngine: ClientDriverOwner {
     var journalFormat = JournalFormat()
     let kept: KeptJournal?
     var acceptances: AcceptanceLog.Writer?
-    /// Whether some payments ask banks. Only then the load subscribes, and keeps a list of its open payments.
+    /// Whether some payments need authorisation. Only then the load subscribes, and keeps a list of its open payments.
     let banksAuthorise: Bool
     var openPayments = OpenPayments()
-    /// `nil` = nobody goes on after a failed payment.
+    /// `nil` = nobody resumes a failed payment.
     var payers: Payers?
-    /// How many answers of banks the load has heard of since the last report.
+    /// How many authorisation responses the load was notified of since the last report.
     var bankResponses = 0
-    /// The subscriptions that have told nothing yet.
+    /// The subscriptions that have delivered nothing yet.
     var silentFeeds: Set<Int> = []
     /// The intended time of the first payment.
     var start = MonotonicTime(0)
@@ -44,7 +44,7 @@ final class LoadEngine: ClientDriverOwner {
     var outstanding = 0
     /// Notes about failed payments count too.
     var queriesInFlight = 0
-    /// True if more payments are due than one turn may make.
+    /// True if more payments are due than one loop iteration may make.
     var isBehind = false
     var nextReport = MonotonicTime(0)
     private var nextStopCheck = MonotonicTime(0)
@@ -59,7 +59,7 @@ final class LoadEngine: ClientDriverOwner {
     private let warmUp: UInt64
     private(set) var isWarm = false
     private let paymentsInFlight: Int
-    /// The most payments that one turn makes. After that the load reads replies first.
+    /// The most payments that one loop iteration makes. After that the load reads replies first.
     private static let paymentsPerIteration = 4_096
 
     init(
@@ -117,7 +117,7 @@ final class LoadEngine: ClientDriverOwner {
     /// who they are.
     private static let maximumWait = MonotonicTime.Span.seconds(10)
 
-    // MARK: - Turns
+    // MARK: - Loop iterations
 
     func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {
         acceptances?.turn(now)
@@ -133,27 +133,28 @@ final class LoadEngine: ClientDriverOwner {
             } else if now - since > Self.maximumWait {
                 end(.failure(LoadError.notConnected(driver.errors)))
             } else {
-                reportWait("connecting: after 3 s, the load begins without nodes that do not answer", ifLonger: since, now)
+                reportWait("connecting: after 3 s, the load begins without unreachable nodes", ifLonger: since, now)
             }
         case .running:
             stopIfRequested(now)
             if !isWarm, (now - start).nanoseconds >= warmUp || configuration.endsWarmUp() { measure(now) }
             if now >= nextReport { report(now) }
             // With a rate, payments leave once a millisecond, so that many of them share one write. Without a rate, new
-            // payments leave as soon as answers arrive.
+            // payments leave as soon as replies arrive.
             if isTick || isBehind || schedule.isUnlimited { produce(now) }
             if isTick { resumePurchases(now) }
         case .draining(let since):
             let seconds = Int(configuration.timeoutSeconds.rounded(.up))
             let open = outstanding + queriesInFlight
-            reportWait("waiting up to \(seconds) s for \(open) more answers; Ctrl-C ends the wait", ifLonger: since, now)
+            reportWait(
+                "waiting up to \(seconds) s for \(open) more outcomes; Ctrl-C ends the wait", ifLonger: since, now)
             if now >= nextReport { report(now) }
             if open == 0 || stopIfRequested(now) { finish(now) }
         case .ended: break
         }
     }
 
-    /// Ends the plan if somebody has asked for it. Returns whether that is so.
+    /// Ends the plan if a stop was requested. Returns whether that is so.
     @discardableResult
     private func stopIfRequested(_ now: MonotonicTime) -> Bool {
         guard now >= nextStopCheck else { return false }

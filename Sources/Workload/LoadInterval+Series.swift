@@ -1,4 +1,4 @@
-/// What the tenths of a second of a load tell together.
+/// What the tenths of a second of a load show together.
 extension [LoadInterval] {
     /// Whether the load has warmed up: between the last two seconds, rate and median latency differ by less than 10%.
     public var isSteady: Bool {
@@ -9,7 +9,7 @@ extension [LoadInterval] {
         return pairs.allSatisfy { new, old in abs(new - old) < 0.1 * Swift.max(new, old) }
     }
 
-    /// By how many a second the unanswered payments become more. 0 = the difference may be chance.
+    /// By how many a second the payments in flight become more. 0 = the difference may be chance.
     public var growthPerSecond: Double {
         // Tenths are like their neighbours, so they would make chance look like growth. Whole seconds are not.
         let points = stride(from: 9, to: count, by: 10).map { last in
@@ -38,13 +38,13 @@ extension [LoadInterval] {
     ///   - late: the part of the payments that may take longer than `LoadConfiguration.slowMs`, or get no decision.
     public func steadySecond(after moment: Double, late: Double) -> (begin: Double, end: Double)? {
         guard let first = firstIndex(where: { $0.end - $0.seconds >= moment }) else { return nil }
-        for place in first..<Swift.max(first, count - 9) {
-            let second = self[place..<place + 10]
+        for position in first..<Swift.max(first, count - 9) {
+            let second = self[position..<position + 10]
             let due = second.reduce(0) { $0 + $1.offered }
             let decided = second.reduce(0) { $0 + $1.accepted + $1.rejected }
             let slow = second.reduce(0) { $0 + $1.slow + $1.refused + $1.unknown }
             guard due > 0, decided * 100 >= due * 95, Double(slow) <= late * Double(due) else { continue }
-            return (begin: self[place].end - self[place].seconds, end: self[place + 9].end)
+            return (begin: self[position].end - self[position].seconds, end: self[position + 9].end)
         }
         return nil
     }

@@ -22,7 +22,7 @@ public struct LoadInterval: Hashable, Sendable {
     public var maxMs = 0.0
     /// How many of these payments took longer than `LoadConfiguration.slowMs`.
     public var slow: UInt64 = 0
-    /// Unanswered payments at the end of the interval.
+    /// Payments in flight at the end of the interval.
     public var inFlight = 0
     /// The share of the interval in which the generator's thread was busy.
     public var generatorBusy = 0.0
@@ -59,7 +59,7 @@ public struct LoadInterval: Hashable, Sendable {
     static let header =
         "second,offered,sent,accepted,rejected,refused,unknown,late,notSent,p50Ms,p99Ms,maxMs,inFlight,generatorBusy\n"
 
-    /// False for a very short last interval. It has only the answers of the last moment.
+    /// False for a very short last interval. It has only the replies of the last moment.
     func isLong(for wanted: Double) -> Bool { seconds > wanted / 10 }
 
     private static let columns = ["time   ", "offered/s", "accepted/s", "p50 ms", "p99 ms", "in flight", "generator"]
@@ -86,7 +86,7 @@ public struct LoadInterval: Hashable, Sendable {
         if !reason.isEmpty { parts.append(reason) }
         if isWarmUp { parts.append("warming up") }
         guard !parts.isEmpty else { return figures }
-        for place in parts.indices.dropLast() { parts[place] += "," }
+        for position in parts.indices.dropLast() { parts[position] += "," }
         let indent = "        "
         parts[0] = indent + parts[0]
         return ([figures] + parts.wrapped(indent: indent)).joined(separator: "\n")

@@ -1,10 +1,10 @@
 import ClearingModel
 import Text
 
-/// How many payments a second a load sends, and for how long.
+/// How many payments per second a load sends, and for how long.
 public struct LoadPlan: Hashable, Sendable {
     public struct Step: Hashable, Sendable {
-        /// Payments a second. With `nil`, as many as the cluster takes.
+        /// Payments per second. With `nil`, as many as the cluster takes.
         public var rate: Double?
         public var seconds: Double
         public init(rate: Double?, seconds: Double) {
@@ -52,7 +52,7 @@ public struct LoadPlan: Hashable, Sendable {
     public var totalSeconds: Double { steps.reduce(0) { $0 + $1.seconds } }
 }
 
-/// Goes through a plan step by step. Tells which payment is due, and its intended time.
+/// Goes through a plan step by step. Determines which payment is due, and its intended time.
 struct LoadSchedule {
     enum Due {
         /// The next payment is due. Its intended time is in nanoseconds from the start.
@@ -71,7 +71,7 @@ struct LoadSchedule {
 
     init(plan: LoadPlan) { self.plan = plan }
 
-    /// Tells what is due at `now`, in nanoseconds from the start. Call `taken` to go to the next payment.
+    /// Returns what is due at `now`, in nanoseconds from the start. Call `taken` to go to the next payment.
     @inline(__always)
     mutating func due(at now: UInt64) -> Due {
         while step < plan.steps.count {

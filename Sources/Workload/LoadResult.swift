@@ -8,7 +8,7 @@ import Text
 public struct LoadResult: Hashable, Sendable {
     public var offeredRate = 0.0
     public var sent: UInt64 = 0
-    /// Those of them that ask a bank.
+    /// Those of them that need authorisation.
     public var withAuthorisation: UInt64 = 0
     public var notSent: UInt64 = 0
     public var late: UInt64 = 0
@@ -26,10 +26,10 @@ public struct LoadResult: Hashable, Sendable {
     public var p9999Ms = 0.0
     public var maxMs = 0.0
     public var longestGapMs = 0.0
-    /// The generator's own thread was the limit, not the cluster.
+    /// The generator's own thread was the bottleneck, not the cluster.
     public var generatorLimited = false
     public var cpuMicrosPerTransaction = 0.0
-    /// `nil` = no payer of this load goes on after a failure.
+    /// `nil` = no payer of this load resumes after a failure.
     public var payers: PayerFigures?
     /// The payers who were done in the measured time; `nil` = there were no new payers.
     public var signing: SigningFigures?
@@ -47,7 +47,7 @@ public struct LoadResult: Hashable, Sendable {
     public var interrupted = false
     /// How the payments of `LoadConfiguration.apart` ended.
     public var apart: [Outcome: OutcomeFigures] = [:]
-    /// The payments that make up `unknown`, without those that were open when somebody ended the wait for answers.
+    /// The payments that make up `unknown`, without those that were open when somebody ended the wait for replies.
     public var unanswered: [TransactionID] = []
     /// Problems with connections, as text.
     public var errors: [String] = []
@@ -74,7 +74,8 @@ public struct LoadResult: Hashable, Sendable {
     /// The fields that `load --json` prints. `bench` adds its own fields.
     public var fields: JSONObject {
         [
-            "offeredRate": Fixed(offeredRate), "sent": sent, "asked": withAuthorisation, "notSent": notSent, "late": late,
+            "offeredRate": Fixed(offeredRate), "sent": sent, "withAuthorisation": withAuthorisation, "notSent": notSent,
+            "late": late,
             "accepted": accepted, "acceptedPerSecond": Fixed(acceptedPerSecond),
             "rejected": JSONObject(rejected.map { ($0.reason, $0.count) }),
             "refused": JSONObject(refused.map { ($0.reason, $0.count) }), "unknown": unknown,
@@ -90,20 +91,21 @@ public struct LoadResult: Hashable, Sendable {
     /// The result for people.
     public var table: String {
         var rows = [
-            ["offered a second", "\(UInt64(offeredRate.rounded()))"],
-            ["accepted a second", "\(UInt64(acceptedPerSecond.rounded()))"],
+            ["offered load, TPS", "\(UInt64(offeredRate.rounded()))"],
+            ["throughput, TPS", "\(UInt64(acceptedPerSecond.rounded()))"],
             ["sent", "\(sent)"],
         ]
-        if withAuthorisation > 0 { rows.append(["asked a bank", "\(withAuthorisation)"]) }
+        if withAuthorisation > 0 { rows.append(["with authorisation", "\(withAuthorisation)"]) }
         rows += [
-            ["not sent", "\(notSent)"], ["late", "\(late)"], ["accepted", "\(accepted)"], ["unknown", "\(unknown)"],
+            ["not sent", "\(notSent)"], ["sent late", "\(late)"], ["accepted", "\(accepted)"],
+            ["unknown", "\(unknown)"],
         ]
         for rejection in rejected { rows.append(["rejected: \(rejection.reason)", "\(rejection.count)"]) }
         for refusal in refused { rows.append(["refused: \(refusal.reason)", "\(refusal.count)"]) }
         if let payers { rows += payers.rows }
         let milliseconds = [
-            ("p50", p50Ms), ("p90", p90Ms), ("p99", p99Ms), ("p99.9", p999Ms),
-            ("p99.99", p9999Ms), ("longest", maxMs), ("longest gap", longestGapMs),
+            ("latency p50", p50Ms), ("latency p90", p90Ms), ("latency p99", p99Ms), ("latency p99.9", p999Ms),
+            ("latency p99.99", p9999Ms), ("latency max", maxMs), ("longest stall", longestGapMs),
         ]
         // A load without decisions has no latency and no cost of a payment.
         let figure = { (value: Double) in value > 0 ? "\(value.rounded(places: 2))" : "-" }
@@ -123,7 +125,7 @@ public struct LoadResult: Hashable, Sendable {
             let reasons = Set(codes.map(\.reason)).sorted().joined(separator: ", ")
             parts.append("\(share(refused.reduce(0) { $0 + $1.count })) refused (\(reasons))")
         }
-        if unknown > 0 { parts.append("\(share(unknown)) without an answer") }
+        if unknown > 0 { parts.append("\(share(unknown)) with unknown outcome") }
         return parts.isEmpty ? nil : "not decided: \(parts.joined(separator: ", "))"
     }
 }

@@ -62,7 +62,7 @@ public enum LoadRunner {
             configuration.requestsPerConnection ?? 1 >= 1, configuration.requestsPerShard ?? 1 >= 1
         else { throw .invalid("window, pending, requests in flight and timeout must be positive") }
         guard (1...Limits.longestTimeout).contains(configuration.responseTimeout) else {
-            throw .invalid("a bank gets 1 to \(Limits.longestTimeout) tenths of a second to answer")
+            throw .invalid("the response timeout is 1 to \(Limits.longestTimeout) tenths of a second")
         }
         guard configuration.warmUpSeconds >= 0, configuration.warmUpSeconds < configuration.plan.totalSeconds,
             configuration.intervalSeconds > 0

@@ -3,9 +3,9 @@ import Text
 /// How the payers of a load sign their agreements. All of them are new, and pay by agreement for the first time.
 public struct LoadSigning: Hashable, Sendable {
     public enum Way: String, Sendable, CaseIterable {
-        /// The payer first signs the agreement, and then pays by it. The bank is asked twice.
+        /// The payer first signs the agreement, and then pays by it. The bank authorises twice.
         case classic
-        /// Agreement and first payment are one record, about which the bank is asked once.
+        /// Agreement and first payment are one record, which the bank authorises once.
         case oneStep = "one-step"
     }
 

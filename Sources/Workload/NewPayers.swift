@@ -45,8 +45,8 @@ struct NewPayers {
         return payer.identity
     }
 
-    /// Hears how a question to a bank has ended. Only the record of the bank's yes tells the agreement number.
-    mutating func heard(_ line: FeedLine, _ figures: inout SigningFigures) {
+    /// Receives the outcome of an authorisation. Only the record of the bank's approval carries the agreement number.
+    mutating func notified(_ line: FeedLine, _ figures: inout SigningFigures) {
         let id = line.payment.id
         guard signing.way == .classic, line.decision.outcomeCode == Outcome.accepted.rawValue, var payer = waiting[id],
             payer.purchase.agreement == 0
@@ -69,7 +69,7 @@ struct NewPayers {
             return
         }
         let isAccepted = decision.outcomeCode == Outcome.accepted.rawValue
-        // A reply may overtake the line with the agreement number. `heard` goes on with this payer.
+        // A reply may overtake the line with the agreement number. `notified` goes on with this payer.
         if isSigningOnly, isAccepted { return }
         waiting[id] = nil
         if isAccepted {

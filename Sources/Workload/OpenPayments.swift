@@ -1,26 +1,26 @@
 import ClearingModel
 
-/// The payments of a load that have no outcome yet. A load whose payments ask banks needs this list.
+/// The payments of a load that have no outcome yet. A load whose payments need authorisation needs this list.
 ///
-/// The reply to such a payment says only `reserved`. The outcome comes later, as a line of a subscription. But a line
+/// The reply to such a payment says only `reserved`. The outcome comes later, as a notification. But a line
 /// may also overtake the reply, or come twice, and there are lines of other loads. So a payment ends with the first
 /// final outcome that arrives, and this list says whether the payment was still open.
 ///
-/// The sequences of a load follow one another. So the list is a ring with a place for each sequence, from the oldest
-/// open payment to the newest one. A call takes a few nanoseconds, and only a larger ring allocates memory. A place has
-/// 40 bytes: at 80,000 payments a second, the ring takes 42 MB if one of them stays open for 10 s.
+/// The sequences of a load follow one another. So the list is a ring with a slot for each sequence, from the oldest
+/// open payment to the newest one. A call takes a few nanoseconds, and only a larger ring allocates memory. A slot has
+/// 40 bytes: at 80,000 payments per second, the ring takes 42 MB if one of them stays open for 10 s.
 public struct OpenPayments: Sendable {
-    private struct Place: Sendable {
+    private struct Slot: Sendable {
         var id = TransactionID.none
         var intended: UInt64 = 0
         var sent: UInt64 = 0
-        /// How many times the payment was sent and has not ended; 0 = the place is free.
+        /// How many times the payment was sent and has not ended; 0 = the slot is free.
         var count = 0
     }
 
-    /// The number of places is a power of two.
-    private var ring = [Place](repeating: Place(), count: 4_096)
-    /// From the oldest open payment to the newest one. All places outside of this range are free.
+    /// The number of slots is a power of two.
+    private var ring = [Slot](repeating: Slot(), count: 4_096)
+    /// From the oldest open payment to the newest one. All slots outside of this range are free.
     private var sequences: Range<UInt64> = 0..<0
 
     public init() {}
@@ -39,15 +39,15 @@ public struct OpenPayments: Sendable {
         if !sequences.isEmpty { range = min(sequences.lowerBound, sequence)..<max(sequences.upperBound, sequence + 1) }
         if range.count > ring.count { grow(to: range.count) }
         sequences = range
-        let place = index(of: sequence)
-        if ring[place].count == 0 { ring[place] = Place(id: id, intended: intended, sent: sent) }
-        ring[place].count += 1
+        let slot = index(of: sequence)
+        if ring[slot].count == 0 { ring[slot] = Slot(id: id, intended: intended, sent: sent) }
+        ring[slot].count += 1
     }
 
     private mutating func grow(to count: Int) {
         var size = ring.count
         while size < count { size *= 2 }
-        var larger = [Place](repeating: Place(), count: size)
+        var larger = [Slot](repeating: Slot(), count: size)
         for sequence in sequences { larger[Int(truncatingIfNeeded: sequence) & (size - 1)] = ring[index(of: sequence)] }
         ring = larger
     }
@@ -55,10 +55,10 @@ public struct OpenPayments: Sendable {
     /// Ends a payment. Returns when it was due, or `nil` if it was not open.
     @inline(__always)
     public mutating func end(_ id: TransactionID) -> UInt64? {
-        let place = index(of: id.sequence)
-        guard ring[place].count > 0, ring[place].id == id else { return nil }
-        ring[place].count -= 1
-        let intended = ring[place].intended
+        let slot = index(of: id.sequence)
+        guard ring[slot].count > 0, ring[slot].id == id else { return nil }
+        ring[slot].count -= 1
+        let intended = ring[slot].intended
         while !sequences.isEmpty, ring[index(of: sequences.lowerBound)].count == 0 {
             sequences = sequences.lowerBound + 1..<sequences.upperBound
         }

@@ -3,11 +3,11 @@ import Client
 import ClientConnection
 import Wire
 
-/// Signings whose end no bank has heard, because the program that has said yes is gone. New banks ask the cluster for
-/// it. Otherwise an agreement could stay although its signing has failed.
+/// Signings whose outcome no bank has received, because the program that has approved is gone. New banks query the
+/// cluster for it. Otherwise an agreement could stay although its signing has failed.
 struct OpenSignings {
     private let book: AgreementBook
-    /// Each of them with the position of a certificate that may ask.
+    /// Each of them with the position of a certificate that may query it.
     private var open: [(agreement: Agreement, identity: Int)] = []
 
     init(in book: AgreementBook, of identities: [ClientIdentity]) throws(LoadError) {
@@ -19,8 +19,8 @@ struct OpenSignings {
         }
     }
 
-    /// Asks about all of them. Call this once a second, because some still wait for their end.
-    func ask(_ driver: ClientDriver, now: MonotonicTime) {
+    /// Queries all of them. Call this once a second, because some still wait for their end.
+    func query(_ driver: ClientDriver, now: MonotonicTime) {
         for (agreement, identity) in open {
             let shard = driver.core.topology.slots.route(agreement.signing)
             var writer = WireWriter()
@@ -31,8 +31,8 @@ struct OpenSignings {
         }
     }
 
-    /// Hears the replies to `ask`. Without a reply, the next question may get one.
-    mutating func hear(_ calls: [CallCompletion]) throws(LoadError) {
+    /// Receives the replies to `query`. Without a reply, the next query may get one.
+    mutating func receive(_ calls: [CallCompletion]) throws(LoadError) {
         for call in calls {
             guard case .reply(_, let body) = call.result,
                 let decision = try? body.withUnsafeBytes({ try Decisions.decode($0)[0] }),

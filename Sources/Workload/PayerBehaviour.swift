@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// How the payers of a load go on after a failed payment. This is a model: real networks do not publish such figures.
+/// How the payers of a load resume after a failed payment. This is a model: real networks do not publish such figures.
 public struct PayerBehaviour: Hashable, Sendable {
     /// What payers do who get this guidance.
     public struct Repair: Hashable, Sendable {

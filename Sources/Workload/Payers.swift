@@ -1,16 +1,16 @@
 import ClearingModel
 import Text
 
-/// The payers of a load whose payments have failed. Some of them go on, and pay for the same purchase again.
+/// The payers of a load whose payments have failed. Some of them resume, and pay for the same purchase again.
 ///
 /// ```
 ///   payment fails ──▶ the payer repairs the cause ──▶ note ──noted──▶ next payment ──▶ accepted: recovered
 ///        ▲                                             │                   │
 ///        └──────────────────── fails too ──────────────┼───────────────────┘
-///                                                      └──another payment has the place──▶ nothing
+///                                                      └──another payment was first──▶ nothing
 /// ```
 public struct Payers: Sendable {
-    /// A purchase that goes on.
+    /// A purchase that is resumed.
     public struct Purchase: Sendable {
         /// The last record of the failed payment.
         public var failed: Instruction
@@ -21,7 +21,7 @@ public struct Payers: Sendable {
     }
 
     /// Payers who repair the same kind of cause. All of them need the same time, so they stand in the order of time.
-    private struct Line: Sendable {
+    private struct Queue: Sendable {
         let repair: PayerBehaviour.Repair
         private var waiting: [(due: UInt64, purchase: Purchase)] = []
         /// The first one who still waits.
@@ -46,29 +46,29 @@ public struct Payers: Sendable {
         }
     }
 
-    private var lines: [Line]
+    private var queues: [Queue]
     private var random: SeededRandom
     /// Payments that wait for the reply to their note, by its token.
     private var named: [UInt64: (payment: Instruction, identity: Int)] = [:]
     private var lastToken: UInt64 = 0
-    /// Payments that have taken the place of failed ones, and have not ended.
+    /// Payments that have replaced failed ones, and have not ended.
     private var successors: Set<TransactionID> = []
     public private(set) var figures = PayerFigures()
 
     public init(_ behaviour: PayerBehaviour, seed: UInt64) {
-        lines = behaviour.repairs.map { Line($0) }
+        queues = behaviour.repairs.map { Queue($0) }
         random = SeededRandom(seed: seed)
     }
 
     /// Begins a new measurement. Purchases that have failed before do not count, so their payers give up.
     public mutating func begin() {
-        lines = lines.map { Line($0.repair) }
+        queues = queues.map { Queue($0.repair) }
         named = [:]
         successors = []
         figures = PayerFigures()
     }
 
-    /// A payment of the load has ended that has asked its bank.
+    /// A payment with authorisation has ended.
     ///
     /// - Parameters:
     ///   - payment: its last record.
@@ -83,16 +83,16 @@ public struct Payers: Sendable {
         guard guidance != .none else { return }
         // A purchase counts once, however often it fails.
         if !isSuccessor { figures.failed += 1 }
-        guard let line = lines.firstIndex(where: { $0.repair.guidance == guidance }) else { return }
-        let repair = lines[line].repair
+        guard let queue = queues.firstIndex(where: { $0.repair.guidance == guidance }) else { return }
+        let repair = queues[queue].repair
         guard random.fraction() < repair.share else { return }
-        lines[line].join(Purchase(failed: payment, identity: identity, changesBank: repair.changesBank), at: time)
+        queues[queue].join(Purchase(failed: payment, identity: identity, changesBank: repair.changesBank), at: time)
     }
 
-    /// The next purchase that can go on at this time.
+    /// The next purchase that can be resumed at this time.
     public mutating func next(at time: UInt64) -> Purchase? {
-        for line in lines.indices {
-            if let purchase = lines[line].next(at: time) { return purchase }
+        for queue in queues.indices {
+            if let purchase = queues[queue].next(at: time) { return purchase }
         }
         return nil
     }
@@ -104,7 +104,7 @@ public struct Payers: Sendable {
         return lastToken
     }
 
-    /// Returns the payment that may be sent now. `nil` = another payment has taken the place, or nobody knows.
+    /// Returns the payment that may be sent now. `nil` = another payment has replaced the failed one, or nobody knows.
     ///
     /// - Parameter isFirst: whether the note is the first one about its payment.
     public mutating func noted(_ token: UInt64, isFirst: Bool) -> (payment: Instruction, identity: Int)? {
@@ -118,7 +118,7 @@ public struct Payers: Sendable {
 /// What became of the purchases of a load whose first payment has failed for a reason that somebody can repair.
 public struct PayerFigures: Hashable, Sendable {
     public var failed: UInt64 = 0
-    /// Payments that have taken the place of failed ones. A purchase may need several.
+    /// Payments that have replaced failed ones. A purchase may need several.
     public var resumed: UInt64 = 0
     /// Purchases that were paid after all.
     public var recovered: UInt64 = 0

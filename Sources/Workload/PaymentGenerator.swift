@@ -2,28 +2,29 @@ import ClearingModel
 
 /// Which payments a load sends.
 public enum LoadMix: String, Sendable, CaseIterable {
-    /// Only payments that the debtor can pay, without duplicates. They ask nobody.
+    /// Only payments that the debtor can pay, without duplicates. They need no authorisation.
     case transfers
     /// What a national network does, in its proportions: all kinds of payments, refunds, signings with a first payment,
-    /// payments that are sent twice, and questions about earlier outcomes. 95% of the payments are accepted. Banks
-    /// reject most of the others. Only payouts and refunds do not ask the debtor's bank.
+    /// payments that are sent twice, and status queries. 95% of the payments are accepted. Banks
+    /// reject most of the others. Only payouts and refunds need no authorisation by the debtor's bank.
     ///
-    /// `LoadConfiguration.payers` adds the purchases that go on after a failure. Payments from abroad are gateway
+    /// `LoadConfiguration.payers` adds the purchases that are resumed after a failure. Payments from abroad are gateway
     /// payments here, because a generated cluster has one currency.
     case clearing
 }
 
-/// Which payments ask the debtor's bank before money moves.
+/// Which payments the debtor's bank authorises before money moves.
 public enum LoadAuthorisations: String, Sendable, CaseIterable {
     /// Those that the `LoadMix` names.
     case mixed = "mix"
-    /// All of them. The debtor of a payout or refund is the institution that sends it, so the institution asks itself.
+    /// All of them. The debtor of a payout or refund is the institution that sends it, so the institution authorises it
+    /// itself.
     case always
-    /// No payment asks. So there are no signings, which always do, and no refunds: only the answers of the banks tell a
+    /// None. So there are no signings, which always need it, and no refunds: only the responses of the banks show a
     /// load which payments it can refund.
     case none = "never"
 
-    /// How long a bank may take to answer, in units of 100 ms.
+    /// How long a bank may take to respond, in units of 100 ms.
     public static let usualTimeout: UInt16 = 30
 }
 
@@ -34,7 +35,7 @@ public enum LoadAuthorisations: String, Sendable, CaseIterable {
 public struct PaymentGenerator {
     public enum Step {
         case payment(identity: Int)
-        /// Ask for the outcome of this id.
+        /// Query the outcome of this id.
         case query(TransactionID, identity: Int)
     }
 
@@ -44,7 +45,7 @@ public struct PaymentGenerator {
     public var day: BusinessDay
 
     private let mix: LoadMix
-    /// Whether institutions ask themselves about their payouts and refunds.
+    /// Whether institutions authorise their own payouts and refunds.
     private let authorisesPayouts: Bool
     private let authorisesOthers: Bool
     private let responseTimeout: UInt16
@@ -82,8 +83,9 @@ public struct PaymentGenerator {
     /// - Parameters:
     ///   - identities: for each certificate, the participants that it names. Only these participants send payments.
     ///   - slots: the shard of each participant. `LoadCredits.mixed` does not need it.
-    ///   - responseTimeout: how long a bank may take to answer, in units of 100 ms.
-    ///   - signing: all payers are new, and sign an agreement in this way. `mix` and `authorisations` do not count then.
+    ///   - responseTimeout: how long a bank may take to respond, in units of 100 ms.
+    ///   - signing: all payers are new, and sign an agreement in this way. `mix` and `authorisations` do not count
+    ///     then.
     ///   - sequence: the first sequence number. Two loads must not use the same ids.
     /// - Returns: `nil` if no certificate names an institution of the population.
     public init?(
@@ -128,7 +130,7 @@ public struct PaymentGenerator {
     /// Whether payments with such creditors are possible. If not, do not call `next`.
     public var canCredit: Bool { choice?.isPossible ?? true }
 
-    /// Whether some of the payments ask a bank.
+    /// Whether some of the payments need authorisation.
     public var banksAuthorise: Bool { authorisesPayouts || authorisesOthers }
 
     /// Draws the next step. A new payment is in `instruction`.
@@ -198,7 +200,7 @@ public struct PaymentGenerator {
         return id
     }
 
-    /// The payment that takes the place of a failed one. It pays for the same purchase.
+    /// The payment that replaces a failed one. It pays for the same purchase.
     ///
     /// - Parameters:
     ///   - failed: the last record of the failed payment.
@@ -238,7 +240,7 @@ public struct PaymentGenerator {
             instruction.relatedID = .none
             identity = draw()
         }
-        // 5% of the payments are rejected, as in a real network. If the banks are asked, they reject most of them.
+        // 5% of the payments are rejected, as in a real network. With authorisation, the banks decline most of them.
         let invalid: UInt64 = authorisesOthers ? 15 : 45
         if dice == 83, authorisesOthers, instruction.kind != .payout {
             instruction = instruction.signing(paying: instruction.amount)
@@ -259,7 +261,7 @@ public struct PaymentGenerator {
 
     // MARK: - Refunds
 
-    /// Hears that a payment of this load was accepted after a question to its bank. The payee may refund it later.
+    /// Records that a payment of this load was authorised and accepted. The payee may refund it later.
     ///
     /// - Parameter identity: the certificate that has sent the payment.
     @inline(__always)

@@ -8,39 +8,40 @@ import Workload
 
 struct BankCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bank", abstract: "Simulate banks that answer questions about payments, until Ctrl-C.",
+        commandName: "bank", abstract: "Simulate banks that approve or decline authorisation requests.",
         discussion: """
-            Without further options, the banks answer as in reality: nearly always within 20 to 200 ms, and 4% of the \
-            answers are no. A line for each second shows the questions, the answers, the answers that came too late, \
-            and the payments whose outcome is not known yet. A second in which nothing happens has no line.
+            By default the banks are realistic: they respond within 20 to 200 ms, and decline 4% of the requests. A \
+            line for each second shows the requests, the responses, those that came after the timeout, and the \
+            payments whose outcome is not known yet. An idle second has no line.
 
-            'suanpan cluster up' starts such banks by itself, unless the cluster was made with --no-authorisation. To answer in \
-            another way, first end them with 'suanpan cluster kill banks'. All of them keep the same agreements, which \
-            'suanpan agreement show' lists.
-
-            These banks say yes to everything at once:
-              suanpan simulate bank --latency 0 --reject 0
+            'suanpan cluster up' starts such banks by itself, unless the cluster was made with --no-authorisation. \
+            To change their behaviour, first end them with 'suanpan cluster kill banks'. All of them keep the same \
+            agreements, which 'suanpan agreement show' lists.
 
             Exit codes: 0 the time of --for is over, 130 interrupted.
+
+            Example:
+              suanpan simulate bank --participants 17 --latency 0 --decline 0 --for 2s
             """)
-    /// Stands in the line that says that no question is missed from now on.
-    static let ready = "answer questions now"
+    /// Stands in the line that says that no authorisation request is missed from now on.
+    static let ready = "authorise payments now"
 
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "Who answers: 'all' (without FX providers), or numbers as in 104,105.") var participants = "all"
-    @Option(help: "Who of them does not answer, as in 104,105.") var except: String?
-    @OptionGroup var answers: BankResponseOptions
-    @Flag(help: "Also answer the questions that wait already. The nodes look through all kept payments for that.")
+    @Option(help: "The participants to simulate: 'all' (without FX providers), or ids as in 104,105.")
+    var participants = "all"
+    @Option(help: "The participants to leave out, as in 104,105.") var except: String?
+    @OptionGroup var responses: BankResponseOptions
+    @Flag(help: "Also respond to requests that are pending already. The nodes scan all retained payments for them.")
     var fromStart = false
     @Flag(
         help: """
-            Also hear of every payment that the banks pay or receive, as real banks do to book it. The result at the \
-            end counts them.
+            Also subscribe to every payment that the banks pay or receive, as real banks do to book it. The result \
+            counts them.
             """)
     var bookings = false
     @Option(name: .customLong("for"), help: "How long, as in 60s (default: until Ctrl-C).") var duration: String?
     @Flag(help: "Print JSON.") var json = false
-    /// The process number of the command that has started the banks. They end together with it.
+    /// The process id of the command that has started the banks. They end together with it.
     @Option(help: .hidden) var parent: Int32?
     /// The banks belong to the cluster, and end with its last node.
     @Flag(help: .hidden) var attached = false
@@ -48,7 +49,7 @@ struct BankCommand: ParsableCommand {
     func run() throws {
         if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
         let directory = location.directory
-        let behaviour = try answers.behaviour()
+        let behaviour = try responses.behaviour()
         if attached { ClusterBanks(directory: directory, behaviour: behaviour).run() }
         let seconds = try duration.map { try BankResponseOptions.seconds($0, flag: "for") }
         let banks = try banks(in: directory)
@@ -74,8 +75,8 @@ struct BankCommand: ParsableCommand {
 
     /// The participants that the user has chosen.
     private func banks(in directory: Workspace) throws -> [ParticipantID] {
-        let chosen = participants == "all" ? nil : try Self.numbers(participants, flag: "participants")
-        let left = try except.map { try Self.numbers($0, flag: "except") } ?? []
+        let chosen = participants == "all" ? nil : try Self.participants(participants, flag: "participants", in: directory)
+        let left = try except.map { try Self.participants($0, flag: "except", in: directory) } ?? []
         let client = try Access.asRegulator(directory)
         defer { client.close() }
         let contents = try DirectoryContents(client)
@@ -85,39 +86,35 @@ struct BankCommand: ParsableCommand {
                 "there is no participant \(stranger): 'suanpan participants list\(directory.flag)' shows all of them")
         }
         let banks = Set(chosen ?? contents.banks).subtracting(left).sorted()
-        guard !banks.isEmpty else { throw LaunchError.failed("no participant is left that could answer") }
+        guard !banks.isEmpty else { throw LaunchError.failed("no participant is left to simulate: change --except") }
         return banks
     }
 
-    static func numbers(_ text: String, flag: String) throws(FlagError) -> [ParticipantID] {
-        var ids: [ParticipantID] = []
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let number = UInt32(part), number > 0 else {
-                throw FlagError("--\(flag) '\(text)': give the numbers of participants, as in 104,105")
-            }
-            ids.append(ParticipantID(number))
+    /// Reads participants that are separated by commas.
+    static func participants(_ text: String, flag: String, in directory: Workspace) throws -> [ParticipantID] {
+        try text.split(separator: ",", omittingEmptySubsequences: false).map {
+            try ParticipantOption(argument: String($0)).id(in: directory, flag: "--\(flag)")
         }
-        return ids
     }
 }
 
-/// How the banks answer.
+/// How the banks respond.
 struct BankResponseOptions: ParsableArguments {
-    @Option(help: "Half of the answers take no longer than this; 0 = they leave at once (default 60ms).")
+    @Option(help: "The median response time; 0 = at once (default 60ms).")
     var latency: String?
-    @Option(help: "99% of the answers take no longer than this (default 200ms, or as --latency).")
+    @Option(help: "The p99 of the response time (default 200ms, or as --latency).")
     var tail: String?
     @Option(
         help: """
-            The banks say no to this share of the questions: SHARE or SHARE:REASON, as in 0.03:accountBlocked. Repeat \
+            The share of the requests to decline: SHARE or SHARE:REASON, as in 0.03:accountBlocked. Repeat \
             the option for more reasons (default: 0.04 in all, for several reasons).
             """)
-    var reject: [String] = []
-    @Option(help: "FROM-TO, as in 10s-20s: no answers to questions that come in this time.") var silent: String?
-    @Option(help: "The share of answers that come too late.") var late = 0.0
-    @Option(help: "The share of questions that get an answer, and then the opposite one.") var contradict = 0.0
-    @Option(name: .customLong("repeat"), help: "The share of answers that come twice.") var repeated = 0.0
-    @Option(help: "The same seed gives the same answers.") var seed: UInt64 = 1
+    var decline: [String] = []
+    @Option(help: "FROM-TO, as in 10s-20s: an outage, in which requests get no response.") var silent: String?
+    @Option(help: "The share of responses that come after the timeout.") var late = 0.0
+    @Option(help: "The share of requests that get a response, and then the opposite one.") var contradict = 0.0
+    @Option(name: .customLong("repeat"), help: "The share of responses that are sent twice.") var repeated = 0.0
+    @Option(help: "The same seed gives the same responses.") var seed: UInt64 = 1
 
     func behaviour() throws(FlagError) -> BankBehaviour {
         var behaviour = BankBehaviour.usual
@@ -133,16 +130,16 @@ struct BankResponseOptions: ParsableArguments {
                 throw FlagError("--tail \(tail): needs a --latency that is not longer")
             }
         }
-        if !reject.isEmpty { behaviour.declines = [] }
-        for text in reject {
-            let decline = try Self.decline(text)
-            if decline.share != 0 { behaviour.declines.append(decline) }
+        if !decline.isEmpty { behaviour.declines = [] }
+        for text in decline {
+            let one = try Self.decline(text)
+            if one.share != 0 { behaviour.declines.append(one) }
         }
         if let silent { behaviour.silence = try Self.span(silent) }
         (behaviour.late, behaviour.contradicting, behaviour.repeated) = (late, contradict, repeated)
-        let rejectFlags = reject.count > 1 ? "all --reject together" : "--reject"
+        let declineFlags = decline.count > 1 ? "all --decline together" : "--decline"
         let shares: [(String, Double)] = [
-            (rejectFlags, behaviour.declines.reduce(0) { $0 + $1.share }), ("--late", late),
+            (declineFlags, behaviour.declines.reduce(0) { $0 + $1.share }), ("--late", late),
             ("--contradict", contradict), ("--repeat", repeated),
             ("--contradict and --repeat together", contradict + repeated),
         ]
@@ -177,7 +174,7 @@ struct BankResponseOptions: ParsableArguments {
             let reason = reasons.first(where: { $0.name == name })
         else {
             throw FlagError(
-                "--reject '\(text)': give SHARE or SHARE:REASON, as in 0.03:accountBlocked. The reasons are "
+                "--decline '\(text)': give SHARE or SHARE:REASON, as in 0.03:accountBlocked. The reasons are "
                     + reasons.map(\.name).joined(separator: ", "))
         }
         return .init(reason, share: share)

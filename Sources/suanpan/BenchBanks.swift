@@ -5,14 +5,14 @@ import LocalCluster
 
 /// The banks of a case. They run in processes of their own, so that their CPU time stands beside that of the others.
 extension BenchRun {
-    /// Starts the banks, and waits until they hear all questions. Call it on the main thread.
+    /// Starts the banks, and waits until they are subscribed to all authorisation requests. Call it on the main thread.
     func startBanks() throws {
         // An earlier run may have left its log here.
         unlink(cluster.bankLog)
         let largest = "\(cluster.population.banks[0].participant)"
         switch one.banks {
-        case .notAsked: return
-        case .answering: helpers = [try HelperProcess("banks", bank("--participants", "all"), cluster)]
+        case .absent: return
+        case .responding: helpers = [try HelperProcess("banks", bank("--participants", "all"), cluster)]
         case .dying:
             helpers = [try HelperProcess("banks", bank("--except", largest), cluster)]
             helpers.append(try HelperProcess("bank-\(largest)", bank("--participants", largest), cluster))
@@ -31,9 +31,9 @@ extension BenchRun {
         }
     }
 
-    /// The command for banks that say yes at once.
+    /// The command for banks that approve at once.
     private func bank(_ options: String...) -> [String] {
-        ["simulate", "bank", "--latency", "0", "--reject", "0", "--bookings"] + options
+        ["simulate", "bank", "--latency", "0", "--decline", "0", "--bookings"] + options
     }
 
     /// Call this when the load has ended, and before the cluster is stopped. Nothing happens if no helper runs.
@@ -75,7 +75,7 @@ struct HelperProcess {
 
     private static func death(_ log: String) -> LaunchError {
         let tail = (FileStore.read(log) ?? "").split(separator: "\n").suffix(12).map { "    \($0)" }
-        return .failed("a process beside the load has ended; the end of \(log):\n" + tail.joined(separator: "\n"))
+        return .failed("a helper process has exited; the end of \(log):\n" + tail.joined(separator: "\n"))
     }
 
     /// Kills the process, and waits until it has ended. Nothing of it is needed any more.

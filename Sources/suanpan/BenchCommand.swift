@@ -8,37 +8,40 @@ import LocalCluster
 
 struct BenchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bench", abstract: "The standard cases, each on a fresh three-node cluster of real processes.",
+        commandName: "bench", abstract: "Benchmark throughput, latency and failover time.",
         discussion: """
-            Every case starts its own cluster in --dir, warms up, measures, stops the cluster, audits its disks \
-            against the journal of the load, and removes it. Nodes and load share this machine's cores.
+            Every case starts a three-node cluster of real processes in --dir, warms up, measures, stops the cluster, \
+            audits its logs against the journal of the load, and removes it. Nodes and load share this machine's cores.
 
             \(BenchCase.all.map { "\($0.name): \($0.summary)\($0.isStandard ? "" : " (only with --case)")" }
                 .joined(separator: "\n"))
 
-            Exit codes: 0 every case is valid, 1 a case failed or its audit is invalid, 2 an audit could not look at \
-            everything, 3 a case is void (the generator was the limit), 130 interrupted.
+            Exit codes: 0 every case is valid, 1 a case failed or its audit is invalid, 2 an audit was incomplete, \
+            3 a case is inconclusive (the load generator was the bottleneck), 130 interrupted.
+
+            Example:
+              suanpan bench --case lone --duration 2s
             """)
     @Option(help: "Where the clusters are made; on a disk. Default: .build/bench", completion: .directory)
     var dir = ".build/bench"
     @Option(
         name: .customLong("case"),
-        help: "A case to run; again for more (default: all but those that run only with --case).",
+        help: "A case to run; repeat the option for more (default: all but those that run only with --case).",
         completion: .list(BenchCase.all.map(\.name)))
     var cases: [String] = []
-    @Option(help: "Seconds of measurement of each case; under 20 the report says so.") var seconds = "20"
+    @Option(help: "How long each case is measured. Under 20s, the report warns.") var duration = "20s"
     @Option(help: "Leader kills of the case failover.") var kills = BenchPlan.fullKills
     @Option(help: "Clearing shards.") var shards = 6
     @Option(help: "The same seed gives the same payments.") var seed: UInt64 = 1
     @Flag(help: "Print JSON.") var json = false
-    @Option(help: "An earlier result, as JSON: prints the ratio of every figure to it.", completion: .file())
+    @Option(help: "An earlier result, as JSON: print the ratio of every figure to it.", completion: .file())
     var compare: String?
-    @Option(help: "What is measured, for the manifest (default: what git says where the program is).")
+    @Option(help: "The version under test, for the manifest (default: the git commit of the program's folder).")
     var commit: String?
-    @Flag(help: "A line a second while a load runs.") var verbose = false
+    @Flag(help: "Print a line for each second of the load.") var verbose = false
 
     func run() throws {
-        let plan = try BenchPlan(cases: cases, seconds: seconds, kills: kills, shards: shards)
+        let plan = try BenchPlan(cases: cases, duration: duration, kills: kills, shards: shards)
         let old = try compare.map { try Self.earlier($0) }
         let suite = try BenchSuite(dir, plan: plan, seed: seed, verbose: verbose)
         Interrupts.install()

@@ -7,7 +7,7 @@ import LocalCluster
 
 /// What the main thread does during the load of the cases `failover`, `long` and `authorised-dead-bank`.
 extension BenchRun {
-    /// Kills the node that leads the most shards. Waits until its shards answer again and the node has caught up.
+    /// Kills the node that leads the most shards. Waits until its shards have failed over and the node has caught up.
     /// Repeats this for every planned kill.
     func kill(_ load: BackgroundLoad) throws -> FailoverFigures {
         let failovers = try (1...plan.kills).flatMap { try killOnce($0, load) }
@@ -47,7 +47,7 @@ extension BenchRun {
         let texts = failovers.map { pause in
             "\(pause.shard): " + (pause.milliseconds.map { "\($0.rounded(places: 1)) ms" } ?? "never")
         }
-        Terminal.note("  kill \(number) of node \(victim), pause of shard \(texts.joined(separator: ", "))")
+        Terminal.note("  kill \(number) of node \(victim), failover time of shard \(texts.joined(separator: ", "))")
         return failovers
     }
 

@@ -15,7 +15,7 @@ final class BenchRun {
     private let seed: UInt64
     private let verbose: Bool
     var meter = ProcessMeter()
-    /// The processes of the banks that answer questions, or the one that settles windows.
+    /// The processes of the banks that authorise payments, or the one that settles windows.
     var helpers: [HelperProcess] = []
     private var nextPoll: UInt64 = 0
 
@@ -82,7 +82,8 @@ final class BenchRun {
         }
         if let failure = figures.deadBank?.failure { figures.failures.append(failure) }
         if let feeds, feeds.lines < result.acceptedInTime {
-            figures.failures.append("the subscribers heard only \(feeds.lines) lines: each payment needs at least one")
+            figures.failures.append(
+                "the subscribers received only \(feeds.lines) notifications: each payment needs at least one")
         }
         if case .step = one.offer {
             let step = configuration.plan.steps[0].seconds
@@ -163,7 +164,7 @@ final class BenchRun {
             if Interrupts.count > 0 { throw LaunchError.interrupted }
             return node.process.flatMap { ProcessUse.node(process: $0.pid, admin: node.admin) }
         }
-        guard let use else { throw LaunchError.failed("node \(node.id) does not tell its metrics") }
+        guard let use else { throw LaunchError.failed("node \(node.id) does not serve its metrics") }
         return use
     }
 
@@ -171,7 +172,7 @@ final class BenchRun {
     private func stop(_ figures: inout CaseResult) throws {
         let killed = try cluster.launcher.drain { Interrupts.count > 0 }
         if Interrupts.count > 0 { throw LaunchError.interrupted }
-        for node in killed { figures.failures.append("node \(node) did not stop in order and had to be killed") }
+        for node in killed { figures.failures.append("node \(node) did not shut down cleanly and had to be killed") }
     }
 
     /// Starts the stopped cluster and stops it again. Returns the seconds until every shard had a leader.

@@ -5,7 +5,7 @@ import ClientConnection
 import LocalCluster
 import Wire
 
-/// The subscribers of a case, which hear of its payments beside the load.
+/// The subscribers of a case, which are notified of its payments beside the load.
 extension BenchRun {
     func startSubscribers() throws -> [SuanpanClient] {
         let (cursor, shared) = (FeedCursor(cluster.topology, from: Subscribe.now), shared)
@@ -15,14 +15,14 @@ extension BenchRun {
             let identities = try cluster.bureaus(count)
             let client = try SuanpanClient(topology: cluster.topology, identities: identities)
             for identity in identities.indices {
-                client.subscribe(to: .none, from: cursor, identity: identity) { shared.feeds.hear($0) }
+                client.subscribe(to: .none, from: cursor, identity: identity) { shared.feeds.receive($0) }
             }
             return [client]
         case .unread(let count):
             return try (0..<count).map { _ in
                 let client = try Access.asRegulator(cluster.directory)
-                client.subscribe(to: .none, from: cursor) { news in
-                    guard case .received(let part) = news, !part.lines.isEmpty else { return }
+                client.subscribe(to: .none, from: cursor) { event in
+                    guard case .received(let part) = event, !part.lines.isEmpty else { return }
                     // While this function works, the client reads nothing more.
                     while !shared.isDone.load(ordering: .relaxed) { Deadline.pause(milliseconds: 100) }
                 }

@@ -46,7 +46,7 @@ final class DemoLoad {
         let shared = shared
         configuration.live = { line in shared.lines.withLock { $0.append(line) } }
         configuration.stops = { Interrupts.count }
-        Terminal.out("Load: \(rate) payments a second for \(seconds) s. Most ask a bank, and some are rejected.")
+        Terminal.out("Load: \(rate.grouped) TPS for \(seconds) s. Most payments need authorisation; some are rejected.")
         Terminal.out(LoadInterval.heading)
         let before = Host.time
         result = try watch(BackgroundLoad(configuration))
@@ -87,7 +87,7 @@ final class DemoLoad {
             let count = status.shards.filter { $0.leader == node.id }.count
             return node.state == .stopped ? "\(node.id):stopped" : "\(node.id):\(count)"
         }
-        let text = "    shards that each node leads: " + counts.joined(separator: " ")
+        let text = "    shards led by each node: " + counts.joined(separator: " ")
         if text != leaders { Terminal.out(text) }
         leaders = text
     }
@@ -95,7 +95,7 @@ final class DemoLoad {
 
 /// Kills the node that leads the most shards, and measures how the other nodes take over.
 final class DemoFailover {
-    private struct Takeover {
+    private struct Election {
         var shard: UInt16
         var term: UInt64
         var leader: UInt32?
@@ -107,9 +107,9 @@ final class DemoFailover {
     private(set) var victim = NodeID(0)
     private(set) var killed: UInt64?
     private(set) var restarted: UInt64?
-    private var takeovers: [Takeover] = []
+    private var elections: [Election] = []
     private var catchUp: CatchUp?
-    /// Whether not everybody has heard yet of the last payment before the kill.
+    /// Whether notifications of the last payment before the kill are still outstanding.
     private var isFollowing = false
     let acceptances = AcceptanceLog()
     /// The killed node has decided nothing after this moment.
@@ -120,15 +120,15 @@ final class DemoFailover {
         self.subscribers = subscribers
     }
 
-    /// Whether the demo waits for a new leader or for the restarted node, so that it must look again soon.
-    var isUrgent: Bool { takeovers.contains { $0.leader == nil } || catchUp != nil }
+    /// Whether the demo waits for a new leader or for the restarted node, so that it must poll again soon.
+    var isUrgent: Bool { elections.contains { $0.leader == nil } || catchUp != nil }
 
     func kill() throws {
         let status = try cluster.status()
         guard let busiest = status.busiest else { throw LaunchError.failed("no node leads a shard") }
         victim = NodeID(busiest.id)
         let led = status.groups.filter { $0.leader == busiest.id }
-        takeovers = led.map { Takeover(shard: $0.id, term: $0.term) }
+        elections = led.map { Election(shard: $0.id, term: $0.term) }
         let payment = try DemoPayment(cluster: cluster, subscribers: subscribers).pay(in: led.map { ShardID($0.id) })
         guard let process = try cluster.process(of: victim), process.signal(SIGKILL) else {
             throw LaunchError.failed("node \(victim) was gone before it could be killed: see its node.log")
@@ -136,8 +136,8 @@ final class DemoFailover {
         killed = Deadline.now()
         death = Clocks.wall()
         Terminal.out("    kill -9 of node \(victim) (\(busiest.dataCentre)), leader of \(Self.names(led.map(\.id)))")
-        let (payer, payee) = (payment.id.debtor, payment.creditor)
-        Terminal.out("    just before, it accepted a payment of bank \(payer) to institution \(payee)")
+        let (debtor, creditor) = (payment.id.debtor, payment.creditor)
+        Terminal.out("    just before, it accepted a payment of bank \(debtor) to institution \(creditor)")
         isFollowing = true
     }
 
@@ -145,36 +145,36 @@ final class DemoFailover {
         restarted = Deadline.now()
         try cluster.launcher.startNode(victim, foreground: true)
         catchUp = CatchUp(node: victim)
-        Terminal.out("    node \(victim) is started again")
+        Terminal.out("    node \(victim) is restarted")
     }
 
-    /// Looks at the nodes once, if the demo waits for something.
+    /// Polls the nodes once, if the demo waits for something.
     func poll() throws {
-        if isFollowing, let told = subscribers.told {
+        if isFollowing, let notified = subscribers.notified {
             isFollowing = false
-            Terminal.out("    recorded of that payment: \(told)")
+            Terminal.out("    notified: \(notified)")
         }
         guard let killed, isUrgent else { return }
         let state = try cluster.directory.state()
-        if takeovers.contains(where: { $0.leader == nil }) {
+        if elections.contains(where: { $0.leader == nil }) {
             for node in state.running where node.nodeID != victim {
                 guard let report = NodeStatus.ask(node) else { continue }
-                for index in takeovers.indices where takeovers[index].leader == nil {
-                    let shard = report.shards.first { $0.id == takeovers[index].shard }
-                    guard let shard, shard.isLeader, shard.term > takeovers[index].term else { continue }
-                    takeovers[index].leader = report.node
-                    takeovers[index].milliseconds = Double(Deadline.now() - killed) / 1e6
+                for index in elections.indices where elections[index].leader == nil {
+                    let shard = report.shards.first { $0.id == elections[index].shard }
+                    guard let shard, shard.isLeader, shard.term > elections[index].term else { continue }
+                    elections[index].leader = report.node
+                    elections[index].milliseconds = Double(Deadline.now() - killed) / 1e6
                 }
             }
-            if takeovers.allSatisfy({ $0.leader != nil }) {
-                let text = takeovers.map { "\(Self.name($0.shard)) by node \($0.leader!) (\(Int($0.milliseconds)) ms)" }
-                Terminal.out("    seen to be taken over: \(text.joined(separator: ", "))")
+            if elections.allSatisfy({ $0.leader != nil }) {
+                let text = elections.map { "\(Self.name($0.shard)) on node \($0.leader!) (\(Int($0.milliseconds)) ms)" }
+                Terminal.out("    new leaders: \(text.joined(separator: ", "))".wrapped(columns: 80))
             }
         } else if let restarted, let shards = try catchUp?.poll(cluster.directory) {
             catchUp = nil
             let milliseconds = (Deadline.now() - restarted) / 1_000_000
             Terminal.out(
-                "    node \(victim) has caught up with all \(shards) of its shards \(milliseconds) ms after its start")
+                "    node \(victim) has caught up with all \(shards) of its shards after \(milliseconds) ms")
         }
     }
 
@@ -202,7 +202,7 @@ final class DemoFailover {
     var failovers: [(shard: UInt16, milliseconds: Double)] {
         guard let killed else { return [] }
         let recorded = acceptances.recorded(since: MonotonicTime(killed))
-        return takeovers.compactMap { one in
+        return elections.compactMap { one in
             recorded.first(of: ShardID(one.shard), decidedAfter: death)
                 .map { (one.shard, Double($0.rawValue - min(killed, $0.rawValue)) / 1e6) }
         }

@@ -4,10 +4,11 @@ import ClientConnection
 import CommandSupport
 import Foundation
 import LocalCluster
+import Text
 import Workload
 
-/// Sends one payment that asks the debtor's bank. Shows question and answer, where three nodes have the payment on
-/// disk, and who has heard of it. Then sends the same payment again, and a changed payment with the same id.
+/// Sends one payment that the debtor's bank authorises. Shows the authorisation, where three replicas have the payment
+/// on disk, and who was notified. Then sends the same payment again, and a changed payment with the same id.
 struct DemoPayment {
     let cluster: ScratchCluster
     let subscribers: DemoSubscribers
@@ -19,50 +20,53 @@ struct DemoPayment {
         let client = try Access.asParticipant(institution, cluster.directory)
         defer { client.close() }
         let debtor = cluster.population.banks[0].participant
-        let (payment, question, end) = try payWithQuestion(client, from: debtor)
+        let (payment, reservation, end) = try payWithAuthorisation(client, from: debtor)
         let shard = topology.slots.route(payment.id)
-        Terminal.out("One payment: institution \(institution) takes 52.00 from an account at bank \(debtor).")
+        let amount = Money(payment.amount, currency: payment.currency)
+        let names = ParticipantNames(cluster.population.profiles)
+        Terminal.out("One payment: \(amount), \(names.label(debtor)) → \(names.label(institution))")
+        Terminal.out("  id          \(payment.id), which routes to shard \(shard)")
+        Terminal.out("  reserved    \(amount), and authorisation requested from bank \(debtor)")
+        let milliseconds = (end.ledgerTime.rawValue - reservation.ledgerTime.rawValue) / 1_000
         Terminal.out(
-            "  id        \(payment.id)   (debtor-instructing-day-sequence; routes to shard \(shard) without a look-up)")
-        Terminal.out("  question  to bank \(debtor): may this be paid? Until the answer, 52.00 are reserved")
-        let milliseconds = (end.ledgerTime.rawValue - question.ledgerTime.rawValue) / 1_000
-        Terminal.out(
-            "  answer    yes after \(milliseconds) ms: \(PaymentText.name(end)) in shard \(end.shard), "
+            "  authorised  after \(milliseconds) ms: \(PaymentText.name(end)) in shard \(end.shard), "
                 + "index \(end.index), slot \(end.slot)")
         for node in topology.placement(of: shard)!.nodes {
-            let place = try locate(payment.accepting, node)
-            Terminal.out("  on disk   node \(node), \(topology.node(node)!.dataCentre): \(place)")
+            let location = try locate(payment.accepting, node)
+            Terminal.out("  replicated  node \(node), \(topology.node(node)!.dataCentre): \(location)")
         }
-        let told = Deadline(seconds: 5).await(every: 5) { subscribers.told }
-        Terminal.out("  told      \(told ?? "not everybody within 5 s")")
+        let notified = Deadline(seconds: 5).await(every: 5) { subscribers.notified }
+        Terminal.out("  notified    \(notified ?? "not all parties within 5 s")")
         var altered = payment
         altered.amount += 1
-        let answers = try [payment, altered].map { answer(try client.submit([$0])[0].result) }
-        Terminal.out("  again     \(answers[0]); with 52.01 instead: \(answers[1])\n")
+        let results = try [payment, altered].map { describe(try client.submit([$0])[0].result) }
+        Terminal.out("  idempotent  the same id again: \(results[0])")
+        Terminal.out("              with \(Money(altered.amount, currency: altered.currency)) instead: \(results[1])\n")
     }
 
-    /// Pays 52.00 from this bank, after a question to the bank. If the simulated bank says no, pays again under another
-    /// id, but not for ever.
-    private func payWithQuestion(
+    /// Pays CNY 52.00 with this bank's authorisation. If the simulated bank declines, retries a few times with a new
+    /// id.
+    private func payWithAuthorisation(
         _ client: SuanpanClient, from debtor: ParticipantID
-    ) throws -> (payment: Instruction, question: Decision, end: Decision) {
+    ) throws -> (payment: Instruction, reservation: Decision, end: Decision) {
         var outcomes: [String] = []
         while outcomes.count < 5 {
             var payment = try newPayment(client, from: debtor, to: institution)
             payment.flags = Instruction.debtorAuthorises
             payment.timeoutOrReason = LoadAuthorisations.usualTimeout
-            let question = try submit(payment, client, expecting: .reserved)
+            let reservation = try submit(payment, client, expecting: .reserved)
             guard let end = Deadline(seconds: 10).await(every: 5, { subscribers.end }) else {
-                throw LaunchError.failed("nobody has heard how payment \(payment.id) ended")
+                throw LaunchError.failed("no notification of the outcome of payment \(payment.id) has arrived")
             }
-            if end.outcome?.isAccepted == true { return (payment, question, end) }
+            if end.outcome?.isAccepted == true { return (payment, reservation, end) }
             outcomes.append(PaymentText.name(end))
         }
         throw LaunchError.failed(
             "no payment of bank \(debtor) was accepted (\(outcomes.joined(separator: ", "))): see \(cluster.bankLog)")
     }
 
-    /// Pays from the largest bank of these shards to another institution. The amount is small, so no bank is asked.
+    /// Pays from the largest bank of these shards to another institution. The amount is small, so it needs no
+    /// authorisation.
     func pay(in shards: [ShardID]) throws -> Instruction {
         let client = try Access.asParticipant(institution, cluster.directory)
         defer { client.close() }
@@ -73,7 +77,7 @@ struct DemoPayment {
         return payment
     }
 
-    /// A payment of 52.00.
+    /// A payment of CNY 52.00.
     private func newPayment(
         _ client: SuanpanClient, from debtor: ParticipantID, to creditor: ParticipantID
     ) throws -> Instruction {
@@ -103,10 +107,10 @@ struct DemoPayment {
         return decision
     }
 
-    private func answer(_ result: RecordResult) -> String {
+    private func describe(_ result: RecordResult) -> String {
         switch result {
         case .decided(let decision):
-            PaymentText.name(decision) + (decision.status == .duplicate ? ", decided before" : "")
+            PaymentText.name(decision) + (decision.status == .duplicate ? ", as a duplicate" : "")
         case .conflict: "refused (AM05)"
         case .refused(let code): "not decided: \(code.reason)"
         case .unknown, .expired: "unknown"

@@ -6,57 +6,61 @@ import Glibc
 import Text
 
 extension DemoLoad {
-    /// Stops the cluster, audits its disks, and prints the result. Returns the exit code of the audit.
+    /// Stops the cluster, audits its logs, and prints the result. Returns the exit code of the audit.
     func finish() throws -> Int32 {
         try subscribers.finish()
         let killed = try cluster.launcher.drain { false }
         Terminal.out(
             killed.isEmpty
-                ? "\nAll nodes stopped in order. Auditing their disks against the load's journal …"
-                : "\nKilled, because they did not stop: \(killed.named). Auditing the disks …")
-        let report = try AuditSetup.run(cluster.directory, journal: cluster.journal, heard: cluster.heard) { _ in }
+                ? "\nAll nodes shut down cleanly. Auditing their logs against the load's journal …"
+                : "\nKilled, because they did not stop: \(killed.named). Auditing the logs …")
+        let report = try AuditSetup.run(cluster.directory, journal: cluster.journal, heard: cluster.notifications) {
+            _ in
+        }
 
         for balance in report.balances {
             let holds = balance.debits == balance.credits + balance.inFlight
-            Terminal.out(
-                "  Σ debits \(balance.debits.money) \(holds ? "=" : "≠") Σ credits \(balance.credits.money) "
-                    + "+ in flight \(balance.inFlight.money)   (currency \(balance.currency), window \(balance.window))"
-            )
+            let amounts = [balance.debits, balance.credits, balance.inFlight].map {
+                Money($0, currency: balance.currency)
+            }
+            Terminal.out("  window \(balance.window): debits \(amounts[0])")
+            Terminal.out("    \(holds ? "=" : "≠") credits \(amounts[1]) + in flight \(amounts[2])")
         }
         let failovers = failover.failovers
         var rows = [
-            ["acknowledged", "\(report.acknowledged)"], ["lost", "\(report.missing)"],
-            ["duplicated", "\(report.duplicated)"],
-            ["unknown to the load", "\(result.unknown)"],
+            ["acknowledged", report.acknowledged.grouped], ["lost", report.missing.grouped],
+            ["duplicated", report.duplicated.grouped],
+            ["outcome unknown", result.unknown.grouped],
             [
-                "offered / accepted / rejected a second",
-                "\(Int(result.offeredRate)) / \(Int(result.acceptedPerSecond)) / "
-                    + "\(Int(decidedPerSecond - result.acceptedPerSecond))",
+                "offered / accepted / rejected, TPS",
+                "\(Int(result.offeredRate).grouped) / \(Int(result.acceptedPerSecond).grouped) / "
+                    + "\(Int(decidedPerSecond - result.acceptedPerSecond).grouped)",
             ],
-            ["p50 / p99 from intended send time, ms", "\(Int(result.p50Ms)) / \(Int(result.p99Ms))"],
-            ["longest gap of a shard, ms", "\(Int(result.longestGapMs))"],
+            ["latency p50 / p99, ms", "\(Int(result.p50Ms)) / \(Int(result.p99Ms))"],
+            ["longest stall of a shard, ms", "\(Int(result.longestGapMs))"],
             ["CPU per payment, all processes, µs", "\(result.cpuMicrosPerTransaction.rounded(places: 1))"],
         ]
         if !failovers.isEmpty {
-            let text = failovers.map { "\($0.shard): \(Int($0.milliseconds))" }.joined(separator: ", ")
-            rows.append(["kill to the next accepted payment by shard, ms", text])
+            let text = failovers.map { "\(Int($0.milliseconds))" }.joined(separator: ", ")
+            rows.append(["failover time of each shard, ms", text])
         }
-        rows.append(["audit of six disks", "\(report.verdict)"])
+        rows.append(["audit of all replicas", "\(report.verdict)"])
         for line in Table(rows: rows).text.split(separator: "\n") { Terminal.out("  \(line)") }
-        Terminal.out(Self.told(report))
+        Terminal.out(Self.notifications(report))
         for text in (report.problems + report.unchecked).prefix(10) { Terminal.out("  ! \(text)") }
-        if let shortfall { Terminal.out("  \(shortfall)") }
+        if let shortfall { Terminal.out("  \(shortfall)".wrapped(columns: 80)) }
         // This journal is large, and only useful to find out what went wrong.
-        if report.verdict == .valid { unlink(cluster.heard) }
+        if report.verdict == .valid { unlink(cluster.notifications) }
         return report.verdict.exitCode
     }
 
-    /// Whether everybody has heard of every payment.
-    private static func told(_ report: AuditReport) -> String {
+    /// Whether all parties were notified of every payment.
+    private static func notifications(_ report: AuditReport) -> String {
         let isRight = report.wrongNotifications + report.missingNotifications + UInt64(report.uncheckedCount) == 0
-        return "  \(report.payments) payments, "
-            + (isRight ? "each" : "not each (\(report.missingNotifications) missing, \(report.wrongNotifications) wrong)")
-            + " told to payer, payee and institution"
+        return "  \(report.payments.grouped) payments, "
+            + (isRight
+                ? "each" : "not each (\(report.missingNotifications) missing, \(report.wrongNotifications) wrong)")
+            + " notified to debtor, creditor and institution"
     }
 
     private var decidedPerSecond: Double { Double(result.decidedInTime) / max(result.seconds, 1e-3) }
@@ -73,8 +77,9 @@ extension DemoLoad {
             } else if busy >= 90 {
                 "all \(Host.processors) cores were busy (\(busy)%) with six nodes, the load and the failover"
             } else {
-                "the cores were \(busy)% busy: the disk or other work on this machine held it back"
+                "the cores were \(busy)% busy: the disk or other work on this machine was the bottleneck"
             }
-        return "Below the \(Int(result.offeredRate))/s offered: \(Int(decidedPerSecond))/s, because \(reason)."
+        return
+            "Only \(Int(decidedPerSecond).grouped) TPS of the offered load were decided, because \(reason)."
     }
 }

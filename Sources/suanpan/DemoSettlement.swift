@@ -22,15 +22,16 @@ struct DemoSettlement {
         // The generated participants have one currency.
         let sum = settlement.sums.first ?? SettlementRow(participant: .none, currency: Population.currency)
         let positions = settlement.positions
-        let net = positions.reduce(0) { $0 + $1.net }
+        let net = Money(positions.reduce(0) { $0 + $1.net }, currency: sum.currency)
+        let (gross, due) = (Money(sum.debits, currency: sum.currency), Money(sum.due, currency: sum.currency))
         Terminal.out(
-            "\nSettlement: within \(milliseconds) ms, window \(window) was cut off, closed on all "
-                + "\(cluster.topology.shardCount) shards, and settled.")
-        Terminal.out("  payments      \(sum.debitCount), \(sum.debits.money) in all")
-        Terminal.out("  net           the positions of \(positions.count) participants add up to \(net)")
-        Terminal.out("  central bank  has collected \(sum.due.money) for those who are owed money")
+            "\nSettlement: window \(window) was cut off on all "
+                + "\(cluster.topology.shardCount) shards, and settled in \(milliseconds) ms.")
+        Terminal.out("  gross         \(sum.debitCount.grouped) payments, \(gross)")
+        Terminal.out("  netting       \(positions.count.grouped) multilateral net positions sum to \(net)")
+        Terminal.out("  central bank  collected \(due) from the net debtors")
         let count = try compare(positions)
-        Terminal.out("  money         central bank and ledger agree about the \(count) largest participants")
+        Terminal.out("  reconciled    central bank and ledger agree on the \(count) largest positions")
     }
 
     private func settle() throws -> Settlement {
@@ -54,14 +55,15 @@ struct DemoSettlement {
         let largest = positions.sorted { $0.net.magnitude > $1.net.magnitude }.prefix(20)
         for position in largest {
             let money = accounts.first { $0.participant == position.participant.rawValue }?.money ?? 0
-            // A shard hears of the settlement a moment later.
+            // A shard applies the settlement a moment later.
             let isSame = try Deadline(seconds: 5).await(every: 5) { () -> Bool? in
                 let ledger = try client.position(of: position.participant)
                 return ledger.prefunded + ledger.settled == money ? true : nil
             }
             guard isSame != nil else {
+                let balance = Money(money, currency: Population.currency)
                 throw LaunchError.failed(
-                    "participant \(position.participant) has \(money) at the central bank, and not in the ledger")
+                    "participant \(position.participant) has \(balance) at the central bank, but not in the ledger")
             }
         }
         return largest.count

@@ -7,29 +7,33 @@ import Workload
 
 struct LoadCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "load", abstract: "Send payments at a rate, and measure how long each takes.",
+        commandName: "load", abstract: "Generate load, and measure throughput and latency.",
         discussion: """
-            Latency counts from the moment when a payment was due until its final outcome. If the payment asks a bank, \
-            the time of the bank counts too.
+            The load is an open loop: latency counts from the moment when a payment was due until its final outcome. \
+            It includes the bank's time to authorise the payment.
 
-            The load sends payments for all institutions whose certificates are in the cluster's directory. Each has a \
+            The load sends payments for all institutions whose certificates are in the workspace. Each has a \
             connection to each node. With --connections N, the load uses one certificate for all of them, like a \
             service bureau, and N connections.
 
-            Exit codes: 0 done, 1 nothing was accepted, 3 the generator was the limit, 130 interrupted.
+            Exit codes: 0 done, 1 nothing was accepted, 3 inconclusive (the load generator was the bottleneck), \
+            130 interrupted.
+
+            Example:
+              suanpan load --rate 1000 --duration 2s
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "Payments a second, or steps as in 20000:30s,80000:30s (default 10000).") var rate: String?
-    @Flag(help: "As many as the cluster takes.") var max = false
-    @Option(help: "Payments in one request at most.") var batch = 1
+    @Option(help: "Payments per second (TPS), or steps as in 20000:30s,80000:30s (default 10000).") var rate: String?
+    @Flag(help: "Measure the maximum throughput, in a closed loop.") var max = false
+    @Option(help: "The batch size: the most payments in one request.") var batch = 1
     @Option(help: "Connections in all, as a service bureau (default: one for each institution and node).")
     var connections: Int?
-    @Option(help: "With --max: payments that are open at a time; 1 shows the latency of a lone one (default 32768).")
+    @Option(help: "With --max: the payments in flight; 1 shows the latency of a single one (default 32768).")
     var inFlight: Int?
-    @Option(help: "Most requests without a reply for each shard. Further payments wait, and this time counts.")
+    @Option(help: "The most requests in flight for each shard. Further payments queue, which counts as latency.")
     var perShard: Int?
     @Option(help: "The same for each connection.") var perConnection: Int?
-    @Option(help: "Time at the beginning that does not count, as in 5s.") var warmUp: String?
+    @Option(help: "A warm-up that is not measured, as in 5s.") var warmUp: String?
     @Option(
         help: "Who is credited: mix, inside (on the debtor's shard) or across (on another one), over all participants.",
         completion: .list(LoadCredits.allCases.map(\.rawValue)))
@@ -37,23 +41,25 @@ struct LoadCommand: ParsableCommand {
     @Option(help: "How long, as in 30s or 5m.") var duration = "30s"
     @Option(
         help: """
-            transfers (payments that ask no bank) or clearing (as in reality: most payments ask one). Default: \
+            transfers (no authorisation) or clearing (realistic: most payments need authorisation). Default: \
             clearing if the cluster has simulated banks.
             """,
         completion: .list(LoadMix.allCases.map(\.rawValue)))
     var mix: String?
     @Option(
         help: """
-            Which payments ask the debtor's bank: mix (those that --mix says), always or never. If the cluster has no \
-            simulated banks, first start 'suanpan simulate bank'.
+            Which payments the debtor's bank authorises: mix (those that --mix says), always or never. If the cluster \
+            has no simulated banks, first start 'suanpan simulate bank'.
             """,
         completion: .list(LoadAuthorisations.allCases.map(\.rawValue)))
-    var ask = "mix"
+    var authorise = "mix"
     @OptionGroup var resuming: PayerOptions
     @OptionGroup var newPayers: LoadSigningOptions
     @Option(help: "The same seed gives the same payments.") var seed: UInt64 = 1
-    @Option(help: "A file for a line of JSON for every payment that ended.", completion: .file()) var journal: String?
-    @Option(help: "A file for a line of CSV for every second.", completion: .file()) var series: String?
+    @Option(help: "Write a journal to this file: a line of JSON for each payment.", completion: .file()) var journal:
+        String?
+    @Option(help: "Write a time series to this file: a line of CSV for each second.", completion: .file()) var series:
+        String?
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -67,16 +73,16 @@ struct LoadCommand: ParsableCommand {
         }
         let chosenMix = mix.flatMap { LoadMix(rawValue: $0) }
         if let mix, chosenMix == nil { throw FlagError("--mix '\(mix)': give transfers or clearing") }
-        guard let authorisations = LoadAuthorisations(rawValue: ask) else {
-            throw FlagError("--ask '\(ask)': give mix, always or never")
+        guard let authorisations = LoadAuthorisations(rawValue: authorise) else {
+            throw FlagError("--authorise '\(authorise)': give mix, always or never")
         }
         guard let credits = LoadCredits(rawValue: credits) else {
             throw FlagError("--credits '\(credits)': give mix, inside or across")
         }
         let payers = try resuming.behaviour()
         let signing = try newPayers.checked()
-        if signing != nil, mix != nil || ask != "mix" || !resuming.resume.isEmpty {
-            throw FlagError("--signing says itself what the payers do: leave out --mix, --ask and --resume")
+        if signing != nil, mix != nil || authorise != "mix" || !resuming.resume.isEmpty {
+            throw FlagError("--signing determines what the payers do: leave out --mix, --authorise and --resume")
         }
         try LoadSetup.requireWritable(journal, flag: "journal")
         try LoadSetup.requireWritable(series, flag: "series")
@@ -115,7 +121,8 @@ struct LoadCommand: ParsableCommand {
         }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
         if result.generatorLimited {
-            Terminal.note("the generator was the limit: the cluster may carry more than this shows")
+            Terminal.note(
+                "inconclusive: the load generator was the bottleneck, so the cluster's capacity may be higher")
             throw ExitCode(ExitStatus.inconclusive)
         }
         if result.accepted == 0 { throw ExitCode(ExitStatus.failed) }
@@ -168,10 +175,10 @@ enum LoadSetup {
         let state = try directory.state()
         // If the nodes are on other machines, nobody has started banks.
         guard let banks = state.banks, !state.running.isEmpty else {
-            Terminal.note("mix: transfers, which ask no bank, because this cluster has no simulated banks")
+            Terminal.note("mix: transfers, without authorisation, because this cluster has no simulated banks")
             return .transfers
         }
-        Terminal.note("mix: clearing, because this cluster has simulated banks. They reject some payments")
+        Terminal.note("mix: clearing, because this cluster has simulated banks. They decline some payments")
         if !banks.isRunning {
             Terminal.note(
                 "these banks are stopped. Unless you run 'suanpan simulate bank', start them: "
@@ -198,8 +205,8 @@ enum LoadSetup {
         let banks = population.participants.filter { $0.kind == .bank }.map(\.id)
         guard !institutions.isEmpty, !banks.isEmpty else {
             throw LaunchError.failed(
-                "nothing to play: a load needs active banks, and an institution with a certificate and a permission "
-                    + "over 'every bank'")
+                "no participants for a load: it needs active banks, and an institution with a certificate and a "
+                    + "permission over 'every bank'")
         }
         population.instructing = institutions.map { .init(participant: $0, share: 1 / Double(institutions.count)) }
         population.banks = banks.map { .init(participant: $0, share: 1 / Double(banks.count)) }

@@ -5,15 +5,17 @@ import CommandSupport
 import Glibc
 import LocalCluster
 
-/// Draws earlier measurements again, without a cluster.
+/// Renders earlier measurements again, without a cluster.
 struct ReportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "report", abstract: "Draw the report of an earlier run, or compare two runs.",
+        commandName: "report", abstract: "Render the HTML report of an earlier run, or compare two runs.",
         discussion: """
-            A run is a directory of 'suanpan chaos run', or a file with the result of 'suanpan bench --json'. For \
-            example:
-              suanpan report chaos/2026-12-21-195949-city-partitioned
-              suanpan report old.json new.json -o comparison.html
+            A run is a directory of 'suanpan chaos run', or a file with the output of 'suanpan bench --json'. Name \
+            two runs to compare them.
+
+            Examples:
+              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
+              suanpan report run-19 --output report.html
             """)
     @Argument(help: "One run, or two of the same kind: first the old one, then the new one.", completion: .file())
     var runs: [String]
@@ -43,9 +45,9 @@ struct ReportCommand: ParsableCommand {
                     + "'suanpan chaos run', or two results of 'suanpan bench --json'")
         }
         let records = try runs.map { try RunFolder(path: $0).read() }
-        let judgements = records.map { Evaluation($0) }
+        let evaluations = records.map { Evaluation($0) }
         return records.count == 1
-            ? ReportPage.html(records[0], judgements[0]) : ComparisonPage.html(judgements[0], judgements[1])
+            ? ReportPage.html(records[0], evaluations[0]) : ComparisonPage.html(evaluations[0], evaluations[1])
     }
 
     private static func file(_ path: String) throws -> BenchFile {

@@ -5,12 +5,12 @@ import Faults
 import LocalCluster
 import Workload
 
-/// The cluster of a run that breaks it: a new one that belongs to the run, or one that is there already. It runs and is
-/// healthy.
+/// The cluster of a run that injects faults: a new one that belongs to the run, or one that is there already. It runs
+/// and is healthy.
 struct RunCluster {
     let directory: Workspace
     let topology: ClusterTopology
-    /// Ctrl-C ends the run in order, for which this launcher is needed. So only the second one ends its waits.
+    /// Ctrl-C ends the run cleanly, for which this launcher is needed. So only the second one ends its waits.
     let launcher: Launcher
     var isOwn: Bool { own != nil }
     private let own: ScratchCluster?
@@ -27,7 +27,7 @@ struct RunCluster {
     /// - Parameters:
     ///   - shape: of a new cluster. With `nil`, the cluster in `directory` is taken.
     ///   - banksAuthorise: whether a new cluster has simulated banks.
-    ///   - cpus: how many processors each node of a new cluster may use; `nil` = as many as it needs.
+    ///   - cpus: how many CPUs each node of a new cluster may use; `nil` = as many as it needs.
     init(
         _ shape: Scenario.Cluster?, in directory: Workspace, maker: ScratchCluster.Maker,
         banksAuthorise: Bool = false, cpus: Double? = nil
@@ -62,7 +62,7 @@ struct RunCluster {
             try directory.requireRunning()
             if let other = try directory.activeFaults().compactMap(\.keeper).first {
                 throw LaunchError.failed(
-                    "process \(other.pid) breaks this cluster at the moment: wait until it has ended. "
+                    "process \(other.pid) injects faults into this cluster now: wait until it has ended. "
                         + "'suanpan cluster faults\(directory.flag)' shows what it does")
             }
             own = nil
@@ -78,18 +78,18 @@ struct RunCluster {
         }
     }
 
-    /// Throws an error if the nodes do not take the faults that they should cause in themselves.
+    /// Throws an error if the nodes do not take the faults that they should inject in themselves.
     private static func requireGates(_ scenario: Scenario, _ directory: Workspace) throws {
         let steps = scenario.steps.filter { $0.fault.kind.isInsideNode }.map { "\($0.number)" }
         if steps.isEmpty { return }
         if try directory.state().allowFaults { return }
         throw LaunchError.configuration(
-            "the nodes in \(directory.root) take no faults of links, disks and clocks: 'suanpan cluster restart all "
+            "the nodes in \(directory.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
                 + "--allow-faults\(directory.flag)' changes this. Or leave out the faults that need it: add --without "
                 + steps.joined(separator: ","))
     }
 
-    /// Waits until every replica counts.
+    /// Waits until every replica is in sync.
     func awaitHealth(seconds: Int = 30) throws {
         let deadline = Deadline(seconds: seconds)
         while true {
@@ -104,7 +104,7 @@ struct RunCluster {
         }
     }
 
-    /// Stops the nodes in order if the cluster belongs to the run.
+    /// Shuts the nodes down cleanly if the cluster belongs to the run.
     func stop() throws {
         guard isOwn else { return }
         // The directory belongs to the run, whoever has started its nodes.

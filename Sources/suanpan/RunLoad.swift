@@ -20,9 +20,9 @@ struct RunClock: Sendable {
     var now: Double { seconds(at: Clocks.monotonic()) }
 }
 
-/// A load on its own thread, and what it has measured so far. It goes on until it is told to end.
+/// A load on its own thread, and what it has measured so far. It runs until `finish`.
 final class RunLoad {
-    /// What the load's event loop and this thread tell each other.
+    /// What the load's event loop and this thread share.
     private final class Shared: Sendable {
         let clock = Mutex<RunClock?>(nil)
         let tenths = Mutex<[LoadInterval]>([])
@@ -30,7 +30,7 @@ final class RunLoad {
         let lateLimit = Mutex(Double.infinity)
         let acceptances = AcceptanceLog()
         let isWarm = Atomic<Bool>(false)
-        /// 1 ends the load, and 2 the wait for its last answers.
+        /// 1 ends the load, and 2 the wait for its last replies.
         let stops = Atomic<Int>(0)
     }
 
@@ -62,7 +62,7 @@ final class RunLoad {
 
     /// Waits until the measurement begins.
     ///
-    /// - Parameter isWarm: is asked all the time whether the warm-up may end early.
+    /// - Parameter isWarm: is polled, and says whether the warm-up may end early.
     func awaitStart(isWarm: () -> Bool = { false }) throws -> RunClock {
         while true {
             if let clock = shared.clock.withLock({ $0 }) { return clock }
@@ -83,10 +83,10 @@ final class RunLoad {
         return false
     }
 
-    /// Ends the load, and waits for its last answers. After Ctrl-C it does not wait for them.
+    /// Ends the load, and waits for its last replies. After Ctrl-C it does not wait for them.
     func finish() throws -> LoadResult {
         shared.stops.store(Interrupts.count > 0 ? 2 : 1, ordering: .relaxed)
-        // A payment without an answer ends after ten seconds.
+        // A payment without a reply ends after ten seconds.
         let timeout = Deadline(seconds: 20)
         while true {
             if let outcome = thread.outcome { return try outcome.get() }
@@ -100,9 +100,9 @@ final class RunLoad {
     /// The warm-up included.
     var tenths: [LoadInterval] { shared.tenths.withLock { $0 } }
 
-    func heard(since time: MonotonicTime = .zero) -> Acceptances { shared.acceptances.heard(since: time) }
+    func recorded(since time: MonotonicTime = .zero) -> Acceptances { shared.acceptances.recorded(since: time) }
 
-    /// Tells the figures of every second that is over.
+    /// Logs the figures of every second that is over.
     func logSeconds() {
         let from = loggedSeconds * 10
         let new = shared.tenths.withLock { $0.count >= from + 10 ? Array($0[from..<from + 10]) : [] }
@@ -114,7 +114,7 @@ final class RunLoad {
     /// From now on, payments that take longer than this are late: `LoadInterval.slow` counts them.
     func setLateLimit(milliseconds: Double) { shared.lateLimit.withLock { $0 = milliseconds } }
 
-    /// Ends the calm time. From now on, payments are late that take longer than 20 ms, and twice as long as the slow
+    /// Ends the baseline. From now on, payments are late that take longer than 20 ms, and twice as long as the slow
     /// ones until now. Returns this limit in milliseconds.
     func endBaseline() -> Double {
         let slow = tenths.map(\.p99Ms).sorted()

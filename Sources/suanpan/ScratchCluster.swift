@@ -18,21 +18,21 @@ struct ScratchCluster {
     /// The journal of the load on this cluster.
     var journal: String { "\(directory.root)/journal.jsonl" }
     /// The journal of its subscribers.
-    var heard: String { "\(directory.root)/heard.jsonl" }
+    var notifications: String { "\(directory.root)/notifications.jsonl" }
     /// What the processes of banks have written.
     var bankLog: String { directory.bankLog }
 
     /// The commands that make such clusters.
     enum Maker: String {
-        case demo = "make demo"
+        case demo = "suanpan demo"
         case bench = "suanpan bench"
         case chaos = "suanpan chaos run"
         case plan = "suanpan plan"
 
-        /// Whether every run has a directory of its own. Otherwise the next run removes the cluster of the last one.
+        /// Whether every run has a workspace of its own. Otherwise the next run removes the cluster of the last one.
         var hasOwnDirectory: Bool { self == .chaos || self == .plan }
 
-        /// A file that marks the directory as made by this command. The command removes only directories with this
+        /// A file that marks the workspace as made by this command. The command removes only workspaces with this
         /// file.
         func mark(_ directory: Workspace) -> String { "\(directory.root)/\(self)" }
     }
@@ -51,7 +51,7 @@ struct ScratchCluster {
 
     /// Makes the cluster, but does not start it. Other commands that choose ports wait until `start` has ended.
     ///
-    /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments must ask them.
+    /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments need their authorisation.
     init(_ directory: Workspace, maker: Maker, _ plan: TopologyPlan, banksAuthorise: Bool = false) throws {
         self.directory = directory
         self.maker = maker
@@ -105,7 +105,7 @@ struct ScratchCluster {
     }
 
     func remove() throws {
-        // All runs of demo or bench use the same directory. So the cluster there may belong to a newer run.
+        // All runs of demo or bench use the same workspace. So the cluster there may belong to a newer run.
         try launcher.purge(onlyOwn: !maker.hasOwnDirectory)
         for file in [journal, maker.mark(directory)] { unlink(file) }
         rmdir(directory.root)

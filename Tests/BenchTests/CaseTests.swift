@@ -17,7 +17,8 @@ struct CaseTests {
         let names = try BenchCase.chosen([]).map(\.name)
         #expect(
             names == [
-                "single-max", "single-80k", "subscribed-80k", "authorised-80k", "windows-1s", "batch-max", "authorised-max",
+                "single-max", "single-80k", "subscribed-80k", "authorised-80k", "windows-1s", "batch-max",
+                "authorised-max",
                 "batch-64", "lone", "cross-0", "cross-100", "step", "failover", "authorised-dead-bank",
             ])
         #expect(try BenchCase.chosen(["long", "lone"]).map(\.name) == ["lone", "long"])
@@ -26,13 +27,13 @@ struct CaseTests {
 
     @Test("what cannot be is a usage error that says what can")
     func usage() {
-        let bad: [(cases: [String], seconds: String, kills: Int, shards: Int, says: String)] = [
-            (["lon"], "20", 10, 6, "choose of single-max"), ([], "0", 10, 6, "--seconds '0'"),
-            ([], "20x", 10, 6, "--seconds '20x'"), ([], "20", 0, 6, "--kills 0"), ([], "20", 10, 257, "--shards 257"),
+        let bad: [(cases: [String], duration: String, kills: Int, shards: Int, says: String)] = [
+            (["lon"], "20", 10, 6, "choose one of single-max"), ([], "0", 10, 6, "--duration '0'"),
+            ([], "20x", 10, 6, "--duration '20x'"), ([], "20", 0, 6, "--kills 0"), ([], "20", 10, 257, "--shards 257"),
         ]
-        for (cases, seconds, kills, shards, says) in bad {
+        for (cases, duration, kills, shards, says) in bad {
             do {
-                _ = try BenchPlan(cases: cases, seconds: seconds, kills: kills, shards: shards)
+                _ = try BenchPlan(cases: cases, duration: duration, kills: kills, shards: shards)
                 Issue.record("\(says) is taken")
             } catch {
                 #expect("\(error)".contains(says))
@@ -42,8 +43,8 @@ struct CaseTests {
 
     @Test("what is less than the standard is said to be")
     func shortcomings() throws {
-        let short = try BenchPlan(cases: [], seconds: "2s", kills: 1, shards: 6)
-        let full = try BenchPlan(cases: [], seconds: "20", kills: 10, shards: 6)
+        let short = try BenchPlan(cases: [], duration: "2s", kills: 1, shards: 6)
+        let full = try BenchPlan(cases: [], duration: "20", kills: 10, shards: 6)
         for one in try BenchCase.chosen([]) {
             #expect(short.shortcomings(of: one).count == 1)
             #expect(full.shortcomings(of: one).isEmpty)
@@ -68,7 +69,8 @@ struct CaseTests {
                 #expect(one.subscribers != .nobody)
             case "windows-1s": #expect(load.plan == .rate(80_000, seconds: 25) && one.settles)
             case "authorised-80k": #expect(load.plan == .rate(80_000, seconds: 25) && load.authorisations == .always)
-            case "authorised-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4 && load.authorisations == .always)
+            case "authorised-max":
+                #expect(load.batch == 8_000 && load.requestsPerShard == 4 && load.authorisations == .always)
             case "authorised-dead-bank":
                 #expect(load.plan == .rate(40_000, seconds: 25) && load.authorisations == .always)
                 #expect(load.apart == load.population.banks[0].participant)

@@ -39,6 +39,18 @@ struct ResultTests {
         return report
     }
 
+    /// The report of one case, without its line breaks.
+    private static func words(_ result: CaseResult) -> String {
+        report([result]).text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+
+    @Test func theReportFitsTheScreen() {
+        var result = Self.result(name: "authorised-dead-bank")
+        result.load.generatorLimited = true
+        let lines = Self.report([result]).text.split(separator: "\n")
+        #expect(lines.count > 8 && lines.allSatisfy { $0.count <= 80 }, "\(lines)")
+    }
+
     static func file(_ json: String) throws -> BenchFile { try BenchFile(json, path: "result.json") }
 
     static func object(_ text: String) throws -> [String: Any] {
@@ -55,7 +67,7 @@ struct ResultTests {
             })
         var subscribed = Self.result(name: "subscribed-80k")
         subscribed.feeds = FeedFigures(lines: 1_900_000, p50Ms: 6, p99Ms: 12)
-        #expect(Self.report([subscribed]).text.contains("1900000 lines, 1.9 a payment: p50 6.0 ms, p99 12.0 ms"))
+        #expect(Self.words(subscribed).contains("1900000 notifications, 1.9 a payment: p50 6.0 ms, p99 12.0 ms"))
         let feeds = try #require(try Self.object(subscribed.json)["feeds"] as? [String: Double])
         #expect(feeds == ["lines": 1_900_000, "linesPerPayment": 1.9, "p50Ms": 6, "p99Ms": 12])
         let json = try Self.object(Self.report([Self.result(), failover]).json)
@@ -70,7 +82,8 @@ struct ResultTests {
         let one = cases[0]
         for field in [
             "offeredRate", "sent", "acceptedPerSecond", "p50Ms", "p9999Ms", "maxMs", "generatorLimited",
-            "cpuMicrosPerTransaction", "cpu", "bytesWrittenPerTransaction", "syncs", "residentBytes", "void", "audit",
+            "cpuMicrosPerTransaction", "cpu", "bytesWrittenPerTransaction", "syncs", "residentBytes", "inconclusive",
+            "audit",
         ] {
             #expect(one[field] != nil, "\(field)")
         }
@@ -81,20 +94,22 @@ struct ResultTests {
         #expect(one["cpuMicrosPerTransaction"] as? Double == 7.5)
         #expect((one["machine"] as? [String: Double])?["otherMicros"] == 1.5)
         #expect(one["bytesWrittenPerTransaction"] as? Double == 600 && one["syncs"] as? Int == 3_000)
-        #expect(one["void"] as? Bool == false && one["verdict"] as? String == "valid")
+        #expect(one["inconclusive"] as? Bool == false && one["verdict"] as? String == "valid")
         let failovers = try #require(cases[1]["failover"] as? [String: Any])
         #expect(failovers["medianMs"] as? Double == 60 && failovers["maximumMs"] as? Double == 80)
-        #expect(failovers["unanswered"] as? Int == 1)
+        #expect(failovers["unrecovered"] as? Int == 1)
     }
 
-    @Test("void, failed and unknown, and the worst decides how the run ends")
+    @Test("inconclusive, failed and unknown, and the worst decides how the run ends")
     func verdicts() {
         let valid = Self.result()
         #expect(valid.verdict == .valid && CaseResult.exitCode([valid]) == 0)
         var inconclusive = valid
         (inconclusive.load.generatorLimited, inconclusive.load.late) = (true, 50_000)
         #expect(inconclusive.verdict == .inconclusive && CaseResult.exitCode([valid, inconclusive]) == 3)
-        #expect(Self.report([inconclusive]).text.contains("void: 5.0% of the payments left 10 ms or more after they were due"))
+        #expect(
+            Self.words(inconclusive).contains(
+                "inconclusive: 5.0% of the payments left 10 ms or more after they were due"))
         var unknown = inconclusive
         unknown.audit = .init(verdict: .unknown)
         unknown.audit?.problems = ["node 3: unreadable"]
@@ -200,9 +215,9 @@ struct ResultTests {
                 "p99MsBefore": 6, "p99MsAfter": 9, "p99Ratio": 1.5, "timedOut": 300, "refusedAtOnce": 700,
                 "refusedP99Ms": 4,
             ])
-        let text = Self.report([result]).text
+        let text = Self.words(result)
         #expect(text.contains("6.0 ms before the largest bank died, 9.0 ms after it. Ratio 1.5, the limit is 2.0"))
-        #expect(text.contains("300 waited for their time-out, 700 were refused at once, with a p99 of 4.0 ms"))
+        #expect(text.contains("300 timed out, 700 were refused at once, with a p99 of 4.0 ms"))
 
         #expect(Self.deathFigures([90, 5, 7, 6, 12, 12, 12]).failure == nil)
         #expect(Self.deathFigures([90, 5, 7, 6, 13, 13, 13]).failure != nil)

@@ -5,9 +5,11 @@ import Testing
 /// The definitions of docs/operating/chaos.md, with figures at their edges.
 @Suite("What a fault has done")
 struct EvaluationRowTests {
-    private func row(_ change: (inout RunRecord) -> Void) -> Evaluation.Row { EvaluationSample.evaluated(change).rows[0] }
+    private func row(_ change: (inout RunRecord) -> Void) -> Evaluation.Row {
+        EvaluationSample.evaluated(change).rows[0]
+    }
 
-    @Test("calm is a second whose tenths all have a p99 within the limit")
+    @Test("the steady state is a second whose tenths all have a p99 within the limit")
     func steadyByLatency() {
         #expect(row { $0.tenths[50].p99Ms = 20 }.recoveryTime == 0)
         #expect(row { $0.tenths[50].p99Ms = 20.1 }.recoveryTime == 0.1)
@@ -17,7 +19,7 @@ struct EvaluationRowTests {
         #expect(row { $0.lateLimitMs = 7 }.recoveryTime == nil)
     }
 
-    @Test("calm is a second in which 95% of what was due was decided")
+    @Test("the steady state is a second in which 95% of what was due was decided")
     func steadyByDecisions() {
         #expect(row { $0.tenths[50].accepted = 1_000 }.recoveryTime == 0)
         #expect(row { $0.tenths[50].accepted = 999 }.recoveryTime == 0.1)
@@ -25,7 +27,7 @@ struct EvaluationRowTests {
         #expect(row { ($0.tenths[50].accepted, $0.tenths[50].refused) = (900, 1_100) }.recoveryTime == 0.1)
     }
 
-    @Test("a second is not calm while a struck shard accepts nothing, even if this shard is small")
+    @Test("a second is not steady while a affected shard accepts nothing, even if this shard is small")
     func silentShard() {
         let row = row { $0.faults = [EvaluationSample.fault(outages: [30, 3_000])] }
         #expect(row.recoveryTime == 3 && row.recoveryTimeAfterHealing == 1)
@@ -33,19 +35,19 @@ struct EvaluationRowTests {
         #expect(silent.recoveryTime == nil && silent.silentShards == [2] && silent.outages == [30])
     }
 
-    @Test("too little time after the fault is no calm second")
+    @Test("too little time after the fault is no steady second")
     func endOfTheLoad() {
         #expect(row { $0.faults = [EvaluationSample.fault(at: 14)] }.recoveryTime == 0)
         #expect(row { $0.faults = [EvaluationSample.fault(at: 14.1)] }.recoveryTime == nil)
     }
 
-    @Test("late payments count after the fault and after its end, until it is calm again")
+    @Test("late payments count after the fault and after its end, until the steady state returns")
     func latePayments() {
         let row = row {
             EvaluationSample.disturb(&$0, 50..<53)
             EvaluationSample.disturb(&$0, 70..<72, late: 4)
-            // Before the fault, and in calm seconds.
-            for place in [49, 53, 69, 72] { $0.tenths[place].late = 1_000 }
+            // Before the fault, and in steady seconds.
+            for position in [49, 53, 69, 72] { $0.tenths[position].late = 1_000 }
         }
         #expect(row.recoveryTime == 0.3 && row.recoveryTimeAfterHealing == 0.2)
         #expect(row.late == 38)
@@ -65,7 +67,7 @@ struct EvaluationRowTests {
         #expect(!Evaluation(run).text(in: "RUN").contains("overlap"))
     }
 
-    @Test("a fault has struck if something shows it, and payments were under way to its shards")
+    @Test("a fault is effective if something shows it, and payments were in flight to its shards")
     func effective() {
         #expect(row { _ in }.effect == .effective)
         let ineffective = [
@@ -74,15 +76,16 @@ struct EvaluationRowTests {
         ]
         #expect(
             ineffective.map(\.effect) == [
-                .ineffective(why: "nothing shows that it was there"), .ineffective(why: "it could touch no shard"),
-                .ineffective(why: "no payment was under way to its shards"),
+                .ineffective(why: "there is no evidence of it"), .ineffective(why: "no shard was exposed to it"),
+                .ineffective(why: "its shards had no payments in flight"),
             ])
-        #expect(ineffective.allSatisfy { !$0.isEffective && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
+        #expect(
+            ineffective.allSatisfy { !$0.isEffective && $0.outages.isEmpty && $0.recoveryTime == nil && $0.late == 0 })
         let failed = row { $0.faults[0].failure = "no permission" }
         #expect(failed.effect == .notInjected(why: "no permission") && !failed.isEffective)
     }
 
-    @Test("only shards with payments under way have an outage")
+    @Test("only shards with payments in flight have an outage")
     func outages() {
         let row = row {
             $0.faults = [EvaluationSample.fault(outages: [70, 40, 900])]

@@ -1,9 +1,9 @@
 import Chaos
 import Faults
 
-/// Runs to judge. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.
+/// Runs to evaluate. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.
 enum EvaluationSample {
-    /// A run of 15 seconds without faults. The calm time ends after 5 seconds, and a payment is late after 20 ms.
+    /// A run of 15 seconds without faults. The baseline ends after 5 seconds, and a payment is late after 20 ms.
     static func run(_ faults: [RunRecord.Fault] = []) -> RunRecord {
         var run = RunRecord(
             name: "leader-lost", about: "", seed: nil, command: "suanpan chaos run leader-lost.yaml", started: 0,
@@ -12,8 +12,8 @@ enum EvaluationSample {
                 RunRecord.Node(id: id, city: ["Beijing", "Shanghai", "Shenzhen"][Int(id) % 3], dataCentre: "1")
             },
             shards: 12, rate: 20_000, mix: "transfers", steady: 5, lateLimitMs: 20, mayStop: false)
-        run.tenths = (1...150).map { place in
-            var tenth = RunRecord.Tenth(end: Double(place) / 10)
+        run.tenths = (1...150).map { position in
+            var tenth = RunRecord.Tenth(end: Double(position) / 10)
             (tenth.due, tenth.accepted, tenth.p50Ms, tenth.p99Ms) = (2_000, 2_000, 3, 8)
             return tenth
         }
@@ -23,24 +23,24 @@ enum EvaluationSample {
         return run
     }
 
-    /// A fault that struck, and was healed after two seconds.
+    /// An effective fault, and was healed after two seconds.
     ///
     /// - Parameter outages: in milliseconds, of shards 1, 2, 3 …
     static func fault(
         _ number: Int = 1, _ kind: Fault.Kind = .kill, at begin: Double = 5, outages: [Double?] = [40]
     ) -> RunRecord.Fault {
         var fault = RunRecord.Fault(
-            number: number, kind: kind, text: "\(kind) of node 3", way: "signal", nodes: [3], begin: begin)
+            number: number, kind: kind, text: "\(kind) of node 3", mechanism: "signal", nodes: [3], begin: begin)
         fault.end = begin + 2
         fault.caughtUp = begin + 2.5
         fault.evidence = ["process gone"]
-        fault.shards = outages.enumerated().map { place, milliseconds in
-            RunRecord.Outage(shard: UInt16(place + 1), hadPayments: true, milliseconds: milliseconds)
+        fault.shards = outages.enumerated().map { position, milliseconds in
+            RunRecord.Outage(shard: UInt16(position + 1), hadPayments: true, milliseconds: milliseconds)
         }
         return fault
     }
 
-    /// Judges a run with one fault after a change.
+    /// Evaluates a run with one fault after a change.
     static func evaluated(_ change: (inout RunRecord) -> Void = { _ in }) -> Evaluation {
         var run = run([fault()])
         change(&run)
@@ -49,6 +49,6 @@ enum EvaluationSample {
 
     /// Makes payments slow in some tenths, and some of them late.
     static func disturb(_ run: inout RunRecord, _ tenths: Range<Int>, late: UInt64 = 10) {
-        for place in tenths { (run.tenths[place].p99Ms, run.tenths[place].late) = (90, late) }
+        for position in tenths { (run.tenths[position].p99Ms, run.tenths[position].late) = (90, late) }
     }
 }

@@ -54,7 +54,7 @@ struct EvaluationSummaryTests {
         var ten = summary(faults)
         #expect(words(ten).contains(claim))
         #expect(!words(summary(Array(faults.dropLast()))).contains("without a failure"))
-        // A run that was not judged to its end proves nothing, and a failed one the contrary.
+        // A run that was not evaluated to its end proves nothing, and a failed one the contrary.
         ten.add(EvaluationSample.evaluated { $0.audit = nil }, in: "runs/11")
         #expect(words(ten).contains(claim))
         ten.add(EvaluationSample.evaluated { $0.audit?.lost = 1 }, in: "runs/12")
@@ -73,12 +73,12 @@ struct EvaluationSummaryTests {
             $0.audit?.lost = 1
         }
         runs.add(lost, in: "runs/3")
-        #expect(runs.verdict == .failed && runs.text.hasPrefix("3 runs: 1 valid, 1 void, 1 failed\n"))
+        #expect(runs.verdict == .failed && runs.text.hasPrefix("3 runs: 1 valid, 1 inconclusive, 1 failed\n"))
         #expect(runs.text.contains("seed 42: failed\n  payments lost: 1\n  runs/3/report.html\n"))
-        #expect(runs.text.contains("run 2: void\n") && !runs.text.contains("seed 41"))
+        #expect(runs.text.contains("run 2: inconclusive\n") && !runs.text.contains("seed 41"))
     }
 
-    @Test("an idle fault of a drawn schedule is named, but is no reason against the run")
+    @Test("an ineffective fault of a drawn schedule is named, but is no reason against the run")
     func ineffectiveFaults() {
         var ineffective = EvaluationSample.fault(3, .clock)
         ineffective.shards = []

@@ -2,7 +2,7 @@ import Chaos
 import Faults
 import Testing
 
-@Suite("How a evaluation is written")
+@Suite("How an evaluation is written")
 struct EvaluationTextTests {
     /// A leader is killed, and then the clock of a node that leads nothing is changed.
     private static var run: RunRecord {
@@ -22,21 +22,21 @@ struct EvaluationTextTests {
     @Test func text() {
         #expect(
             Evaluation(Self.run).text(in: "RUN") == """
-                leader-lost · seed 7 · 6 nodes in 3 cities, 12 shards · 20,000/s for 15 s
+                leader-lost · seed 7 · 6 nodes in 3 cities, 12 shards · 20,000 TPS for 15 s
 
-                                                struck  median  longest   calm      late
-                #  fault                        shards  outage   outage  after  payments
-                1  kill of node 3, which led 4       4   41 ms    66 ms  0.3 s     2,910
-                2  clock of node 2 by +3 s        IDLE       -        -      -         0
+                                                affected  median  longest  recovery      late
+                #  fault                          shards  outage   outage      time  payments
+                1  kill of node 3, which led 4         4   41 ms    66 ms     0.3 s     2,910
+                2  clock of node 2 by +3 s          NONE       -        -         -         0
 
                 payments  300,000 sent: 299,990 accepted, 10 rejected, 0 unknown
-                          12 of them had no answer at first, and were asked for again
-                checked   300,000 answers: 0 lost, 0 duplicated, the books balance
+                          12 of them were in doubt at first, and were queried again
+                audit     300,000 acknowledged: 0 lost, 0 duplicated, ledger balanced
                 verdict   unknown
-                          fault 2 met no payments: it could touch no shard
-                again     suanpan chaos run RUN/scenario.yaml --without 2
+                          fault 2 affected no payments: no shard was exposed to it
+                rerun     suanpan chaos run RUN/scenario.yaml --without 2
                 report    RUN/report.html
-                judge     suanpan chaos check RUN
+                evaluate  suanpan chaos check RUN
 
                 """)
     }
@@ -45,9 +45,9 @@ struct EvaluationTextTests {
     func commands() {
         func command(_ change: (inout RunRecord) -> Void) -> String? {
             EvaluationSample.evaluated(change).text(in: "my run", flag: " --dir /x").split(separator: "\n")
-                .first { $0.hasPrefix("again") }?.split(separator: " ").joined(separator: " ")
+                .first { $0.hasPrefix("rerun") }?.split(separator: " ").joined(separator: " ")
         }
-        let again = "again suanpan chaos run \"my run/scenario.yaml\""
+        let again = "rerun suanpan chaos run \"my run/scenario.yaml\""
         #expect(command { _ in } == nil)
         #expect(command { $0.audit = nil } == "\(again) --dir /x")
         #expect(command { $0.generatorLimited = true } == "\(again) --rate 10000 --dir /x")
@@ -61,9 +61,9 @@ struct EvaluationTextTests {
         #expect(!text { _ in }.contains("its"))
         #expect(text { $0.faults[0].end = nil }.contains("never healed"))
         #expect(text { $0.faults[0].caughtUp = nil }.contains("its nodes did not catch up"))
-        #expect(text { EvaluationSample.disturb(&$0, 70..<85) }.contains("calm 1.5 s after its end"))
-        #expect(!text { EvaluationSample.disturb(&$0, 70..<80) }.contains("after its end"))
-        #expect(text { EvaluationSample.disturb(&$0, 70..<150) }.contains("not calm again after its end"))
+        #expect(text { EvaluationSample.disturb(&$0, 70..<85) }.contains("recovered 1.5 s after healing"))
+        #expect(!text { EvaluationSample.disturb(&$0, 70..<80) }.contains("after healing"))
+        #expect(text { EvaluationSample.disturb(&$0, 70..<150) }.contains("no recovery after healing"))
         let silent = text { $0.faults = [EvaluationSample.fault(outages: [nil, 40, nil])] }
         #expect(silent.contains("shards 1, 3") && silent.contains("never"))
     }
@@ -73,11 +73,12 @@ struct EvaluationTextTests {
         for name in ["x", "a name with many words ", "one-word-城市-"] {
             let long = String(repeating: name, count: 12)
             var run = EvaluationSample.run(
-                (0..<faults).map { place in
+                (0..<faults).map { position in
                     let outages: [Double?] = (0..<shards).map { $0 % 5 == 1 ? nil : Double($0 * 6_007) }
-                    var fault = EvaluationSample.fault(place + 1, .powerOff, at: 5 + Double(place) / 8, outages: outages)
+                    var fault = EvaluationSample.fault(
+                        position + 1, .powerOff, at: 5 + Double(position) / 8, outages: outages)
                     fault.text = long
-                    if place % 13 == 2 { fault.shards = [] }
+                    if position % 13 == 2 { fault.shards = [] }
                     return fault
                 })
             run.name = long
@@ -95,9 +96,9 @@ struct EvaluationTextTests {
         run.faults[0].text = "a | b"
         let lines = Evaluation(run).markdown.split(separator: "\n")
         #expect(lines.first == "### leader-lost: unknown")
-        #expect(lines.contains("- fault 2 met no payments: it could touch no shard"))
+        #expect(lines.contains("- fault 2 affected no payments: no shard was exposed to it"))
         #expect(lines.contains("| 1 | a \\| b | signal | process gone | 4 | 41 ms | 66 ms | 0.3 s | 2,910 |"))
-        #expect(lines.last == "Again: `suanpan chaos run leader-lost.yaml`")
+        #expect(lines.last == "Rerun: `suanpan chaos run leader-lost.yaml`")
     }
 
     @Test func junit() {
@@ -109,14 +110,14 @@ struct EvaluationTextTests {
         run.limits["kill"] = Scenario.Limit(outage: 0.05)
         let name = "a&lt;b &amp; &quot;c&quot;"
         let missed = "stopped a shard for 0.066 s; the limit is 0.050 s"
-        let ineffective = "met no payments: it could touch no shard"
+        let ineffective = "affected no payments: no shard was exposed to it"
         #expect(
             Evaluation(run).junit == """
                 <?xml version="1.0" encoding="UTF-8"?>
                 <testsuite name="\(name)" tests="3" failures="2" errors="0" skipped="1">
                   <testcase classname="\(name)" name="1 kill"><failure message="\(missed)"/></testcase>
                   <testcase classname="\(name)" name="2 a?&#10;b"><skipped message="\(ineffective)"/></testcase>
-                  <testcase classname="\(name)" name="books"><failure message="payments lost: 3"/></testcase>
+                  <testcase classname="\(name)" name="ledger"><failure message="payments lost: 3"/></testcase>
                 </testsuite>
 
                 """)

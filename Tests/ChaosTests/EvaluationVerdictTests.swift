@@ -20,7 +20,7 @@ struct EvaluationVerdictTests {
         let lost = evaluated { $0.audit?.lost = 1_200 }
         #expect(lost.verdict == .failed && lost.exitCode == 1 && lost.reasons == ["payments lost: 1,200"])
         #expect(evaluated { $0.audit?.duplicated = 1 }.reasons == ["payments duplicated: 1"])
-        #expect(evaluated { $0.audit?.balances = false }.reasons == ["the books do not balance"])
+        #expect(evaluated { $0.audit?.balances = false }.reasons == ["the ledger does not balance"])
         let other = evaluated { $0.audit = audit("invalid", ["shard 3\nis wrong", "more"]) }
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])
     }
@@ -38,38 +38,38 @@ struct EvaluationVerdictTests {
                 $0.limits[kind] = limit
             }
         }
-        // The outage takes 40 ms, and it is calm after 0.3 s.
-        #expect(evaluated(Scenario.Limit(outage: 0.04, steady: 0.3)).verdict == .valid)
+        // The outage takes 40 ms, and the recovery takes 0.3 s.
+        #expect(evaluated(Scenario.Limit(outage: 0.04, recovery: 0.3)).verdict == .valid)
         #expect(evaluated(Scenario.Limit(outage: 0.01), kind: "pause").verdict == .valid)
-        let missed = evaluated(Scenario.Limit(outage: 0.039, steady: 0.2))
+        let missed = evaluated(Scenario.Limit(outage: 0.039, recovery: 0.2))
         #expect(missed.verdict == .failed)
         #expect(
             missed.reasons == [
                 "fault 1 stopped a shard for 0.040 s; the limit is 0.039 s",
-                "fault 1 disturbed payments for 0.300 s; the limit is 0.200 s",
+                "fault 1 degraded latency for 0.300 s; the limit is 0.200 s",
             ])
         let silent = self.evaluated {
             $0.faults = [EvaluationSample.fault(outages: [nil])]
             $0.limits["kill"] = Scenario.Limit(outage: 60)
         }
         #expect(silent.reasons == ["fault 1 stopped a shard until the load ended; the limit is 60.000 s"])
-        // After Ctrl-C, no shard had the time to go on.
+        // After Ctrl-C, no shard had the time to recover.
         let interrupted = self.evaluated {
             $0.faults = [EvaluationSample.fault(outages: [nil])]
-            $0.limits["kill"] = Scenario.Limit(outage: 60, steady: 60)
+            $0.limits["kill"] = Scenario.Limit(outage: 60, recovery: 60)
             $0.interrupted = true
         }
         #expect(interrupted.reasons == ["the run was interrupted"])
     }
 
-    @Test("a shard that may stop is asked for nothing but right books")
+    @Test("a shard that may stop needs nothing but a correct ledger")
     func mayStop() {
         let stopped = { (run: inout RunRecord) in
             run.mayStop = true
             run.lastingOutage = "shard 3 has no leader"
             run.unknown = 40
             run.faults = [EvaluationSample.fault(outages: [nil])]
-            run.limits["kill"] = Scenario.Limit(outage: 1, steady: 1)
+            run.limits["kill"] = Scenario.Limit(outage: 1, recovery: 1)
         }
         #expect(evaluated(stopped).verdict == .valid)
         let wrong = evaluated {
@@ -82,10 +82,10 @@ struct EvaluationVerdictTests {
     @Test func whatWasNotCheckedIsUnknown() {
         let unchecked = evaluated { $0.audit = nil }
         #expect(unchecked.verdict == .unknown && unchecked.exitCode == 2)
-        #expect(unchecked.reasons == ["the books were not checked"])
+        #expect(unchecked.reasons == ["the ledger was not audited"])
         let incomplete = evaluated { $0.audit = audit("unknown", ["node 2 has no log"]) }
         #expect(incomplete.reasons == ["the audit could not check everything: node 2 has no log"])
-        #expect(evaluated { $0.unknown = 3 }.reasons == ["payments without an outcome, though asked for again: 3"])
+        #expect(evaluated { $0.unknown = 3 }.reasons == ["payments without an outcome, even after a query: 3"])
         #expect(evaluated { $0.interrupted = true }.verdict == .unknown)
     }
 
@@ -93,13 +93,14 @@ struct EvaluationVerdictTests {
     func ineffectiveFaults() {
         let evaluation = evaluated {
             $0.faults = (1...4).map { EvaluationSample.fault($0) }
-            for place in [1, 3] { $0.faults[place].shards = [] }
+            for position in [1, 3] { $0.faults[position].shards = [] }
             $0.faults[2].failure = "node 3 is gone"
         }
         #expect(evaluation.verdict == .unknown)
         #expect(
             evaluation.reasons == [
-                "faults 2, 4 met no payments: it could touch no shard", "fault 3 could not be caused: node 3 is gone",
+                "faults 2, 4 affected no payments: no shard was exposed to it",
+                "fault 3 could not be injected: node 3 is gone",
             ])
     }
 
@@ -107,10 +108,10 @@ struct EvaluationVerdictTests {
         let limited = evaluated { $0.generatorLimited = true }
         #expect(limited.verdict == .inconclusive && limited.exitCode == 3 && limited.reasons.count == 1)
         let silent = evaluated { run in
-            for place in 0..<50 { run.tenths[place].accepted = 0 }
+            for position in 0..<50 { run.tenths[position].accepted = 0 }
         }
         #expect(silent.verdict == .inconclusive && silent.reasons == ["no payment was accepted before the first fault"])
-        // One calm second is enough.
+        // One steady second is enough.
         #expect(evaluated { EvaluationSample.disturb(&$0, 0..<40) }.verdict == .valid)
         #expect(evaluated { EvaluationSample.disturb(&$0, 0..<41) }.verdict == .inconclusive)
     }

@@ -46,7 +46,7 @@ struct ReportPageTests {
         var record = ReportSample(faults: 2).record
         record.faults[1].failure = "node 2 does not run"
         record.faults[1].shards = []
-        #expect(ReportPage.html(record, Evaluation(record)).contains("The fault was not caused: node 2 does not run"))
+        #expect(ReportPage.html(record, Evaluation(record)).contains("The fault was not injected: node 2 does not run"))
     }
 
     /// Writes a page to look at: `SUANPAN_REPORT_SAMPLE=/tmp/report.html make test`.

@@ -65,7 +65,7 @@ struct ReportSample {
         }
         record.faults.append(fault)
         addState("up", of: node, from: cluster.upSince[node], to: begin, &record)
-        addState(kind == .pause ? "paused" : "dead", of: node, from: begin, to: end, &record)
+        addState(kind == .pause ? "paused" : "down", of: node, from: begin, to: end, &record)
         addState("catching up", of: node, from: end, to: end + 0.5, &record)
         cluster.upSince[node] = end + 0.5
         for line in 0..<nodes * 10 {

@@ -49,7 +49,7 @@ struct RunFaultTests {
 
     @Test func samplesBecomeSpans() {
         var spans = RunSpans()
-        for (time, value) in [(0.0, "up"), (0.1, "up"), (0.2, "dead"), (0.3, "dead"), (0.4, "up")] {
+        for (time, value) in [(0.0, "up"), (0.1, "up"), (0.2, "down"), (0.3, "down"), (0.4, "up")] {
             spans.see(2, value, at: time)
             spans.see(1, "up", at: time)
         }
@@ -57,7 +57,7 @@ struct RunFaultTests {
             spans.all == [
                 RunRecord.Span(of: 1, value: "up", begin: 0, end: 0.4),
                 RunRecord.Span(of: 2, value: "up", begin: 0, end: 0.2),
-                RunRecord.Span(of: 2, value: "dead", begin: 0.2, end: 0.4),
+                RunRecord.Span(of: 2, value: "down", begin: 0.2, end: 0.4),
                 RunRecord.Span(of: 2, value: "up", begin: 0.4, end: 0.4),
             ])
     }

@@ -9,23 +9,23 @@ extension RealProcesses {
         let bank = try cluster.startBanks("--latency", "0", "--decline", "0")
 
         let signing = [
-            "agreement", "sign", "--debtor", "17", "--instructing", "1", "--amount", "2500", "--maximum", "5000",
+            "agreement", "sign", "--debtor", "17", "--instructing", "1", "--amount", "25.00", "--maximum", "50.00",
             "--json",
         ]
         let signed = try cluster.mustRun(signing)
         let number = try #require(signed.json["agreement"] as? Int, "\(signed)")
         #expect(signed.json["outcome"] as? String == "accepted", "\(signed)")
-        // The payer has not seen the answer, and types the command again.
+        // The payer has not seen the outcome, and runs the command again.
         let id = try #require(signed.json["id"] as? String)
         let repeated = try cluster.mustRun(signing + ["--id", id])
-        #expect(repeated.json["answer"] as? String == "duplicate", "\(repeated)")
+        #expect(repeated.json["status"] as? String == "duplicate", "\(repeated)")
         #expect(repeated.json["agreement"] as? Int == number, "\(repeated)")
         #expect(try cluster.position(of: 17) == (2_500, 0))
 
         func submit(_ amount: Int, by number: Int) throws -> Outcome {
             try cluster.run(
-                "pay", "--debtor", "17", "--instructing", "1", "--creditor", "1", "--amount", "\(amount)",
-                "--agreement", "\(number)", "--ask", "--wait", "20s", "--json")
+                "pay", "--debtor", "17", "--instructing", "1", "--creditor", "1", "--amount", yuan(amount),
+                "--agreement", "\(number)", "--authorise", "--wait", "20s", "--json")
         }
         func debit(_ amount: Int, by number: Int) throws -> String? {
             try submit(amount, by: number).json["outcome"] as? String
@@ -40,7 +40,7 @@ extension RealProcesses {
         try cluster.mustRun(["agreement", "suspend", "\(number)", "--end"])
         #expect(try debit(1, by: number) == "accepted")
 
-        // The agreement outlives the program that answers for the bank.
+        // The agreement outlives the program that responds for the bank.
         bank.signal(SIGINT)
         _ = try bank.wait()
         try cluster.mustRun(["agreement", "rescind", "\(number)"])
@@ -65,7 +65,7 @@ extension RealProcesses {
         try cluster.expectValidAudit()
     }
 
-    /// The program that answers for the bank dies after it has stored the agreement.
+    /// The program that responds for the bank dies after it has stored the agreement.
     @Test func aFailedSigningLeavesNoAgreement() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }

@@ -40,8 +40,8 @@ extension RealProcesses {
         try cluster.mustRun([
             "participants", "import", cluster.file("m.csv", header + "1,17,payments,9000,9000,16000\n"),
         ])
-        let outcomes = try zip(UInt64(1)..., ["--ask", "--ask-creditor", "--ask-creditor", "--ask-creditor"]).map {
-            let options = ["pay", "--json", $1, "--answer-time", "10m"]
+        let outcomes = try zip(UInt64(1)..., ["--authorise", "--authorise-creditor", "--authorise-creditor", "--authorise-creditor"]).map {
+            let options = ["pay", "--json", $1, "--response-timeout", "10m"]
             return try cluster.run(options + Payment(sequence: $0).arguments).json["outcome"] as? String
         }
         #expect(outcomes == ["reserved", "reserved", "reserved", "permissionLimitExceeded"])
@@ -61,23 +61,23 @@ extension RealProcesses {
         }
         func story(_ payment: Payment) throws -> Outcome { try cluster.run("payment", "\(payment.id)") }
 
-        let subscriber = try cluster.start("payment", "subscribe", "17", "--from", "start", "--questions")
+        let subscriber = try cluster.start("payment", "subscribe", "17", "--from", "start", "--authorisations")
         #expect(try submit(Payment(sequence: 1, creditor: 2)).code == 0)
         try eventually("the subscriber hears of payments") { subscriber.out.contains("accepted\n") }
 
         // Bank 17 does not answer.
         let silent = Payment(sequence: 2, creditor: 2)
-        let open = try submit(silent, "--ask")
+        let open = try submit(silent, "--authorise")
         #expect(open.code == 2 && open.json["outcome"] as? String == "reserved", "\(open)")
-        #expect(open.error.contains("waits for the answer of participant 17"), "\(open)")
-        let over = try submit(silent, "--ask", "--wait", "20s")
+        #expect(open.error.contains("awaiting authorisation by participant 17"), "\(open)")
+        let over = try submit(silent, "--authorise", "--wait", "20s")
         #expect(over.code == 1 && over.json["outcome"] as? String == "debtorTimeout", "\(over)")
         let silence = try story(silent)
         #expect(silence.code == 1 && silence.out.contains("debtorTimeout (AB11, retryable) at "), "\(silence)")
-        #expect(silence.out.contains("Participant 17 was asked, and did not answer in time.\n"), "\(silence)")
-        #expect(silence.out.contains("The payer can try again later."), "\(silence)")
-        for line in ["reserved; 17 is asked\n", "debtorTimeout\n"] {
-            try eventually("the subscriber hears '\(line)'") { subscriber.out.contains("5200 to 2  \(line)") }
+        #expect(silence.out.contains("no authorisation response from bank 17 in time (AB11)"), "\(silence)")
+        #expect(silence.out.contains("wait a moment, then run 'suanpan payment resume"), "\(silence)")
+        for line in ["reserved; awaiting 17\n", "debtorTimeout\n"] {
+            try eventually("the subscriber hears '\(line)'") { subscriber.out.contains("CNY 52.00 to 2  \(line)") }
         }
 
         // Bank 18 says yes, and bank 19 says no.
@@ -85,14 +85,14 @@ extension RealProcesses {
             try cluster.startBanks("--participants", "18", "--decline", "0"),
             try cluster.startBanks("--participants", "19", "--decline", "1:accountInsufficientFunds"),
         ]
-        let yes = try submit(Payment(debtor: 18, sequence: 1, creditor: 2), "--ask", "--wait", "20s")
+        let yes = try submit(Payment(debtor: 18, sequence: 1, creditor: 2), "--authorise", "--wait", "20s")
         #expect(yes.code == 0 && yes.json["outcome"] as? String == "accepted", "\(yes)")
         let refused = Payment(debtor: 19, sequence: 1, creditor: 2)
-        let no = try submit(refused, "--ask", "--wait", "20s")
+        let no = try submit(refused, "--authorise", "--wait", "20s")
         #expect(no.code == 1 && no.json["guidance"] as? String == "fund", "\(no)")
         let refusal = try story(refused)
         #expect(refusal.code == 1 && refusal.out.contains("accountInsufficientFunds (AM04, resumable)"), "\(refusal)")
-        #expect(refusal.out.contains("said no.\nThe payer can put money into the account, "), "\(refusal)")
+        #expect(refusal.out.contains("insufficient funds (AM04): fund the account "), "\(refusal)")
         for bank in banks { #expect(bank.isRunning) }
 
         // A permission that a person writes asks the bank, unless it says something else.
@@ -101,7 +101,7 @@ extension RealProcesses {
         try cluster.mustRun(["participants", "import", permission])
         let unasked = try submit(Payment(debtor: 18, sequence: 2, creditor: 2))
         #expect(unasked.code == 1 && unasked.json["outcome"] as? String == "confirmationRequired", "\(unasked)")
-        #expect(try submit(Payment(debtor: 18, sequence: 3, creditor: 2), "--ask", "--wait", "20s").code == 0)
+        #expect(try submit(Payment(debtor: 18, sequence: 3, creditor: 2), "--authorise", "--wait", "20s").code == 0)
     }
 }
 
@@ -118,7 +118,7 @@ extension LocalCluster {
 
     /// Banks usually have one second for an answer. On a busy machine, that is not always enough.
     func giveTimeToAnswer(_ banks: ClosedRange<Int>) throws {
-        for bank in banks { try mustRun(["participants", "set", "\(bank)", "--answer-time", "15s"]) }
+        for bank in banks { try mustRun(["participants", "set", "\(bank)", "--response-timeout", "15s"]) }
     }
 }
 

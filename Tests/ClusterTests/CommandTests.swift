@@ -90,10 +90,10 @@ struct CommandTests {
         ["window", "statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
         ["agreement", "sign", "--debtor", "17", "--instructing", "1"], ["exchange", "list"],
         [
-            "exchange", "pay", "--debtor", "17", "--instructing", "1", "--price", "5", "--creditor", "33", "--amount",
-            "1",
+            "exchange", "pay", "--debtor", "17", "--instructing", "1", "--source-amount", "0.05", "--creditor", "33", "--amount",
+            "0.01",
         ],
-        ["pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "5200"],
+        ["pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "52.00"],
     ])
     func errorsAreNoJSON(arguments: [String]) throws {
         let outcome = try run(arguments + ["--json", "--dir", "/no/such/cluster"])
@@ -103,21 +103,21 @@ struct CommandTests {
     @Test func aPaymentShowsWhatItNeeds() throws {
         let outcome = try run(["pay"])
         #expect(outcome.code == 64 && outcome.out.isEmpty, "\(outcome)")
-        #expect(outcome.error.contains("missing: --debtor, --instructing, --creditor, --amount\n"), "\(outcome)")
-        let example = "suanpan pay --debtor 17 --instructing 1 --creditor 2 --amount 5200"
+        #expect(outcome.error.contains("missing: --debtor, --creditor, --amount\n"), "\(outcome)")
+        let example = "suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY"
         #expect(outcome.error.contains("  \(example)\n"), "\(outcome)")
     }
 
     @Test(arguments: [
-        (["--id", "17-1-20261123-1", "--amount", "5200"], "missing: --creditor\n"),
-        (["--id", "17"], "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in"), (["--amount", "52.00"], "5200 is 52.00"),
-        (["--amount", "0"], "--amount 0: give 1 to"), (["--amount", "-5"], "--amount -5: give a positive number"),
+        (["--id", "17-1-20261123-1", "--amount", "52.00"], "missing: --creditor\n"),
+        (["--id", "17"], "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in"), (["--amount", "5200", "--currency", "CNY"], "write 5200.00 for CNY 5,200.00, or 52.00 for 5200 minor units"),
+        (["--amount", "0.00", "--currency", "CNY"], "--amount 0.00: out of range"), (["--amount", "-5"], "--amount -5: give a positive number"),
         (["--creditor", "0"], "--creditor 0: participants are numbered"),
-        (["--creditor", "bank"], "a participant's number"), (["--kind", "gift"], "choose one of agreementDebit, "),
-        (["--currency", "1000"], "--currency 1000: give the number from ISO 4217"),
-        (["--ask", "--ask-creditor"], "not both"), (["--answer-time", "3s"], "--answer-time goes with --ask"),
-        (["--ask", "--answer-time", "11m"], "--answer-time '11m': give 100ms to 10m"),
-        (["--ask", "--wait", "soon"], "--wait 'soon': give a time"),
+        (["--creditor", "021000021"], "with its clearing system"), (["--kind", "gift"], "choose one of agreementDebit, "),
+        (["--currency", "156"], "The ISO 4217 code, as in CNY"),
+        (["--authorise", "--authorise-creditor"], "not both"), (["--response-timeout", "3s"], "--response-timeout goes with --authorise"),
+        (["--authorise", "--response-timeout", "11m"], "--response-timeout '11m': give 100ms to 10m"),
+        (["--authorise", "--wait", "soon"], "--wait 'soon': give a time"),
     ])
     func aPaymentThatCannotBe(arguments: [String], says: String) throws {
         let outcome = try run(["pay"] + arguments)
@@ -127,7 +127,7 @@ struct CommandTests {
     @Test(arguments: [
         (["payment", "refund", "17"], "'17' is no transaction id"),
         (["payment", "refund", "17-1-20261123-1", "--id", "2"], "'2' is no transaction id"),
-        (["payment", "refund", "17-1-20261123-1", "--amount", "0"], "--amount 0: give 1 to"),
+        (["payment", "refund", "17-1-20261123-1", "--amount", "0.5", "--currency", "CNY"], "write 0.50"),
         (["payment", "refund", "17-1-20261123-1", "--payee", "2"], "give --payee and --paid together"),
         (["payment", "resume", "17-1-20261123-1", "--from", "18"], "--from '18': give BANK:ACCOUNT"),
         (["payment", "resume", "17-1-20261123-1", "--wait", "soon"], "--wait 'soon': give a time"),

@@ -5,7 +5,7 @@ import Testing
 /// euros, and 32 for yuan.
 extension RealProcesses {
     @Test func aPayerAndAPayeeWithTwoCurrencies() throws {
-        // The simulated banks must leave the provider's questions to the provider.
+        // The simulated banks must leave the provider's authorisation requests to the provider.
         let cluster = try LocalCluster.up(nodes: 3, shards: 3, banksAuthorise: true)
         defer { cluster.end() }
         let strangers = try cluster.exchange()
@@ -13,16 +13,18 @@ extension RealProcesses {
         try cluster.importPeople()
         try eventually("the banks play 33 too") { try cluster.status().banks?.answering == 31 }
         let same = try cluster.exchange(to: 18)
-        #expect(same.code == 1 && same.error.contains("have the same currency, 156"), "\(same)")
+        #expect(same.code == 1 && same.error.contains("have the same currency, CNY"), "\(same)")
 
-        // The payer presses Ctrl-C while no provider answers, and types the command again.
-        let first = try cluster.startExchange(["--answer-time", "30s"])
-        try eventually("the price waits") { first.error.contains("waits for the answer of participant 32") }
+        // The payer presses Ctrl-C while no provider responds, and runs the command again.
+        let first = try cluster.startExchange(["--response-timeout", "30s"])
+        try eventually("the source leg waits") { first.error.contains("awaiting authorisation by participant 32") }
         first.signal(SIGINT)
         let interrupted = try first.wait()
-        let id = try #require(interrupted.error.firstMatch(of: /([-0-9]+)  wants to pay 7750/), "\(interrupted)").1
+        let id = try #require(
+            interrupted.error.firstMatch(of: /([-0-9]+)  submitting CNY 77.50 for EUR 10.00/), "\(interrupted)"
+        ).1
         let provider = try cluster.startProvider()
-        let paid = try cluster.exchange("--answer-time", "30s", "--id", String(id))
+        let paid = try cluster.exchange("--response-timeout", "30s", "--id", String(id))
         #expect(paid.code == 0 && paid.out.matches(of: /"outcome": "accepted"/).count == 2, "\(paid)")
         #expect(paid.ids.first == String(id), "\(paid)")
         try eventually("everybody has got the right money") {
@@ -30,14 +32,14 @@ extension RealProcesses {
         }
         #expect(try cluster.exchanges() == ["done"])
 
-        // A larger price needs the consent of the payer's bank. So the bank sends the payment itself.
-        let large = try cluster.exchange(price: 30_000)
+        // A larger amount needs authorisation by the payer's bank. So the bank sends the payment itself.
+        let large = try cluster.exchange(paying: 30_000)
         #expect(large.code == 1 && large.out.contains("confirmationRequired"), "\(large)")
         #expect(large.error.contains("participant 17 must send the payment itself, with --instructing 17"), "\(large)")
         let resumed = try cluster.run("payment", "resume", try #require(large.ids.first))
         #expect(resumed.code == 1 && resumed.error.contains("participant 17 must send it itself"), "\(resumed)")
         try cluster.mustRun(["participants", "set", "17", "--certificate"])
-        let own = try cluster.exchange(price: 30_000, instructing: 17)
+        let own = try cluster.exchange(paying: 30_000, instructing: 17)
         #expect(own.code == 0, "\(own)")
 
         // If the payee can get nothing, the payer keeps its money, and the provider's money is free again.
@@ -65,21 +67,21 @@ extension RealProcesses {
         try cluster.importPeople()
 
         // Nobody pays for nothing.
-        let alone = try cluster.exchange("--answer-time", "1s")
+        let alone = try cluster.exchange("--response-timeout", "1s")
         #expect(alone.code == 1 && alone.out.contains("creditorTimeout"), "\(alone)")
         #expect(alone.error.contains("nothing was paid"), "\(alone)")
         #expect(alone.error.contains("not the exchange: see 'suanpan exchange list"), "\(alone)")
         #expect(try cluster.position(of: 17) == (0, 0) && cluster.exchanges() == ["failed"])
 
-        // A simulated bank takes the price, and does not pay. So does a provider that has ended in between.
+        // A simulated bank approves the source leg, and does not pay. So does a provider that has ended in between.
         let taker = try cluster.startBanks("--participants", "32", "--latency", "0", "--decline", "0")
-        var taken = try cluster.exchange("--answer-time", "1s")
-        try eventually("the provider is asked again") {
-            if taken.code != 2 { taken = try cluster.exchange("--answer-time", "1s") }
+        var taken = try cluster.exchange("--response-timeout", "1s")
+        try eventually("the provider gets requests again") {
+            if taken.code != 2 { taken = try cluster.exchange("--response-timeout", "1s") }
             return taken.code == 2
         }
         taker.signal(SIGKILL)
-        // Somebody may have given the price back meanwhile, so the command does not say who has it.
+        // Somebody may have refunded the source leg meanwhile, so the command does not say who has it.
         #expect(taken.error.contains("participant 33 is not paid yet. 'suanpan exchange list"), "\(taken)")
         let debt = "participant 32 owes CNY 77.50 to participant 17"
         let list = try cluster.run("exchange", "list")
@@ -92,13 +94,13 @@ extension RealProcesses {
         let providers = [try cluster.startProvider(), try cluster.startProvider()]
         try eventually("the payee has its money") { try cluster.position(of: 33) == (0, 1_000) }
         #expect(try cluster.exchanges() == ["done", "failed"])
-        // The payee gives it back, and the payer gets its money back once.
+        // The payee refunds it, and the payer gets its money back once.
         try cluster.mustRun(["participants", "set", "33", "--certificate"])
         try cluster.mustRun(["payment", "refund", try #require(taken.ids.last)])
         try eventually("the payer has its money") { try cluster.position(of: 17) == (7_750, 7_750) }
         #expect(try cluster.exchanges() == ["failed", "failed"])
 
-        // Somebody gives the price back, although the payee has its money.
+        // Somebody refunds the source leg, although the payee has its money.
         let paid = try cluster.exchange()
         #expect(paid.code == 0, "\(paid)")
         try cluster.mustRun(["participants", "set", "32", "--certificate"])
@@ -116,7 +118,7 @@ extension RealProcesses {
         var payers: [Child] = []
         for records in 1...5 {
             // Each exchange needs three records of the provider.
-            for _ in 0..<2 { payers.append(try cluster.startExchange(["--answer-time", "30s"])) }
+            for _ in 0..<2 { payers.append(try cluster.startExchange(["--response-timeout", "30s"])) }
             let provider = try cluster.start("simulate", "fx-provider")
             try eventually("the provider has sent \(records) records") {
                 provider.out.split(separator: "\n").count >= records
@@ -139,7 +141,7 @@ extension RealProcesses {
 }
 
 extension Outcome {
-    /// The ids in the output: that of the price, and then that of the payment to the payee.
+    /// The ids in the output: that of the source leg, and then that of the destination leg.
     fileprivate var ids: [String] { out.matches(of: /"id": "([-0-9]+)"/).map { String($0.1) } }
 }
 
@@ -150,18 +152,19 @@ extension LocalCluster {
         try mustRun(["participants", "import", try file("people.csv", people)])
     }
 
-    /// Bank 17 pays the price, usually 77.50, and the payee gets 10.00.
+    /// Bank 17 usually pays CNY 77.50, and the payee gets EUR 10.00.
     fileprivate func startExchange(
-        price: Int = 7_750, instructing: Int = 1, to creditor: Int = 33, _ options: [String] = []
+        paying amount: Int = 7_750, instructing: Int = 1, to creditor: Int = 33, _ options: [String] = []
     ) throws -> Child {
         let parties = ["--debtor", "17", "--instructing", "\(instructing)", "--creditor", "\(creditor)"]
-        return try start(["exchange", "pay", "--price", "\(price)", "--amount", "1000", "--json"] + parties + options)
+        return try start(
+            ["exchange", "pay", "--source-amount", yuan(amount), "--amount", "10.00", "--json"] + parties + options)
     }
 
     fileprivate func exchange(
-        price: Int = 7_750, instructing: Int = 1, to creditor: Int = 33, _ options: String...
+        paying amount: Int = 7_750, instructing: Int = 1, to creditor: Int = 33, _ options: String...
     ) throws -> Outcome {
-        try startExchange(price: price, instructing: instructing, to: creditor, options).wait()
+        try startExchange(paying: amount, instructing: instructing, to: creditor, options).wait()
     }
 
     /// Starts the simulated FX provider, and waits until it works.

@@ -4,7 +4,7 @@ import TLS
 import Testing
 import Wire
 
-/// Purchases that go on after a failure, and money that is given back.
+/// Purchases that are resumed after a failure, and refunds.
 extension RealProcesses {
     @Test func aPurchaseIsPaidOnce() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
@@ -16,7 +16,7 @@ extension RealProcesses {
         ]
         func fail(_ sequence: UInt64) throws -> String {
             let payment = Payment(debtor: 19, sequence: sequence, creditor: 2)
-            let failed = try cluster.run(["pay", "--json", "--ask", "--wait", "20s"] + payment.arguments)
+            let failed = try cluster.run(["pay", "--json", "--authorise", "--wait", "20s"] + payment.arguments)
             #expect(failed.code == 1 && failed.json["repairedBy"] as? String == "payer", "\(failed)")
             #expect(failed.json["resumableUntil"] as? Int ?? 0 > 0, "\(failed)")
             return "\(payment.id)"
@@ -25,8 +25,8 @@ extension RealProcesses {
             try cluster.start(["payment", "resume", id, "--wait", "20s", "--json"] + options)
         }
         let first = try fail(1)
-        #expect(try cluster.run("payment", first).out.contains("Then 'suanpan payment resume \(first)"))
-        // The same bank says no again. The next try names the first payment, and goes on with the last one.
+        #expect(try cluster.run("payment", first).out.contains("then run 'suanpan payment resume \(first)"))
+        // The same bank declines again. The next try names the first payment, and goes on with the last one.
         let again = try resume(first).wait()
         #expect(again.code == 1 && again.json["outcome"] as? String == "accountInsufficientFunds", "\(again)")
         let paid = try resume(first, "--from", "18:42").wait()
@@ -34,9 +34,9 @@ extension RealProcesses {
         #expect(paid.code == 0 && id.hasPrefix("18-1-"), "\(paid)")
         let late = try resume(first, "--from", "20:42").wait()
         #expect(late.code == 0 && late.json["id"] as? String == id, "\(late)")
-        #expect(late.error.contains("This was paid before. Nothing was paid now."), "\(late)")
-        let asked = try cluster.run("payment", first)
-        #expect(asked.code == 1 && asked.out.hasSuffix("\nPaid by \(id)\n"), "\(asked)")
+        #expect(late.error.contains("paid before: nothing was paid now"), "\(late)")
+        let shown = try cluster.run("payment", first)
+        #expect(shown.code == 1 && shown.out.hasSuffix("\npaid instead by \(id)\n"), "\(shown)")
         let refund = try cluster.run("payment", "refund", first)
         #expect(refund.code == 1 && refund.error.contains("'suanpan payment refund \(id)"), "\(refund)")
 
@@ -51,7 +51,7 @@ extension RealProcesses {
         let rows = statistics.json["rows"] as? [[String: Any]] ?? []
         #expect(rows.map { $0["bank"] as? Int } == [19], "\(statistics)")
         let text = try cluster.mustRun(["payment", "statistics"]).out
-        #expect(text.hasPrefix("2 purchases failed: 2 resumed, 2 paid after all\n"), "\(text)")
+        #expect(text.hasPrefix("2 purchases failed: 2 resumed, 2 recovered\n"), "\(text)")
         for bank in banks { #expect(bank.isRunning) }
         try cluster.expectValidAudit()
     }
@@ -66,33 +66,33 @@ extension RealProcesses {
             try cluster.startBanks("--participants", "19", "--decline", "1:accountBlocked"),
         ]
         let payment = Payment(debtor: 19, sequence: 1, creditor: 2)
-        #expect(try cluster.run(["pay", "--ask", "--wait", "20s"] + payment.arguments).code == 1)
+        #expect(try cluster.run(["pay", "--authorise", "--wait", "20s"] + payment.arguments).code == 1)
         let named = Payment(debtor: 18, sequence: 7, creditor: 2)
         try cluster.send([.note(payment.id, resumedBy: named.id)])
 
         let resumed = try cluster.run("payment", "resume", "\(payment.id)", "--from", "18:42", "--wait", "3s")
-        #expect(resumed.code == 0 && resumed.error.contains("\(named.id) has taken its place"), "\(resumed)")
+        #expect(resumed.code == 0 && resumed.error.contains("\(named.id) has replaced it"), "\(resumed)")
         // The payment that was named can never be paid any more.
         #expect(try cluster.submit(named).json["outcome"] as? String == "voided")
         for bank in banks { #expect(bank.isRunning) }
     }
 
     /// A program of the institution has written wrong notes.
-    @Test func aCircleOfPaymentsEnds() throws {
+    @Test func aCycleOfPaymentsEnds() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         let payments = [Payment(sequence: 1, creditor: 2), Payment(sequence: 2, creditor: 2)]
         // Bank 17 has another currency, so both payments fail.
         for payment in payments {
-            #expect(try cluster.run(["pay", "--currency", "840"] + payment.arguments).code == 1)
+            #expect(try cluster.run(["pay"] + payment.arguments.dropLast() + ["USD"]).code == 1)
         }
         let (first, second) = (payments[0].id, payments[1].id)
         try cluster.send([.note(first, resumedBy: second), .note(second, resumedBy: first)])
         let resumed = try cluster.run("payment", "resume", "\(first)")
-        #expect(resumed.code == 1 && resumed.error.contains("in a circle"), "\(resumed)")
+        #expect(resumed.code == 1 && resumed.error.contains("in a cycle"), "\(resumed)")
     }
 
-    @Test func refundsNeverGiveBackMoreThanWasPaid() throws {
+    @Test func refundsNeverExceedThePayment() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
         let payment = Payment(sequence: 1, creditor: 2)
@@ -101,29 +101,29 @@ extension RealProcesses {
         }
         let early = try refund().wait()
         #expect(early.code == 1 && early.error.contains("only an accepted payment can be refunded"), "\(early)")
-        #expect(early.error.contains("nothing was given back"), "\(early)")
+        #expect(early.error.contains("nothing was refunded"), "\(early)")
         #expect(try cluster.submit(payment).code == 0)
-        let part = try refund("--amount", "2000").wait()
+        let part = try refund("--amount", "20.00").wait()
         #expect(part.code == 0 && part.json["outcome"] as? String == "accepted", "\(part)")
         let id = try #require(part.json["id"] as? String)
-        #expect(part.error.contains("\(id)  wants to give back 2000 to participant 17"), "\(part)")
-        // The clerk has not seen the answer, and types the command again.
-        let again = try refund("--amount", "2000", "--id", id).wait()
-        #expect(again.code == 0 && again.json["answer"] as? String == "duplicate", "\(again)")
+        #expect(part.error.contains("\(id)  refunding CNY 20.00, 2 → 17"), "\(part)")
+        // The clerk has not seen the outcome, and runs the command again.
+        let again = try refund("--amount", "20.00", "--id", id).wait()
+        #expect(again.code == 0 && again.json["status"] as? String == "duplicate", "\(again)")
         #expect(again.json["id"] as? String == id, "\(again)")
-        let different = try refund("--amount", "1999", "--id", id).wait()
+        let different = try refund("--amount", "19.99", "--id", id).wait()
         #expect(different.code == 1 && different.error.contains("'suanpan payment \(id)"), "\(different)")
-        #expect(!different.error.contains("nothing was given back"), "\(different)")
+        #expect(!different.error.contains("nothing was refunded"), "\(different)")
         let mistaken = try refund("--id", "\(payment.id)").wait()
         #expect(mistaken.code == 64 && mistaken.error.contains("has shown begins with 2-2-"), "\(mistaken)")
         let whole = try refund().wait()
         #expect(whole.code == 1 && whole.json["outcome"] as? String == "refundExceeded", "\(whole)")
-        #expect(whole.error.contains("2000 of 5200 were given back before, so 3200 are left"), "\(whole)")
+        #expect(whole.error.contains("CNY 20.00 of CNY 52.00 were refunded before, so CNY 32.00 are"), "\(whole)")
         // The command does not believe a wrong amount while the cluster knows the right one.
-        let wrong = try refund("--payee", "2", "--paid", "9999").wait()
+        let wrong = try refund("--payee", "2", "--paid", "99.99").wait()
         #expect(wrong.code == 64 && wrong.error.contains("leave out --payee and --paid"), "\(wrong)")
         // Two clerks at the same time.
-        let both = try [refund("--amount", "3200"), refund("--amount", "3200")].map { try $0.wait().code }
+        let both = try [refund("--amount", "32.00"), refund("--amount", "32.00")].map { try $0.wait().code }
         #expect(both.sorted() == [0, 1])
         try eventually("the payer has its money back") { try cluster.position(of: 17) == (5_200, 5_200) }
 
@@ -131,19 +131,19 @@ extension RealProcesses {
         let old = ["payment", "refund", "17-1-20200101-1"]
         let unknown = try cluster.run(old)
         #expect(unknown.code == 1 && unknown.error.contains("--payee and --paid"), "\(unknown)")
-        #expect(unknown.error.contains("Suanpan cannot check this payment"), "\(unknown)")
-        let tooOld = try cluster.run(old + ["--payee", "2", "--paid", "5200", "--json"])
+        #expect(unknown.error.contains("the cluster cannot check this payment"), "\(unknown)")
+        let tooOld = try cluster.run(old + ["--payee", "2", "--paid", "52.00", "--json"])
         #expect(tooOld.code == 1 && tooOld.json["outcome"] as? String == "notRefundable", "\(tooOld)")
 
         // Only the payee knows a payment of last week. All its refunds must say the same amount.
         let forgotten = TransactionID(
             debtor: payment.id.debtor, instructing: payment.id.instructing, day: payment.id.day.before(7), sequence: 1)
         func refundForgotten(paid: String) throws -> Outcome {
-            try cluster.run("payment", "refund", "\(forgotten)", "--amount", "100", "--payee", "2", "--paid", paid)
+            try cluster.run("payment", "refund", "\(forgotten)", "--amount", "1.00", "--payee", "2", "--paid", paid)
         }
-        #expect(try refundForgotten(paid: "5200").code == 0)
-        let other = try refundForgotten(paid: "9999")
-        #expect(other.code == 1 && other.error.contains("says that 5200 were paid, and this one says 9999"), "\(other)")
+        #expect(try refundForgotten(paid: "52.00").code == 0)
+        let other = try refundForgotten(paid: "99.99")
+        #expect(other.code == 1 && other.error.contains("CNY 52.00 were paid, and this one says CNY 99.99"), "\(other)")
         // Nobody has made this payment. The payee has given away its own money, and the cluster is sound.
         try cluster.expectValidAudit()
     }
@@ -154,26 +154,26 @@ extension RealProcesses {
         defer { cluster.end() }
         let payment = Payment(sequence: 1, creditor: 2)
         func refund(_ amount: Int) throws -> Outcome {
-            try cluster.run("payment", "refund", "\(payment.id)", "--amount", "\(amount)")
+            try cluster.run("payment", "refund", "\(payment.id)", "--amount", yuan(amount))
         }
         #expect(try cluster.submit(payment).code == 0)
         try cluster.mustRun(["participants", "set", "2", "--net-debit-cap", "0.00"])
         #expect(try refund(2_000).code == 0)
         let tooMuch = try refund(4_000)
         #expect(tooMuch.code == 1 && tooMuch.out.contains("insufficientFunds"), "\(tooMuch)")
-        #expect(tooMuch.error.contains("2000 of 5200 were given back before, so 3200 are left"), "\(tooMuch)")
+        #expect(tooMuch.error.contains("CNY 20.00 of CNY 52.00 were refunded before, so CNY 32.00 are"), "\(tooMuch)")
         #expect(!tooMuch.out.contains("suanpan"), "money would not help: \(tooMuch)")
 
         let purchase = Payment(debtor: 2, instructing: 2, sequence: 1, creditor: 3, amount: 3_200)
         #expect(try cluster.submit(purchase).code == 0)
         let poor = try refund(3_200)
-        #expect(poor.code == 1 && poor.out.contains("'suanpan participants fund 2 3200"), "\(poor)")
-        #expect(poor.error.contains("nothing was given back"), "\(poor)")
-        try cluster.mustRun(["participants", "fund", "2", "3200"])
+        #expect(poor.code == 1 && poor.out.contains("'suanpan participants fund 2 32.00"), "\(poor)")
+        #expect(poor.error.contains("nothing was refunded"), "\(poor)")
+        try cluster.mustRun(["participants", "fund", "2", "32.00"])
         #expect(try refund(3_200).code == 0)
     }
 
-    /// A node tells a regulator only 16 times of a participant's payments. For a moment, all these places are taken.
+    /// A node allows a regulator 16 subscriptions to a participant's payments. For a moment, all of them are taken.
     @Test func aRefundWaitsForOtherCommands() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
@@ -194,7 +194,7 @@ extension RealProcesses {
         let payment = Payment(sequence: 1, creditor: 2)
         #expect(try cluster.submit(payment).code == 0)
         try cluster.mustRun(["cluster", "kill", "2,3"])
-        // Shortly after the loss of its leader, a replica still tells what it knows.
+        // Shortly after the loss of its leader, a replica still serves its subscriptions.
         try eventually("node 1 hears no leader") { cluster.log(of: 1).contains("event=no_leader") }
         let commands = try [["payment", "statistics"], ["exchange", "list"], ["payment", "refund", "\(payment.id)"]].map
         {
@@ -206,12 +206,12 @@ extension RealProcesses {
             #expect(end.error.contains("see 'suanpan cluster status"), "\(end)")
         }
         #expect(ends[0].error.contains("no leader in shards 1 2"), "\(ends[0])")
-        #expect(ends[2].error.contains("nothing was given back"), "\(ends[2])")
+        #expect(ends[2].error.contains("nothing was refunded"), "\(ends[2])")
     }
 }
 
 extension LocalCluster {
-    /// Hears of participant 1 as often as a node allows, until the connection ends.
+    /// Subscribes to participant 1 as often as a node allows, until the connection ends.
     fileprivate func takeSubscriptions() throws -> TLSProbe {
         let id = try #require(ClusterID(clusterID))
         var requests = WireWriter()

@@ -100,8 +100,8 @@ extension RealProcesses {
         (["cluster", "kill", "leader:1"], 69, "cluster up"), (["load"], 69, "cluster up"),
         (["participants", "position", "1"], 69, "cluster up"), (["audit"], 69, "cluster up"),
         (["window", "schedule", "soon"], 64, "give whole seconds"), (["window", "show", "0"], 64, "numbered from 1"),
-        (["participants", "fund", "17", "0"], 64, "amount 0: give 1 to"), (["settle"], 69, "cluster up"),
-        (["participants", "withdraw", "17", "5"], 69, "cluster up"), (["window", "cut-off"], 69, "cluster up"),
+        (["participants", "fund", "17", "0.00", "--currency", "CNY"], 64, "amount 0.00: out of range"), (["settle"], 69, "cluster up"),
+        (["participants", "withdraw", "17", "0.05"], 69, "cluster up"), (["window", "cut-off"], 69, "cluster up"),
         (["simulate", "central-bank", "--lose-replies", "101"], 64, "--lose-replies 101"),
         (
             ["window", "reconcile", "/no/such/file", "--participant", "1", "--window", "1"], 64,

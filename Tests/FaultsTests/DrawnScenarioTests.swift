@@ -97,7 +97,7 @@ struct DrawnScenarioTests {
         let scenarios = (1...200).map { Self.drawn(UInt64($0), .minority) }
         let steps = scenarios.flatMap(\.steps)
         #expect(Set(steps.map(\.fault.kind)) == Set(Fault.Kind.allCases))
-        // Other nodes elect a leader after a silence of 150 to 600 ms.
+        // Other nodes elect a leader after an election timeout of 150 to 600 ms.
         let freezes = steps.filter { $0.fault.kind == .pause }.map(\.seconds)
         #expect(freezes.contains { $0 < 0.15 } && freezes.contains { $0 > 0.6 })
         // Some faults end before an older one, and some after it.
@@ -108,7 +108,7 @@ struct DrawnScenarioTests {
         #expect(pairs.contains { $0.end < $1.end } && pairs.contains { $0.end > $1.end })
     }
 
-    /// So every shard must go on in the end.
+    /// So every shard must recover in the end.
     @Test func beyondTheBudgetNoDiskIsLost() {
         for seed in 1...200 {
             let scenario = Self.drawn(UInt64(seed), .all)

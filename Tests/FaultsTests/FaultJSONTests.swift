@@ -10,9 +10,12 @@ struct FaultJSONTests {
         (#"{"kill": 3}"#, .kill(.node(NodeID(3)))),
         (#"{"pause":["3","4"]}"#, .pause(.list([NodeID(3), NodeID(4)]))),
         (#"{"powerOff":"site:Shenzhen"}"#, .powerOff(.site("Shenzhen"))),
-        (#"{"partition":{"from":"1","to":"2"}}"#, .partition(.between(.node(NodeID(1)), .node(NodeID(2)), isOneWay: false))),
+        (
+            #"{"partition":{"from":"1","to":"2"}}"#,
+            .partition(.between(.node(NodeID(1)), .node(NodeID(2)), isOneWay: false))
+        ),
         (#"{"partition":{"clients":"all"}}"#, .partition(.clients(.all))),
-        // However much the links carry.
+        // Whatever the traffic on the links.
         (#"{"slow":{"node":"2","delay":"200s"}}"#, .slow(.around(.node(NodeID(2))), .init(delayMilliseconds: 200_000))),
         (#"{"disk":{"node":"4","full":true}}"#, .disk(.node(NodeID(4)), .full)),
         (#"{"disk":{"node":"4","stall":"1s"}}"#, .disk(.node(NodeID(4)), .stall)),
@@ -25,9 +28,9 @@ struct FaultJSONTests {
     }
 
     @Test(arguments: [
-        ("", "here stands no fault", #"{"kill": "3"}"#),
-        ("{}", "here stands no fault", #"{"kill": "3"}"#),
-        (#"["kill"]"#, "here stands no fault", #"{"kill": "3"}"#),
+        ("", "no fault is given", #"{"kill": "3"}"#),
+        ("{}", "no fault is given", #"{"kill": "3"}"#),
+        (#"["kill"]"#, "no fault is given", #"{"kill": "3"}"#),
         (#"{"kill": "3""#, "did not find expected", "mend"),
         (#"{"kil": "3"}"#, "no fault 'kil'", "'kill'"),
         (#"{"kill": "everybody"}"#, "'everybody' is no target", "node numbers (3 or 3,4), all, site:NAME"),

@@ -24,7 +24,7 @@ struct PublicScenarioTests {
         }
     }
 
-    /// Two cores carry three to six nodes and 20,000 payments a second.
+    /// Two cores sustain three to six nodes and 20,000 payments per second.
     @Test func allScenariosFitASmallMachine() throws {
         for (file, text) in try scenarios() {
             let scenario = try ScenarioFile.read(text, file: file)

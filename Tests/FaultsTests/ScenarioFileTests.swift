@@ -3,7 +3,7 @@ import Faults
 import Settings
 import Testing
 
-/// Scenario files: what is read, and every complaint with its line and column.
+/// Scenario files: what is read, and every error with its line and column.
 struct ScenarioFileTests {
     private static let head = """
         # Which incident this is,
@@ -19,7 +19,7 @@ struct ScenarioFileTests {
         try ScenarioFile.read(text, file: "s.yaml")
     }
 
-    /// Checks the complaint about a text. `▸` marks the place that the complaint must name.
+    /// Checks the error about a text. `▸` marks the place that the error must name.
     private func check(_ marked: String, _ problem: String, _ remedy: String) throws {
         let place = try #require(marked.firstIndex(of: "▸"))
         let before = marked[..<place].split(separator: "\n", omittingEmptySubsequences: false)
@@ -51,14 +51,15 @@ struct ScenarioFileTests {
                   - {at: 160s, clock: {node: 2, jump: -500ms}, for: 1s}
                   - {at: 170s, restart: all}
                   - {at: 180s, wipe: site:6, for: 1s}
-                expect: {kill: {outage: 200ms}, powerOff: {outage: 1s, calm: 5s}}
+                expect: {kill: {outage: 200ms}, powerOff: {outage: 1s, recovery: 5s}}
                 mayStop: true
                 """)
         func node(_ number: UInt32) -> Target { .node(NodeID(number)) }
         let expected: [(Double, Fault, Double)] = [
             (5, .kill(.busiest), 0.8), (7, .pause(.list([NodeID(3), NodeID(4)])), 120),
             (0, .powerOff(.site("Shenzhen")), 10), (20, .partition(.around(node(3))), 1),
-            (30, .partition(.between(.site("Beijing"), node(5), isOneWay: true)), 1), (40, .partition(.clients(.all)), 1),
+            (30, .partition(.between(.site("Beijing"), node(5), isOneWay: true)), 1),
+            (40, .partition(.clients(.all)), 1),
             (50, .partition(.ring), 1),
             (60, .slow(.around(node(2)), Fault.Pace(delayMilliseconds: 50, bytesPerSecond: 2_000_000)), 1),
             (70, .reset(.between(node(1), node(2), isOneWay: false)), 1), (80, .disk(node(4), .stall), 0.8),
@@ -76,7 +77,7 @@ struct ScenarioFileTests {
         #expect(scenario.steps[2].wait == 1.5)
         #expect(scenario.about == "Which incident this is, in two lines.")
         #expect(scenario.cluster?.nodes == 6 && scenario.cluster?.replicas == 3)
-        #expect(scenario.limits[.powerOff] == Scenario.Limit(outage: 1, calm: 5))
+        #expect(scenario.limits[.powerOff] == Scenario.Limit(outage: 1, recovery: 5))
         #expect(scenario.limits[.kill] == Scenario.Limit(outage: 0.2) && scenario.mayStop)
         #expect(try read(scenario.yaml) == scenario)
     }
@@ -97,18 +98,18 @@ struct ScenarioFileTests {
 
     @Test func aComplaintAsAWhole() {
         let error = #expect(throws: ConfigurationError.self) {
-            try read(Self.head + "faults:\n  - {at: 5s, frezze: 3, for: 2s}\n")
+            try read(Self.head + "faults:\n  - {at: 5s, pauze: 3, for: 2s}\n")
         }
-        #expect(error?.description == "s.yaml:8:14: there is no fault 'frezze'; did you mean 'pause'?")
+        #expect(error?.description == "s.yaml:8:14: there is no fault 'pauze'; did you mean 'pause'?")
     }
 
     private static let wrongSteps = [
         ("{at: 5s, ▸kil: 3, for: 2s}", "no fault 'kil'", "'kill'"),
-        ("{at: 5s, ▸explode: 3, for: 2s}", "no fault 'explode'", "kill, freeze, powerOff"),
+        ("{at: 5s, ▸explode: 3, for: 2s}", "no fault 'explode'", "kill, pause, powerOff"),
         ("{at: 5s, kill: 3, ▸pause: 4, for: 2s}", "'pause' is a second fault", "line of its own"),
-        ("{at: 5s, kill: 3,▸4, for: 2s}", "'4' stands alone", "[3, 4]"),
-        ("▸{at: 5s, for: 2s}", "here stands no fault", "kill: 3"),
-        ("▸kill 3", "here stands no fault", "kill: 3"),
+        ("{at: 5s, kill: 3,▸4, for: 2s}", "'4' has no key", "[3, 4]"),
+        ("▸{at: 5s, for: 2s}", "no fault is given", "kill: 3"),
+        ("▸kill 3", "no fault is given", "kill: 3"),
         // Targets
         ("{at: 5s, kill: ▸everybody, for: 2s}", "'everybody' is no target", "leader:busiest"),
         ("{at: 5s, kill: ▸7, for: 2s}", "no node 7", "1 to 6"),
@@ -120,19 +121,22 @@ struct ScenarioFileTests {
         ("{at: ▸5, kill: 3, for: 2s}", "at is '5'", "unit"),
         ("{at: ▸-5s, kill: 3, for: 2s}", "at is '-5s'", "above zero"),
         ("{at: 5s, kill: 3, for: ▸soon}", "for is 'soon'", "800ms"),
-        ("{at: ▸4s, kill: 3, for: 2s}", "before the calm time of 5s is over", "steady"),
+        ("{at: ▸4s, kill: 3, for: 2s}", "before the steady state of 5s is over", "steady"),
         ("▸{kill: 3, for: 2s}", "needs one beginning", "at: 5s"),
         ("▸{at: 5s, after: 1, kill: 3, for: 2s}", "needs one beginning", "at: 5s"),
-        ("{at: 5s, wait: ▸1s, kill: 3, for: 2s}", "'wait' stands beside 'at'", "leave it out"),
+        ("{at: 5s, wait: ▸1s, kill: 3, for: 2s}", "'wait' cannot go with 'at'", "leave it out"),
         ("{at: 5s, restart: all, for: ▸2s}", "ends without 'for'", "leave 'for' out"),
         ("{at: 5s, disk: {node: 3, stall: 1s}, for: ▸2s}", "ends without 'for'", "leave 'for' out"),
         // Steps that do not fit together
-        ("{after: ▸1, kill: 3, for: 2s}", "does not stand above", "at: 5s"),
+        ("{after: ▸1, kill: 3, for: 2s}", "is not listed before", "at: 5s"),
         ("{at: 5s, kill: 3, for: 2s}\n{after: ▸3, kill: 4, for: 2s}\n{at: 9s, kill: 5, for: 1s}", "fault 3", "above"),
         ("{at: 5s, pause: 3}\n{after: ▸1, kill: 4, for: 2s}", "fault 1 has no end", "for: 5s"),
-        ("{at: 5s, kill: 3, for: 5s}\n{at: 9s, pause: ▸[2, 3], for: 1s}", "fault 1 still has hold", "other nodes"),
-        ("{at: 5s, kill: site:Beijing, for: 5s}\n{at: 9s, restart: ▸2}", "fault 1 still has hold", "other nodes"),
-        ("{at: 5s, partition: ring, for: 5s}\n{at: 5s, partition: ▸ring, for: 1s}", "fault 1 still has hold", "other nodes"),
+        ("{at: 5s, kill: 3, for: 5s}\n{at: 9s, pause: ▸[2, 3], for: 1s}", "fault 1 still affects", "other nodes"),
+        ("{at: 5s, kill: site:Beijing, for: 5s}\n{at: 9s, restart: ▸2}", "fault 1 still affects", "other nodes"),
+        (
+            "{at: 5s, partition: ring, for: 5s}\n{at: 5s, partition: ▸ring, for: 1s}", "fault 1 still affects",
+            "other nodes"
+        ),
     ]
 
     @Test(arguments: wrongSteps)
@@ -171,10 +175,10 @@ struct ScenarioFileTests {
         ("name: a\nload: {mix: ▸all}\nfaults: []", "mix is 'all'", "clearing"),
         ("name: a\nload: {steady: ▸0s}\nfaults: []", "steady is '0s'", "above zero"),
         ("name: a\nexpect: {▸kil: {outage: 1s}}\nfaults: []", "unknown key 'kil'", "'kill'"),
-        ("name: a\nfaults: []\nrandom: ▸{every: 5s}", "stands beside 'faults'", "keep one"),
+        ("name: a\nfaults: []\nrandom: ▸{every: 5s}", "cannot go with 'faults'", "keep one"),
         ("name: a\nrandom: ▸{every: 5s}", "has no 'cluster'", "cluster: {nodes: 3, shards: 6}"),
         ("name: a\ncluster: {nodes: 3}\nrandom: {budget: ▸most}", "budget is 'most'", "minority, site, disk, all"),
-        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: [kill, ▸cud]}", "no fault 'cud'", "'cut'"),
+        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: [kill, ▸partiton]}", "no fault 'partiton'", "'partition'"),
         ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: ▸[wipe], budget: all}", "payments would be lost", "minority"),
     ]
 

@@ -21,40 +21,39 @@ struct ForecastTests {
     @Test func text() {
         #expect(
             Forecast(PlanSample.record(), PlanSample.requirements).text == """
-                21 machines are enough until February 2028: memory ends first, the largest
+                21 machines are enough until February 2028: memory runs out first, the largest
                     debtor's shard in June 2028.
-                Six machines, as in the measurement, are enough until April 2026: memory ends
-                    first, speed in January 2027.
+                Six machines, as in the measurement, are enough until April 2026: memory runs
+                    out first, throughput in January 2027.
 
-                                    payments/s  within p99 20 ms                    source
-                all six machines       600,000  590,000 to 610,000                  measured
-                one machine silent     500,000  outage 0.48 s, 40,000 paid late     measured
-                one city silent        400,000  outage 0.60 s, 92,000 paid late     measured
-                after an overload            -  within the limit again after 1.8 s  measured
+                                       TPS  within p99 20 ms                     source
+                all six machines   600,000  590,000 to 610,000                   measured
+                one machine down   500,000  outage 0.48 s, 40,000 late payments  measured
+                one city down      400,000  outage 0.60 s, 92,000 late payments  measured
+                after an overload        -  within the SLO again after 1.8 s     measured
 
                 derived: the peak for low, middle and high growth; machines for the middle one
-                          low   middle       high                                cost per
-                year     peak     peak       peak  speed  memory  disk  average   million
-                2026  135,000  135,000    135,000      3       6     3   10,000    $0.067
-                2027  203,000  270,000    405,000      6      12     3   20,000    $0.067
-                2028  304,000  540,000  1,220,000     12      21     3   40,000    $0.058
+                          low   middle       high                              cost per
+                year     peak     peak       peak  TPS  memory  disk  average   million
+                2026  135,000  135,000    135,000    3       6     3   10,000    $0.067
+                2027  203,000  270,000    405,000    6      12     3   20,000    $0.067
+                2028  304,000  540,000  1,220,000   12      21     3   40,000    $0.058
 
-                derived for 2028: 21 machines · largest debtor 108,000/s, its shard takes
+                derived for 2028: 21 machines · largest debtor 108,000 TPS, its shard takes
                     150,000 · memory 47 GB of 64 GB · disk 395 GB of 4 TB · restart 13 min
-                While a city is away, one more lost machine stops its shards: 3 replicas in 3
+                While a city is down, one more lost machine stops its shards: 3 replicas in 3
                     cities. To survive both takes 5 replicas in 5 cities, or 7 in 4.
-                derived: each shard stands still for 0.54 s a year, 0.48 s because of lost
+                derived: each shard is unavailable for 0.54 s a year, 0.48 s because of lost
                     machines, 0.06 s because of lost cities
                 21 machines are more than twice the six that were measured. Measure a larger
                     cluster before you buy them.
 
-                assumed: usual peak 90,000/s · busiest day 1.5 × the usual peak · average
-                    10,000/s · growth in a year 50%, 100%, 200% · must survive the loss of a
+                assumed: usual peak 90,000 TPS · busiest day 1.5 × the usual peak · average
+                    10,000 TPS · growth in a year 50%, 100%, 200% · must survive the loss of a
                     city · a machine has 64 GB of memory, 4 TB of disk, $0.40 an hour · a
-                    machine falls silent once a year · a city falls silent every 10 years ·
-                    payments are kept for 4 days · a machine does at most 70% of what was
-                    measured · memory and disk are at most 80% full · twice the machines or
-                    cores carry twice as much
+                    machine fails once a year · a city fails every 10 years · retention 4 days
+                    · utilisation at most 70% of the measured capacity · memory and disk are at
+                    most 80% full · capacity grows linearly with machines and cores
 
                 """)
     }
@@ -64,9 +63,10 @@ struct ForecastTests {
         // 600,000 a second at the peak, and two cities take 280,000.
         let small = Self.answer({ _ in }, { $0.peak = 400_000 })
         #expect(small.code == 1)
-        #expect(small.text.contains("Six machines, as in the measurement, are not enough today, because of speed."))
+        #expect(
+            small.text.contains("Six machines, as in the measurement, are not enough today, because of throughput."))
         let tiny = Self.answer({ $0.searches[0].found.verdict = .never })
-        #expect(tiny.code == 1 && tiny.text.hasPrefix("Not even 610,000 payments a second keep p99 20 ms."))
+        #expect(tiny.code == 1 && tiny.text.hasPrefix("Not even 610,000 TPS meet p99 20 ms."))
     }
 
     @Test func noPurchaseLiftsTheseLimits() {
@@ -81,7 +81,7 @@ struct ForecastTests {
         let moved = Self.answer({ $0.references = [1_000_000, 1_200_000] })
         #expect(moved.code == 2 && moved.text.contains("492,000 to 732,000") && !moved.text.contains("600,000"))
         let noisy = Self.answer({ $0.searches[2].found.verdict = .noisy })
-        #expect(noisy.code == 2 && noisy.text.hasPrefix("After the loss of a city, the cluster"))
+        #expect(noisy.code == 2 && noisy.text.hasPrefix("After the loss of a city, the capacity"))
         #expect(Self.answer({ $0.searches = [] }).code == 2)
         // Nobody knows whether something else used the machine.
         #expect(Self.answer({ $0.references = [1_000_000] }).code == 2)
@@ -95,12 +95,12 @@ struct ForecastTests {
         })
         #expect(
             Self.joined(short.text).contains(
-                "Not measured: the loss of a city, an overload, the shard of the largest debtor, the memory and disk of "
-                    + "a payment."))
+                "Not measured: the loss of a city, an overload, the shard of the largest debtor, the memory and disk "
+                    + "of a payment."))
         let cut = Self.answer({ record in
             record.searches[0].found = .init(verdict: .unconfirmed, rate: 500_000, range: 500_000...650_000)
         })
-        #expect(cut.code == 2 && cut.text.hasPrefix("The cluster carries 500,000 to 650,000 payments a second"))
+        #expect(cut.code == 2 && cut.text.hasPrefix("The capacity is 500,000 to 650,000 TPS"))
         #expect(cut.text.contains("--budget") && !cut.text.contains("quiet"))
     }
 
@@ -120,7 +120,7 @@ struct ForecastTests {
 
     @Test func aLowerBoundSaysSo() {
         let bound = Self.answer({ $0.searches[0].found.verdict = .atLeast })
-        #expect(bound.code == 3 && bound.text.contains("no trial has reached its limit"))
+        #expect(bound.code == 3 && bound.text.contains("no trial has saturated the cluster"))
         // A faster cluster would not have more memory.
         #expect(Self.answer({ $0.searches[0].found.verdict = .atLeast }, { $0.machine.memoryBytes = 1e9 }).code == 1)
     }
@@ -128,7 +128,7 @@ struct ForecastTests {
     @Test func withoutAPeakThereIsNoForecast() {
         let rate = Self.answer({ _ in }, { $0.peak = nil })
         #expect(rate.code == 0 && !rate.text.contains("assumed"))
-        #expect(rate.text.hasPrefix("The cluster carries 600,000 payments a second within p99 20 ms."))
+        #expect(rate.text.hasPrefix("The capacity is 600,000 TPS within p99 20 ms."))
     }
 
     @Test("the forecast counts with the rate from which the cluster recovers")
@@ -137,13 +137,13 @@ struct ForecastTests {
             record.overload?.recoveryTime = nil
             record.overload?.recoveryRate = 90_000
         })
-        #expect(weak.code == 1 && weak.text.contains("recovers only at 90,000/s"))
+        #expect(weak.code == 1 && weak.text.contains("recovers only at 90,000 TPS"))
     }
 
     @Test func whatAPaymentCosts() {
         let trials = [100_000, 200_000, 300_000, 400_000].map { PlanSample.trial(.nothing, $0) }
         let text = Self.answer({ $0.trials = trials }).text
-        #expect(text.contains("a payment takes 2.00 µs of processor time"))
+        #expect(text.contains("a payment takes 2.00 µs of CPU time"))
         #expect(!Self.answer({ $0.trials = Array(trials.dropLast()) }).text.contains("µs"))
     }
 

@@ -1,7 +1,7 @@
 import ClearingModel
 import Planning
 
-/// A cluster that answers a load by a formula.
+/// A cluster that responds to a load by a formula.
 struct MadeUpCluster {
     /// From this rate on, it is overloaded.
     var capacity = 100_000.0

@@ -19,8 +19,8 @@ struct PlanPageTests {
         // Three charts of latency, with dots in two colours, and the forecast.
         #expect(html.split(separator: "<svg class='chart'").count == 5)
         #expect(html.contains("path class='dot'") && html.contains("path class='dot orange'"))
-        #expect(html.contains("limit: p99 20 ms") && html.contains("middle: February 2028"))
-        for part in ["What ends first", "What to buy", "What is assumed", "All trials", "Conditions"] {
+        #expect(html.contains("SLO: p99 20 ms") && html.contains("middle: February 2028"))
+        for part in ["What runs out first", "What to buy", "What is assumed", "All trials", "Conditions"] {
             #expect(html.contains("<h2>\(part)"), "\(part)")
         }
     }
@@ -56,13 +56,13 @@ struct PlanPageTests {
 
         let noisy = Self.record { $0.references = [1, 2] }
         let doubtful = PlanComparison(old: old, new: noisy).text.split(separator: "\n")[1].split(separator: " ")
-        #expect(doubtful == ["payments", "a", "second", "600,000", "-", "-", "-"])
+        #expect(doubtful == ["capacity,", "TPS", "600,000", "-", "-", "-"])
 
         let text = PlanComparison(old: old, new: new).text
         #expect(text.contains("not the same shards: first 12"))
         let words = text.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
-        #expect(words.contains("payments a second 600,000 1,200,000 2.00 better"))
-        #expect(words.contains("memory of a payment 24 bytes 24 bytes 1.00 same"))
+        #expect(words.contains("capacity, TPS 600,000 1,200,000 2.00 better"))
+        #expect(words.contains("memory per payment 24 bytes 24 bytes 1.00 same"))
         #expect(text.split(separator: "\n").allSatisfy { $0.count < 80 })
     }
 }

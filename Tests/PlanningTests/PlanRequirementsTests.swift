@@ -47,8 +47,9 @@ struct PlanRequirementsTests {
         #expect(problem { try PlanRequirements(date: 0, years: "1.5") } == "--years '1.5': give 1 to 5")
         #expect(
             problem { try PlanRequirements(date: 0, survive: "war") }
-                == "--survive 'war': choose of nothing, node, city, city+node")
-        #expect(problem { try PlanRequirements(date: 0, machine: "ram=8G") }.contains("cores=…,memory=…,disk=…,price=…"))
+                == "--survive 'war': choose one of nothing, node, city, city+node")
+        #expect(
+            problem { try PlanRequirements(date: 0, machine: "ram=8G") }.contains("cores=…,memory=…,disk=…,price=…"))
         #expect(problem { try PlanRequirements(date: 0, machine: "memory=8") }.contains("a size such as 64G or 16T"))
         #expect(problem { try PlanRequirements(date: 0, retain: "31d") } == "--retain '31d': give 1d to 30d")
     }

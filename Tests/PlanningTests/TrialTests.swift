@@ -2,12 +2,12 @@ import Planning
 import Testing
 
 struct TrialTests {
-    /// The verdict on a trial that just keeps the limit, after a change.
+    /// The verdict on a trial that just meets the SLO, after a change.
     private static func verdict(_ change: (inout Trial) -> Void = { _ in }) -> TrialVerdict {
         var trial = Trial(loss: .nothing, rate: 10_000, seconds: 20)
         trial.decidedPerSecond = 9_901
         trial.latencyMs = 20
-        trial.declined = 0.00005
+        trial.refused = 0.00005
         trial.inFlight = 600
         trial.growthPerSecond = 9
         trial.generatorBusy = 0.95

@@ -10,8 +10,8 @@ struct AcceptancesTests {
     private func moment(_ milliseconds: UInt64) -> MonotonicTime { Self.start + .milliseconds(milliseconds) }
 
     /// Shard 1 accepts three payments every other millisecond. Its leader dies after 100 ms, and the next one accepts
-    /// payments from 140 ms on. A last answer of the dead one arrives at 101 ms.
-    private var heard: Acceptances {
+    /// payments from 140 ms on. A last reply of the dead one arrives at 101 ms.
+    private var recorded: Acceptances {
         let before = Array(stride(from: UInt32(0), through: 100, by: 2))
         let after = Array(stride(from: UInt32(140), through: 400, by: 2))
         let times: [UInt32] = before + [101] + after
@@ -25,12 +25,12 @@ struct AcceptancesTests {
 
     @Test func aDeadLeader() {
         // What arrives after its death was decided before.
-        let silence = heard.silence(of: shard, from: moment(95), toDecisionAfter: WallTime(milliseconds: 103))
-        #expect(silence == 39)
-        #expect(heard.first(of: shard, decidedAfter: WallTime(milliseconds: 103)) == moment(141))
-        #expect(heard.first(of: shard, decidedAfter: WallTime(milliseconds: 400)) == nil)
-        #expect(heard.silence(of: shard, from: moment(95), toDecisionAfter: WallTime(milliseconds: 400)) == nil)
-        #expect(heard.silence(of: ShardID(3), from: moment(95), toDecisionAfter: .zero) == nil)
+        let gap = recorded.gap(of: shard, from: moment(95), toDecisionAfter: WallTime(milliseconds: 103))
+        #expect(gap == 39)
+        #expect(recorded.first(of: shard, decidedAfter: WallTime(milliseconds: 103)) == moment(141))
+        #expect(recorded.first(of: shard, decidedAfter: WallTime(milliseconds: 400)) == nil)
+        #expect(recorded.gap(of: shard, from: moment(95), toDecisionAfter: WallTime(milliseconds: 400)) == nil)
+        #expect(recorded.gap(of: ShardID(3), from: moment(95), toDecisionAfter: .zero) == nil)
     }
 
     @Test func aDeadLeaderWhoseClockWasAhead() {
@@ -39,23 +39,23 @@ struct AcceptancesTests {
             Acceptances.Row(
                 shard: shard, millisecond: time, count: 1, ledgerTime: WallTime(milliseconds: UInt64(time) + 300))
         }
-        let heard = Acceptances(start: Self.start, rows: rows)
-        #expect(heard.silence(of: shard, from: moment(100), toDecisionAfter: WallTime(milliseconds: 103)) == 39)
+        let recorded = Acceptances(start: Self.start, rows: rows)
+        #expect(recorded.gap(of: shard, from: moment(100), toDecisionAfter: WallTime(milliseconds: 103)) == 39)
     }
 
     @Test func aLeaderThatStays() {
-        // Nothing happened before 90 ms. The silence that begins before 120 ms ends later, and counts whole.
-        #expect(heard.silence(of: shard, from: moment(20), to: moment(90)) == 2)
-        #expect(heard.silence(of: shard, from: moment(20), to: moment(120)) == 39)
-        #expect(heard.silence(of: shard, from: moment(200), to: moment(300)) == 2)
-        #expect(heard.silence(of: shard, from: moment(200), to: moment(500)) == nil)
-        #expect(heard.usualGap(of: shard, from: moment(0), to: moment(90)) == 2)
-        #expect(heard.usualGap(of: ShardID(3), from: moment(0), to: moment(90)) == 0)
+        // Nothing happened before 90 ms. The gap that begins before 120 ms ends later, and counts whole.
+        #expect(recorded.gap(of: shard, from: moment(20), to: moment(90)) == 2)
+        #expect(recorded.gap(of: shard, from: moment(20), to: moment(120)) == 39)
+        #expect(recorded.gap(of: shard, from: moment(200), to: moment(300)) == 2)
+        #expect(recorded.gap(of: shard, from: moment(200), to: moment(500)) == nil)
+        #expect(recorded.usualGap(of: shard, from: moment(0), to: moment(90)) == 2)
+        #expect(recorded.usualGap(of: ShardID(3), from: moment(0), to: moment(90)) == 0)
     }
 
     @Test func counts() {
-        #expect(heard.count(of: shard, from: moment(0), to: moment(10)) == 15)
-        #expect(heard.hundredths(of: shard, from: moment(90), to: moment(150)) == [15, 6, 0, 0, 0, 15])
-        #expect(heard.hundredths(of: ShardID(3), from: moment(0), to: moment(30)) == [0, 0, 0])
+        #expect(recorded.count(of: shard, from: moment(0), to: moment(10)) == 15)
+        #expect(recorded.hundredths(of: shard, from: moment(90), to: moment(150)) == [15, 6, 0, 0, 0, 15])
+        #expect(recorded.hundredths(of: ShardID(3), from: moment(0), to: moment(30)) == [0, 0, 0])
     }
 }

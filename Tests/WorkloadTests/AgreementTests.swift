@@ -61,7 +61,7 @@ struct AgreementTests {
         #expect(try command.find(first.number)?.status == .active)
         try command.change(first, to: .suspended)
         #expect(try bank.find(first.number)?.status == .suspended)
-        // The bank hears the question again, for example after a change of nodes.
+        // The bank receives the request again, for example after a change of nodes.
         try bank.add(first)
         try bank.end(first.number, isSigned: true)
         #expect(try command.find(first.number)?.status == .suspended)
@@ -70,14 +70,14 @@ struct AgreementTests {
         #expect(try AgreementBook(path: path).all().map(\.number) == [first.number])
     }
 
-    /// 'suanpan cluster recover --accept-loss' lets the log go on at an earlier place.
-    @Test("a new agreement never replaces another one that was signed at the same place in the log")
+    /// 'suanpan cluster recover --accept-loss' lets the log continue at an earlier index.
+    @Test("a new agreement never replaces another one that was signed at the same position in the log")
     func repeatedPlaces() throws {
         let book = try AgreementBook(path: path)
         let (first, second) = (try book.add(agreement()), try book.add(agreement(by: 2)))
         #expect(first == agreement() && second.signing == agreement(by: 2).signing)
         #expect(try book.find(first.number) == first && book.find(second.number) == second)
-        // Another program answers for the same bank, and gives the same number.
+        // Another program responds for the same bank, and gives the same number.
         #expect(try AgreementBook(path: path).add(agreement(by: 2)) == second)
     }
 
@@ -128,7 +128,9 @@ struct AgreementTests {
             return behaviour.responses(to: signing, at: 0).first?.reason
         }
         #expect(reason(.agreementMissing, 5) == nil && reason(.accountInsufficientFunds, 0) == nil)
-        #expect(reason(.accountInsufficientFunds, 5) == .accountInsufficientFunds && reason(.accountBlocked, 0) == .accountBlocked)
+        #expect(
+            reason(.accountInsufficientFunds, 5) == .accountInsufficientFunds
+                && reason(.accountBlocked, 0) == .accountBlocked)
     }
 }
 
@@ -142,7 +144,7 @@ struct NewPayerTests {
         return try LoadRunner.run(configuration)
     }
 
-    /// The banks say yes to everything, after 5 ms.
+    /// The banks approve to everything, after 5 ms.
     @Test("in the classic way, a payer needs two records; in one step, only one")
     func ways() throws {
         let oneStep = try result(LoadSigning(.oneStep))

@@ -6,9 +6,11 @@ import TestKit
 import Testing
 import Workload
 
-@Suite("Payments that ask banks", .serialized)
+@Suite("Payments that need authorisation", .serialized)
 struct AuthorisationTests {
-    @Test("the mix says who is asked, unless the load says always or never", arguments: LoadMix.allCases)
+    @Test(
+        "the mix says which payments need authorisation, unless the load says always or never",
+        arguments: LoadMix.allCases)
     func generated(mix: LoadMix) throws {
         for authorisations in LoadAuthorisations.allCases {
             var generator = try #require(
@@ -19,15 +21,15 @@ struct AuthorisationTests {
             for _ in 0..<2_000 {
                 _ = generator.next()
                 let payment = generator.instruction
-                let isAsked =
+                let isAuthorised =
                     switch authorisations {
                     case .mixed: mix == .clearing && payment.kind != .payout
                     case .always: true
                     case .none: false
                     }
-                #expect(payment.authoriser == (isAsked ? payment.id.debtor : nil))
-                #expect(payment.timeoutOrReason == (isAsked ? 7 : 0) && payment.error == nil)
-                if isAsked { withAuthorisation += 1 }
+                #expect(payment.authoriser == (isAuthorised ? payment.id.debtor : nil))
+                #expect(payment.timeoutOrReason == (isAuthorised ? 7 : 0) && payment.error == nil)
+                if isAuthorised { withAuthorisation += 1 }
             }
             #expect(generator.banksAuthorise == (withAuthorisation > 0))
         }
@@ -98,18 +100,20 @@ struct AuthorisationTests {
         return configuration
     }
 
-    @Test("a payment lasts until its bank has answered, and counts once", arguments: [1, 50])
+    @Test("a payment lasts until its bank has responded, and counts once", arguments: [1, 50])
     func answered(batch: Int) throws {
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: .milliseconds(30)))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 0.5))
         configuration.batch = batch
-        configuration.journalPath = "/tmp/suanpan-asked-\(getpid())-\(batch).journal"
+        configuration.journalPath = "/tmp/suanpan-authorised-\(getpid())-\(batch).journal"
         defer { unlink(configuration.journalPath!) }
         let result = try LoadRunner.run(configuration)
-        #expect(result.sent == 1_000 && result.withAuthorisation == 1_000 && result.accepted == 1_000 && result.unknown == 0)
+        #expect(
+            result.sent == 1_000 && result.withAuthorisation == 1_000 && result.accepted == 1_000 && result.unknown == 0
+        )
         #expect(result.rejected.isEmpty && result.p50Ms >= 30)
-        #expect(result.table.contains("asked a bank") && result.json.contains("\"asked\": 1000"))
+        #expect(result.table.contains("with authorisation") && result.json.contains("\"withAuthorisation\": 1000"))
         let journal = LoadRunnerTests.lines(configuration.journalPath!)
         #expect(journal.count == 1_000 && Set(journal).count == 1_000)
         #expect(journal.allSatisfy { $0.contains("\"outcome\":\"accepted\"") })
@@ -155,7 +159,7 @@ struct AuthorisationTests {
         #expect(journal.count == 300 && journal.allSatisfy { $0.contains("\"outcome\":\"unknown\"") })
     }
 
-    @Test("a second without answers of banks says so", arguments: [TimeAmount?.none, .milliseconds(5)])
+    @Test("a second without responses of banks says so", arguments: [TimeAmount?.none, .milliseconds(5)])
     func noAnswers(bankTime: TimeAmount?) throws {
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: bankTime))
         defer { try? cluster.stop() }
@@ -166,7 +170,7 @@ struct AuthorisationTests {
         _ = try LoadRunner.run(configuration)
         let lines = live.withLock { $0 }
         let second = try #require(lines.first { $0.hasPrefix("2 s:") })
-        #expect(second.contains("no bank answers") == (bankTime == nil), "\(second)")
+        #expect(second.contains("no bank responds") == (bankTime == nil), "\(second)")
     }
 
     @Test("payments that wait for their bank count as pending")

@@ -13,12 +13,12 @@ struct BankTests {
         return request
     }
 
-    @Test("without settings, a bank says yes at once")
+    @Test("without settings, a bank approves at once")
     func plain() {
         #expect(BankBehaviour().responses(to: request(1), at: 0) == BankResponses(first: BankResponse()))
     }
 
-    @Test("answers have the shares and delays of the settings, and the same question gets the same answers")
+    @Test("responses have the shares and delays of the settings, and the same request gets the same responses")
     func shares() {
         var behaviour = BankBehaviour()
         (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (50, 200)
@@ -43,7 +43,7 @@ struct BankTests {
         #expect((190...210).contains(delays[count * 99 / 100]), "99% of the answers")
     }
 
-    @Test("usual banks answer within 20 to 200 ms, and reject 4%")
+    @Test("usual banks respond within 20 to 200 ms, and decline 4%")
     func usual() {
         let all = (0..<50_000).compactMap { BankBehaviour.usual.responses(to: request($0), at: 1).first }
         let rejected = Double(all.count { $0.reason != nil }) / 50_000
@@ -51,7 +51,7 @@ struct BankTests {
         #expect(abs(rejected - 0.04) < 0.004 && inTime > 0.96, "\(rejected) \(inTime)")
     }
 
-    @Test("a late answer comes after the time of the payment, and after the bank's own answer time")
+    @Test("a late response comes after the time of the payment, and after the bank's own response timeout")
     func late() {
         var behaviour = BankBehaviour()
         behaviour.late = 1
@@ -59,7 +59,7 @@ struct BankTests {
         #expect(behaviour.responses(to: request(1, time: 2), at: 0).first?.delayMilliseconds == 1_500)
     }
 
-    @Test("a silent bank answers nothing")
+    @Test("a bank does not respond during its outage")
     func silence() {
         var behaviour = BankBehaviour()
         behaviour.silence = 10..<20
@@ -74,13 +74,13 @@ struct BankTests {
         (now.requests, now.approved, now.declined) = (80_100, 79_090, 1_010)
         let shown = BankResult.heading + "\n" + now.text(second: 12, since: earlier)
         let expected = """
-            time     questions  answered      yes       no     late     open
-            12 s:        80000     80000    79000     1000        0    80100
+            time     requests  responses  approved  declined     late     open
+            12 s:       80000      80000     79000      1000        0    80100
             """
         #expect(shown == expected)
     }
 
-    @Test("the result shows the bookings if the banks hear of them")
+    @Test("the result shows the bookings if the banks are notified of them")
     func bookings() {
         var result = BankResult()
         #expect(!result.table.contains("paid or received"))

@@ -8,7 +8,8 @@ struct GeneratorTests {
     static var everybody: [[ParticipantID]] { population.instructing.map { [$0.participant] } }
 
     static func generator(
-        _ identities: [[ParticipantID]] = everybody, mix: LoadMix = .transfers, authorisations: LoadAuthorisations = .mixed,
+        _ identities: [[ParticipantID]] = everybody, mix: LoadMix = .transfers,
+        authorisations: LoadAuthorisations = .mixed,
         seed: UInt64 = 1
     ) throws -> PaymentGenerator {
         try #require(
@@ -144,7 +145,7 @@ struct GeneratorTests {
             let isValid =
                 payment.amount > 0 && payment.currency == Population.currency
                 && payment.creditor.rawValue <= UInt32(Limits.maximumParticipants)
-            let answers = BankBehaviour.usual.answers(to: payment, at: 0)
+            let answers = BankBehaviour.usual.responses(to: payment, at: 0)
             guard isValid, payment.authoriser == nil || answers.first?.reason == nil else { continue }
             accepted += 1
             guard payment.authoriser != nil else { continue }
@@ -164,7 +165,7 @@ struct GeneratorTests {
         #expect((100...300).contains(kinds[.sign] ?? 0))
     }
 
-    /// The banks reject 4% of the payments that ask them.
+    /// The banks decline 4% of the requests.
     @Test(
         "the clearing mix has queries, duplicates and invalid payments in proportion",
         arguments: [(LoadAuthorisations.mixed, 1_300...1_700), (LoadAuthorisations.none, 4_200...4_800)])

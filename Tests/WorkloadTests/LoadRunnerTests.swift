@@ -84,7 +84,7 @@ struct LoadRunnerTests {
         #expect(result.json.hasPrefix("{\"offeredRate\": ") && result.json.contains("\"amountZero\": "))
     }
 
-    @Test("an answer that takes long shows in the percentiles, from the intended time")
+    @Test("a slow reply shows in the percentiles, from the intended time")
     func slow() throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(30)))
         defer { try? cluster.stop() }
@@ -134,13 +134,13 @@ struct LoadRunnerTests {
         let refused = result.refused.reduce(0) { $0 + $1.count }
         #expect(result.rejected.isEmpty && refused > 0 && refused + result.unknown == result.sent)
         #expect(result.undecided?.contains(reason.prefix(9)) == true, "\(result)")
-        // The user learns that the load waits, and sees the last answers. The gap lasts from the beginning to the end.
+        // The user learns that the load waits, and sees the last replies. The gap lasts from the beginning to the end.
         let wait = try #require(lines.firstIndex { $0.hasPrefix("waiting up to 1 s for ") }, "\(lines)")
         #expect(wait < lines.count - 1 && result.longestGapMs > 1_500, "\(lines) \(result)")
         #expect(result.table.split(separator: "\n").contains { $0.hasPrefix("p50, ms") && $0.hasSuffix(" -") })
     }
 
-    @Test("a refused certificate is told, and the banks are not blamed for it")
+    @Test("a refused certificate is reported, and the banks are not blamed for it")
     func refusedCertificate() throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
@@ -158,15 +158,15 @@ struct LoadRunnerTests {
         #expect(result.refusal?.contains("does not know the CA") == true, "\(result)")
         let lines = live.withLock { $0 }
         #expect(lines.contains { $0.contains("connections are refused") }, "\(lines)")
-        #expect(!lines.contains { $0.contains("no bank answers") }, "\(lines)")
+        #expect(!lines.contains { $0.contains("no bank responds") }, "\(lines)")
     }
 
-    @Test("a second stop ends the wait, and the payments without an answer are unknown")
+    @Test("a second stop ends the wait, and the payments in flight are unknown")
     func stopTwice() throws {
         let cluster = try LoopbackCluster(behaviour: .init(refusal: .notLeader))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 60))
-        // The load asks ten times a second, so it is stopped every 1.5 s.
+        // The load polls ten times a second, so it is stopped every 1.5 s.
         let calls = Atomic<Int>(0)
         configuration.stops = { calls.add(1, ordering: .relaxed).newValue / 15 }
         let result = try LoadRunner.run(configuration)

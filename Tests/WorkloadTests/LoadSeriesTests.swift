@@ -1,9 +1,9 @@
 import Testing
 import Workload
 
-/// What the tenths of a second of a load tell together.
+/// What the tenths of a second of a load show together.
 struct LoadSeriesTests {
-    /// A load with 1,000 payments a second.
+    /// A load with 1,000 payments per second.
     private static func tenths(
         _ count: Int, _ change: (Int, inout LoadInterval) -> Void = { _, _ in }
     ) -> [LoadInterval] {

@@ -87,20 +87,20 @@ struct LoadTextTests {
         result.generatorBusy = 0.25
         let text = """
             load
-            offered a second        20000
-            accepted a second       19950
+            offered load, TPS       20000
+            throughput, TPS         19950
             sent                    600000
             not sent                0
-            late                    0
+            sent late               0
             accepted                599000
             unknown                 0
-            p50, ms                 1.25
-            p90, ms                 2.5
-            p99, ms                 12.5
-            p99.9, ms               20.0
-            p99.99, ms              25.0
-            longest, ms             30.13
-            longest gap, ms         40.0
+            latency p50, ms         1.25
+            latency p90, ms         2.5
+            latency p99, ms         12.5
+            latency p99.9, ms       20.0
+            latency p99.99, ms      25.0
+            latency max, ms         30.13
+            longest stall, ms       40.0
             CPU per payment, µs     1.75
             generator busy at most  25%
 

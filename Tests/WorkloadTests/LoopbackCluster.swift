@@ -5,7 +5,7 @@ import Synchronization
 import TLS
 import Wire
 
-/// Nodes on the loopback interface that decide at once, behind real sockets and TLS. They also answer for the banks.
+/// Nodes on the loopback interface that decide at once, behind real sockets and TLS. They also respond for the banks.
 final class LoopbackCluster {
     let topology: ClusterTopology
     let authority: CertificateAuthority
@@ -35,11 +35,11 @@ final class LoopbackCluster {
         var refusal: RefusalCode?
         /// Requests after which a node resets the connection they came on; 0 = never.
         var resetAfter = 0
-        /// The time after which the banks say yes; `nil` = they say nothing.
+        /// The time after which the banks approve; `nil` = they say nothing.
         var bankTime: TimeAmount? = .milliseconds(5)
-        /// Why the banks say no to each payment that takes the place of no other one; `nil` = they say yes.
+        /// Why the banks decline each payment that replaces no other one; `nil` = they approve.
         var firstAnswer: Outcome?
-        /// The bank that is not asked any more. Its payments are rejected at once.
+        /// The bank that gets no more requests. Its payments are rejected at once.
         var offline = ParticipantID.none
     }
 
@@ -206,20 +206,20 @@ private final class Server: SecureConnectionDelegate {
             answers.withUnsafeBufferPointer {
                 Decisions.encode(.queryReply, request: header.request, shard: query.shard, $0, into: &writer)
             }
-        case .operate: OperateReply(.started, message: "as told").encode(request: header.request, into: &writer)
+        case .operate: OperateReply(.started, message: "as requested").encode(request: header.request, into: &writer)
         case .position: Refusal(.unauthorised, message: "not yours").encode(request: header.request, into: &writer)
         case .directoryChange:
             let request = (try? DirectoryChangeRequest.decode(body))!
             DirectoryChangeReply(
                 version: DirectoryVersion(UInt64(request.changes.count)),
-                failures: [.init(change: 1, fault: .invalidID)]
+                failures: [.init(change: 1, error: .invalidID)]
             ).encode(request: header.request, into: &writer)
         case .goodbye: break
         default: preconditionFailure("unexpected \(header.type)")
         }
     }
 
-    /// The banks answer the payments that are reserved.
+    /// The banks respond to the payments that are reserved.
     private func askBanks(_ submit: Submit, _ decisions: [Decision]) {
         var lines: [FeedLine] = []
         for (slot, decision) in decisions.enumerated() where decision.outcome == .reserved {
@@ -238,7 +238,7 @@ private final class Server: SecureConnectionDelegate {
         loop.scheduleTask(in: time) { later.value.0.tell(later.value.1, of: shard) }
     }
 
-    /// Tells everybody who listens to the shard. So a load with several certificates hears each line several times.
+    /// Notifies all subscribers of the shard. So a load with several certificates receives each line several times.
     private func tell(_ lines: [FeedLine], of shard: ShardID) {
         for line in lines { decided[line.payment.id]?.outcomeCode = line.decision.outcomeCode }
         let bytes = lines.withUnsafeBytes { Array($0) }

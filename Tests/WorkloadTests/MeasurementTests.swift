@@ -19,7 +19,7 @@ struct MeasurementTests {
         return LoadConfiguration(topology: cluster.topology, identities: [identity], population: population, plan: plan)
     }
 
-    @Test("a warm-up does not count, and the phases are told")
+    @Test("a warm-up does not count, and the phases are reported")
     func warmUp() throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
@@ -54,7 +54,7 @@ struct MeasurementTests {
         #expect(result.accepted > 1_000 && result.unknown == 0)
     }
 
-    @Test("as many payments are in flight as told", arguments: [1, 40])
+    @Test("as many payments are in flight as configured", arguments: [1, 40])
     func window(count: Int) throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20)))
         defer { try? cluster.stop() }
@@ -122,19 +122,19 @@ struct MeasurementTests {
         configuration.slowMs = { 10 }
         let begin = Clocks.monotonic()
         let result = try LoadRunner.run(configuration)
-        let (heard, end) = (log.heard(), Clocks.monotonic())
+        let (recorded, end) = (log.recorded(), Clocks.monotonic())
         let shards = (1...6).map { ShardID($0) }
-        #expect(shards.reduce(0) { $0 + heard.count(of: $1, from: begin, to: end) } == result.accepted)
+        #expect(shards.reduce(0) { $0 + recorded.count(of: $1, from: begin, to: end) } == result.accepted)
         #expect(slow.load(ordering: .relaxed) == result.accepted && result.accepted == 2_000)
         // The ledger time of these nodes counts requests.
-        #expect(shards.allSatisfy { heard.first(of: $0, decidedAfter: WallTime(1)) != nil })
-        #expect(shards.allSatisfy { heard.first(of: $0, decidedAfter: WallTime(1_000_000)) == nil })
-        #expect(log.heard(since: end + .seconds(1)).first(of: ShardID(1), decidedAfter: .zero) == nil)
+        #expect(shards.allSatisfy { recorded.first(of: $0, decidedAfter: WallTime(1)) != nil })
+        #expect(shards.allSatisfy { recorded.first(of: $0, decidedAfter: WallTime(1_000_000)) == nil })
+        #expect(log.recorded(since: end + .seconds(1)).first(of: ShardID(1), decidedAfter: .zero) == nil)
     }
 
-    @Test("how late subscribers hear counts from the ledger time")
+    @Test("the delay of notifications counts from the ledger time")
     func feeds() throws {
-        func news(_ count: Int, late milliseconds: UInt64) -> FeedEvent {
+        func event(_ count: Int, late milliseconds: UInt64) -> FeedEvent {
             let decision = Decision(
                 outcome: .accepted, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(1),
                 shard: ShardID(1), ledgerTime: WallTime(Clocks.wall().rawValue - milliseconds * 1_000))
@@ -144,31 +144,31 @@ struct MeasurementTests {
                     shard: ShardID(1), lines: Array(repeating: line, count: count), next: Ordinal(1), isExpired: false))
         }
         let meter = FeedMeter()
-        meter.hear(news(100, late: 9_000))
+        meter.receive(event(100, late: 9_000))
         meter.begin()
-        meter.hear(news(98, late: 1_000))
-        meter.hear(news(2, late: 5_000))
+        meter.receive(event(98, late: 1_000))
+        meter.receive(event(2, late: 5_000))
         let figures = try meter.figures()
         #expect(figures.lines == 100 && figures.p50Ms >= 999 && figures.p50Ms < 5_000 && figures.p99Ms >= 4_990)
-        meter.hear(.refused(Refusal(.tooManySubscriptions)))
+        meter.receive(.refused(Refusal(.tooManySubscriptions)))
         #expect(throws: ClientError.self) { try meter.figures() }
     }
 
-    @Test("the journal of a subscriber says for whom it has heard of a payment")
-    func heard() throws {
+    @Test("the journal of a subscriber says for whom it was notified of a payment")
+    func recorded() throws {
         func line(_ outcome: Outcome, _ sequence: UInt64) -> FeedLine {
             let decision = Decision(
                 outcome: outcome, status: .decided, slot: 3, window: WindowID(1), index: LogIndex(7),
                 shard: ShardID(2), ledgerTime: WallTime(5))
             return FeedLine(decision, payment(17, 18, 5, sequence: sequence, instructing: 1))
         }
-        let path = "/tmp/suanpan-heard-\(getpid()).journal"
+        let path = "/tmp/suanpan-recorded-\(getpid()).journal"
         defer { unlink(path) }
         let journal = try FeedJournal(path: path)
         let part = FeedPart(
             shard: ShardID(2), lines: [line(.accepted, 8), line(.amountZero, 9)], next: Ordinal(2), isExpired: false)
-        journal.hear(part, for: [ParticipantID(1), ParticipantID(17)])
-        journal.hear(part, for: [ParticipantID(18)])
+        journal.receive(part, for: [ParticipantID(1), ParticipantID(17)])
+        journal.receive(part, for: [ParticipantID(18)])
         try journal.finish()
         let lines = LoadRunnerTests.lines(path)
         #expect(journal.lines == 4 && lines.count == 4)
@@ -176,9 +176,9 @@ struct MeasurementTests {
         #expect(
             lines.first
                 == "{\"id\":\"17-1-\(day)-8\",\"outcome\":\"accepted\",\"shard\":2,\"index\":7,\"slot\":3,"
-                + "\"window\":1,\"ledgerTime\":5,\"told\":5}")
-        let told = lines.compactMap { $0.split(separator: ":").last }
-        #expect(told == ["5}", "4}", "2}", "0}"])
+                + "\"window\":1,\"ledgerTime\":5,\"roles\":5}")
+        let roles = lines.compactMap { $0.split(separator: ":").last }
+        #expect(roles == ["5}", "4}", "2}", "0}"])
     }
 
     @Test("fewer connections than nodes, or a warm-up without end, are refused")

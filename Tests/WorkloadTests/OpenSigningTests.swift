@@ -6,12 +6,12 @@ import TestKit
 import Testing
 import Workload
 
-@Suite("Signings whose end no bank has heard", .serialized)
+@Suite("Signings whose outcome no bank has received", .serialized)
 struct OpenSigningTests {
     private let directory = TemporaryDirectory()
 
     /// The program of bank 17 has stored an agreement, and is gone. The cluster decides the signing a little later.
-    @Test("new banks ask the cluster whether there is an agreement", arguments: [nil, .debitDeclined] as [Outcome?])
+    @Test("new banks query the cluster whether there is an agreement", arguments: [nil, .debitDeclined] as [Outcome?])
     func ends(refusal: Outcome?) throws {
         let cluster = try LoopbackCluster(
             nodes: 1, shards: 1, behaviour: .init(bankTime: .milliseconds(500), firstAnswer: refusal))

@@ -3,7 +3,7 @@ import TestKit
 import Testing
 import Workload
 
-@Suite("Payers who go on after a failed payment", .serialized)
+@Suite("Payers who resume a purchase after a failed payment", .serialized)
 struct PayerTests {
     private static func failed(_ sequence: UInt64, _ reason: Outcome) -> Instruction {
         payment(17, 2, 5_200, sequence: sequence, instructing: 1).withAuthorisation().rejecting(reason)
@@ -38,7 +38,7 @@ struct PayerTests {
         #expect(payers.figures.failed == 4 && payers.figures.resumed == 0)
     }
 
-    @Test("a purchase counts once, and only the first note lets another payment take the place")
+    @Test("a purchase counts once, and only the first note lets another payment replace it")
     func purchases() {
         var payers = Payers(Self.behaviour(.init(.fund, share: 1, seconds: 0)), seed: 1)
         func fail(_ payment: Instruction) {

@@ -29,7 +29,7 @@ struct SuanpanClientTests {
             #expect(decision.outcome == .accepted)
         }
         let operation = try client.operate(.recoverShard(ShardID(1)), at: .node(NodeID(1)))
-        #expect(operation == OperateReply(.started, message: "as told"))
+        #expect(operation == OperateReply(.started, message: "as requested"))
         let changes = (1...2_500).map { DirectoryChange.participant(bank(UInt32($0), netDebitCap: 1)) }
         let change = try client.change(changes)
         #expect(change.version == DirectoryVersion(500) && change.failures.map(\.change) == [1, 1_001, 2_001])
@@ -42,7 +42,7 @@ struct SuanpanClientTests {
         }
     }
 
-    @Test("a query asks each id's shard and answers in order")
+    @Test("a query goes to each id's shard, and keeps the order of the ids")
     func query() throws {
         let cluster = try LoopbackCluster(nodes: 1)
         defer { try? cluster.stop() }

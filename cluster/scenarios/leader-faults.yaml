@@ -1,4 +1,4 @@
-# Do payments go on if a leader ends, stands still, falls silent, or starts again? CI asks this for every change.
+# Do payments continue if a leader crashes, is paused, loses power or restarts? CI runs this for every change.
 version: 1
 name: leader-faults
 cluster: {nodes: 3, shards: 6}

@@ -7,6 +7,6 @@ load: {rate: 10000}
 faults:
   - {at: 5s, partition: {from: 1, to: 2}, for: 4s}
   - {at: 6s, kill: 3, for: 100ms}
-  # This node comes back while it is still cut off.
+  # This node comes back while it is still partitioned.
   - {after: 1, wait: 3s, partition: 2, for: 4s}
   - {after: 1, wait: 4s, kill: 2, for: 1s}

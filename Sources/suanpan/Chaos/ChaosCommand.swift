@@ -7,32 +7,33 @@ import Faults
 import LocalCluster
 import Workload
 
-/// `suanpan chaos …`: breaks a cluster under load, and judges whether it has kept its promises.
+/// `suanpan chaos …`: injects faults under load, and evaluates whether the cluster kept its guarantees.
 struct ChaosCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "chaos", abstract: "Break a cluster under load, and check every payment.",
+        commandName: "chaos", abstract: "Inject faults into a cluster under load, and verify every payment.",
         discussion: """
-            For example, this kills the busiest node three times, and writes a report:
-              suanpan chaos run cluster/scenarios/leader-killed-under-load.yaml
+            cluster/scenarios has scenarios. docs/operating/chaos.md explains faults, scenarios and reports.
 
-            docs/operating/chaos.md explains faults, scenarios and reports.
+            Example:
+              suanpan chaos run --seed 19 --duration 10s --rate 2000
             """,
         subcommands: [ChaosRunCommand.self, ChaosPreview.self, ChaosCheck.self, ChaosDoctor.self])
 }
 
-/// The flags for faults that are drawn from a number.
+/// The flags for random faults.
 struct DrawOptions: ParsableArguments {
-    @Option(help: "A number that chooses the faults. The same number gives the same plan. Default: a new one.")
+    @Option(help: "The seed of the random faults. The same seed gives the same scenario. Default: a new one.")
     var seed: UInt64?
     @Option(
         help: """
-            What the seed may break: minority (one node at a time), site (one city), disk (one disk), or all (any \
-            nodes: shards may stop until the faults are over, but never be wrong). Default: minority.
+            The blast radius: minority (one node at a time), site (one city), disk (one disk), or all (any \
+            nodes: shards may be unavailable until the faults heal, but must stay correct). Default: minority.
             """,
         completion: .list(Scenario.Profile.allCases.map(\.rawValue)))
     var profile: String?
     @Option(help: "About how long the load runs. Default: 60s.") var duration: String?
-    @Option(help: "Payments a second. Default: 20000, or what the scenario says.") var rate: Int?
+    @Option(help: "The offered load, in payments per second (TPS). Default: 20000, or what the scenario says.")
+    var rate: Int?
 
     /// Whether there is a flag that a file makes useless.
     var isForDrawing: Bool { seed != nil || profile != nil || duration != nil }
@@ -64,11 +65,12 @@ struct DrawOptions: ParsableArguments {
 
 struct ChaosPreview: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "preview", abstract: "Print the scenario that a seed chooses, so that you can change it.",
+        commandName: "preview", abstract: "Print the scenario that a seed chooses, so that you can edit it.",
         discussion: """
-            For example:
-              suanpan chaos preview --seed 7 > my.yaml
-              suanpan chaos run my.yaml
+            Save the output to a file, and pass the file to 'suanpan chaos run'.
+
+            Example:
+              suanpan chaos preview --seed 7 --duration 30s
             """)
     @OptionGroup var draw: DrawOptions
 
@@ -77,11 +79,15 @@ struct ChaosPreview: ParsableCommand {
 
 struct ChaosCheck: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Judge an earlier run again.",
+        commandName: "check", abstract: "Evaluate an earlier run again.",
         discussion: """
             This reads what the run has measured, and needs no cluster.
 
-            Exit codes: 0 valid, 1 failed, 2 unknown, 3 void.
+            Exit codes: 0 valid, 1 failed, 2 unknown, 3 inconclusive.
+
+            Examples:
+              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
+              suanpan chaos check run-19 --junit chaos.xml
             """)
     @Argument(help: "The directory of the run, which 'suanpan chaos run' has made.", completion: .directory)
     var directory: String

@@ -8,10 +8,13 @@ import Text
 
 struct ChaosDoctor: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "doctor", abstract: "Show which faults are possible here, and what the others need.",
+        commandName: "doctor", abstract: "Show which faults can be injected here, and what the others need.",
         discussion: """
-            This looks at the cluster in --dir. A scenario with 'cluster:' makes its own cluster, in which all faults \
+            This inspects the cluster in --dir. A scenario with 'cluster:' makes its own cluster, in which all faults \
             are possible. No fault needs root.
+
+            Example:
+              suanpan chaos doctor
             """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
@@ -23,13 +26,13 @@ struct ChaosDoctor: ParsableCommand {
         }
         if json {
             let objects = rows.map { row -> JSONObject in
-                ["fault": row.kind.rawValue, "way": row.kind.way, "missing": row.blocker]
+                ["fault": row.kind.rawValue, "mechanism": row.kind.mechanism, "missing": row.blocker]
             }
             return Terminal.out(objects.json)
         }
-        let cells = rows.map { [$0.kind.rawValue, $0.kind.way, $0.blocker.map { "no: \($0)" } ?? "yes"] }
+        let cells = rows.map { [$0.kind.rawValue, $0.kind.mechanism, $0.blocker.map { "no: \($0)" } ?? "yes"] }
         let place = directory.hasCluster ? "This is about the cluster in" : "There is no cluster in"
-        Terminal.out(Table(["fault", "way", "possible"], rows: cells).text)
+        Terminal.out(Table(["fault", "mechanism", "possible"], rows: cells).text)
         Terminal.out("\(place) \(directory.root)")
         Terminal.out("A scenario with 'cluster:' makes its own, in which all faults are possible.")
         if rows.contains(where: { $0.blocker == Self.noGates }) {
@@ -37,9 +40,9 @@ struct ChaosDoctor: ParsableCommand {
         }
     }
 
-    private static let noGates = "its nodes do not take it"
+    private static let noGates = "needs --allow-faults"
 
-    /// What a cluster lacks for this fault. `nil` = it can be caused.
+    /// What a cluster lacks for this fault. `nil` = it can be injected.
     private func blocker(_ kind: Fault.Kind, _ directory: Workspace) throws -> String? {
         guard directory.hasCluster else { return nil }
         let state = try directory.state()
@@ -52,17 +55,17 @@ struct ChaosDoctor: ParsableCommand {
 }
 
 extension Fault.Kind {
-    /// How it is caused.
-    fileprivate var way: String {
+    /// How it is injected.
+    fileprivate var mechanism: String {
         switch self {
         case .kill: "SIGKILL"
         case .pause: "SIGSTOP, then SIGCONT"
         case .powerOff: "SIGSTOP, then SIGKILL"
         case .partition: "messages held back"
         case .slow: "messages delayed"
-        case .reset: "connections broken"
+        case .reset: "connections reset"
         case .disk: "writes delayed or refused"
-        case .clock: "an error added to the time"
+        case .clock: "an offset added to the time"
         case .restart: "SIGTERM, then a start"
         case .wipe: "SIGKILL, then an empty disk"
         }

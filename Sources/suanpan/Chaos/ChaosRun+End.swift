@@ -29,7 +29,7 @@ extension ChaosRun {
         load.logSeconds()
         // After an interruption, nobody has waited for these nodes.
         let status = sampler.last.status
-        for place in faults.indices where !faults[place].isOver { faults[place].evidence.collectAfter(status) }
+        for position in faults.indices where !faults[position].isOver { faults[position].evidence.collectAfter(status) }
         sampler.stop()
         var run = try record(result)
         (run.command, run.seed) = (command, seed)
@@ -44,40 +44,42 @@ extension ChaosRun {
     private func heal() {
         let status = sampler.last.status
         let open = faults.indices.filter { faults[$0].record.end == nil }
-        for place in open { faults[place].evidence.collectDuring(status) }
+        for position in open { faults[position].evidence.collectDuring(status) }
         let moment = Clocks.monotonic()
         do {
             // After an interruption, a cluster of the run's own only stops. That ends its faults, and starts no node.
             if !isInterrupted || !cluster.isOwn { _ = try cluster.launcher.heal() }
-            for place in open { noteEnd(of: place, at: moment) }
+            for position in open { noteEnd(of: position, at: moment) }
         } catch {
             let problem = "the faults could not be ended: \(error)"
             lastingOutage = problem
             // A cluster of the run's own stops now. Another one goes on.
-            if !cluster.isOwn { Terminal.note("\(problem)\nto end them: suanpan cluster heal\(cluster.directory.flag)") }
+            if !cluster.isOwn {
+                Terminal.note("\(problem)\nto end them: suanpan cluster heal\(cluster.directory.flag)")
+            }
         }
     }
 
-    /// Waits until every shard accepts payments again, the cluster is healthy, and payments are as quick as before.
-    /// Notes a standstill if a shard accepts nothing, or if a node does not come back.
+    /// Waits until every shard accepts payments again, the cluster is healthy, and payments are as fast as in the
+    /// baseline. Notes a standstill if a shard accepts nothing, or if a node does not come back.
     private func awaitPayments() throws {
-        // A busy machine may never be calm again. But before a limit is missed, its time must have passed.
-        let longestLimit = scenario.limits.values.compactMap(\.steady).max() ?? 0
+        // A busy machine may never regain the steady state. But before a limit is missed, its time must have passed.
+        let longestLimit = scenario.limits.values.compactMap(\.recovery).max() ?? 0
         let steadyStateTimeout = max(15, longestLimit + 2)
         let (healed, begin, decided) = (clock.now, Clocks.monotonic(), Clocks.wall())
-        let steady = load.heard()
+        let steady = load.recorded()
         let baselineEnd = moment(baselineEnd)
         var silent = cluster.topology.placements.map(\.shard).filter { shard in
             steady.count(of: shard, from: clock.start, to: baselineEnd) > 0
         }
         var isWhole = false
         while !isInterrupted, lastingOutage == nil, try load.isRunning() {
-            look()
+            poll()
             let seconds = clock.now - healed
             if !silent.isEmpty {
                 // Older acceptances were looked at before.
-                let heard = load.heard(since: max(begin, moment(max(0, clock.now - 1))))
-                silent.removeAll { heard.first(of: $0, decidedAfter: decided) != nil }
+                let recorded = load.recorded(since: max(begin, moment(max(0, clock.now - 1))))
+                silent.removeAll { recorded.first(of: $0, decidedAfter: decided) != nil }
             }
             let sample = sampler.last
             let isHealthy = sample.time > healed && sample.status.isOperational
@@ -105,7 +107,7 @@ extension ChaosRun {
     /// Everything that was measured. Stops the cluster if it belongs to the run.
     private func record(_ result: LoadResult) throws -> RunRecord {
         let end = Clocks.monotonic()
-        let asked = UnknownOutcomes(result.unanswered, cluster)
+        let resolved = UnknownOutcomes(result.unanswered, cluster)
         try cluster.stop()
 
         var run = RunRecord(
@@ -118,25 +120,25 @@ extension ChaosRun {
             lateLimitMs: lateLimit ?? 20, mayStop: scenario.mayStop)
         run.limits = Dictionary(uniqueKeysWithValues: scenario.limits.map { ($0.key.rawValue, $0.value) })
         run.tenths = load.tenths.map { RunRecord.Tenth($0) }
-        let heard = load.heard()
-        for place in faults.indices { faults[place].evaluate(heard, clock, baselineEnd: moment(baselineEnd)) }
+        let recorded = load.recorded()
+        for position in faults.indices { faults[position].evaluate(recorded, clock, baselineEnd: moment(baselineEnd)) }
         let known = faults.map(\.record) + missing
         let rest = scenario.steps.filter { step in !known.contains { $0.number == step.number } }
         run.faults = (known + rest.map { missed($0, "the run was over before it began") })
             .sorted { $0.number < $1.number }
         (run.nodeSpans, run.leaderSpans) = sampler.spans
         run.series = (1...cluster.topology.shardCount).map { shard in
-            let counts = heard.hundredths(of: ShardID(UInt16(shard)), from: clock.start, to: end)
+            let counts = recorded.hundredths(of: ShardID(UInt16(shard)), from: clock.start, to: end)
             return RunRecord.Series(shard: UInt16(shard), counts: counts)
         }
         run.logs = logLines(near: run.faults)
 
         run.sent = result.sent
-        run.accepted = result.accepted + asked.accepted
-        run.rejected = result.rejected.reduce(0) { $0 + $1.count } + asked.rejected
-        run.refused = result.refused.reduce(0) { $0 + $1.count } + asked.undecided
+        run.accepted = result.accepted + resolved.accepted
+        run.rejected = result.rejected.reduce(0) { $0 + $1.count } + resolved.rejected
+        run.refused = result.refused.reduce(0) { $0 + $1.count } + resolved.undecided
         run.unknownFirst = result.unknown
-        run.unknown = result.unknown - asked.accepted - asked.rejected - asked.undecided
+        run.unknown = result.unknown - resolved.accepted - resolved.rejected - resolved.undecided
         run.lastingOutage = lastingOutage
         run.generatorLimited = result.generatorLimited
         run.interrupted = isInterrupted
@@ -146,8 +148,8 @@ extension ChaosRun {
     /// What the nodes have logged around the faults.
     private func logLines(near faults: [RunRecord.Fault]) -> [RunRecord.LogLine] {
         var lines: [RunRecord.LogLine] = []
-        for place in logs.indices {
-            let (node, text) = (logs[place].node.rawValue, logs[place].lines.next())
+        for position in logs.indices {
+            let (node, text) = (logs[position].node.rawValue, logs[position].lines.next())
             let new = text.split(separator: "\n").compactMap { line in
                 RunRecord.LogLine(String(line), of: node, start: clock.wall.milliseconds)
             }
@@ -177,6 +179,7 @@ extension RunRecord.Audit {
     init(_ report: AuditReport) {
         self.init(
             verdict: report.verdict.rawValue, acknowledged: report.acknowledged, lost: report.missing,
-            duplicated: report.duplicated, balances: report.imbalance == 0, problems: report.problems + report.unchecked)
+            duplicated: report.duplicated, balances: report.imbalance == 0, problems: report.problems + report.unchecked
+        )
     }
 }

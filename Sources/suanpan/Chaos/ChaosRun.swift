@@ -6,10 +6,10 @@ import Faults
 import LocalCluster
 import Workload
 
-/// Runs a scenario on a cluster. This thread causes the faults. The load and the look at the nodes have their own.
+/// Runs a scenario on a cluster. This thread injects the faults. The load and the status sampler have their own.
 ///
 /// ```
-/// calm time ──▶ faults begin and end ──▶ every shard accepts payments ──▶ the load ends ──▶ audit ──▶ RunRecord
+/// baseline ──▶ faults begin and end ──▶ every shard accepts payments ──▶ the load ends ──▶ audit ──▶ RunRecord
 /// ```
 final class ChaosRun {
     /// How many seconds nodes and shards may take after a fault.
@@ -22,11 +22,11 @@ final class ChaosRun {
     /// With the nodes that were hit, instead of targets such as `leader:busiest`.
     private(set) var scenario: Scenario
     var faults: [InjectedFault] = []
-    /// Faults that could not be caused.
+    /// Faults that could not be injected.
     private(set) var missing: [RunRecord.Fault] = []
     /// Why some shard accepts no payments after the last fault.
     var lastingOutage: String?
-    /// In milliseconds; payments that take longer are late. `nil` until the calm time is over.
+    /// In milliseconds; payments that take longer are late. `nil` until the baseline is over.
     private(set) var lateLimit: Double?
     var logs: [(node: NodeID, lines: NodeLogs)]
     private var timeline: RunTimeline
@@ -68,14 +68,14 @@ final class ChaosRun {
     /// The end of the time in which everything was normal.
     var baselineEnd: Double { min(scenario.load.steady, faults.map(\.record.begin).min() ?? .infinity) }
 
-    /// Causes the faults, one after the other or at the same time, until the last one is over.
+    /// Injects the faults, one after the other or at the same time, until the last one is over.
     func injectFaults() throws {
         while !timeline.isOver || lateLimit == nil {
             guard !isInterrupted, lastingOutage == nil, try load.isRunning() else { return }
             let now = clock.now
             if lateLimit == nil, now >= scenario.load.steady { lateLimit = load.endBaseline() }
             guard let due = timeline.due(at: now) else {
-                look()
+                poll()
                 Deadline.pause(milliseconds: 2)
                 continue
             }
@@ -108,7 +108,7 @@ final class ChaosRun {
             let injected = try InjectedFault(fixed, cluster.launcher, state, status, clock)
             if step.fault.kind == .powerOff { sampler.powerOff(injected.active.nodes) }
             faults.append(injected)
-            if let place = scenario.steps.firstIndex(of: step) { scenario.steps[place] = fixed }
+            if let position = scenario.steps.firstIndex(of: step) { scenario.steps[position] = fixed }
             timeline.begin(step.number, at: injected.record.begin)
             logEvent("fault \(step.number) begins: \(injected.record.text)")
         } catch {
@@ -119,12 +119,12 @@ final class ChaosRun {
 
     private func end(_ number: Int) {
         timeline.end(number)
-        guard let place = faults.firstIndex(where: { $0.record.number == number }) else { return }
-        faults[place].evidence.collectDuring(sampler.last.status)
+        guard let position = faults.firstIndex(where: { $0.record.number == number }) else { return }
+        faults[position].evidence.collectDuring(sampler.last.status)
         let moment = Clocks.monotonic()
         do {
-            try cluster.launcher.end(faults[place].active)
-            noteEnd(of: place, at: moment)
+            try cluster.launcher.end(faults[position].active)
+            noteEnd(of: position, at: moment)
             logEvent("fault \(number) ends")
         } catch {
             // When the run ends, it tries again to end this fault.
@@ -134,10 +134,10 @@ final class ChaosRun {
     }
 
     /// - Parameter moment: just before the fault ended.
-    func noteEnd(of place: Int, at moment: MonotonicTime) {
-        faults[place].end = moment
-        faults[place].record.end = clock.now
-        if faults[place].record.kind == .powerOff { sampler.powerOn(faults[place].active.nodes) }
+    func noteEnd(of position: Int, at moment: MonotonicTime) {
+        faults[position].end = moment
+        faults[position].record.end = clock.now
+        if faults[position].record.kind == .powerOff { sampler.powerOn(faults[position].active.nodes) }
     }
 
     /// The steps that wait for this one never begin.
@@ -147,14 +147,14 @@ final class ChaosRun {
 
     private func miss(_ step: Scenario.Step, _ why: String) {
         missing.append(missed(step, why))
-        logEvent("fault \(step.number) cannot be caused: \(why)")
+        logEvent("fault \(step.number) cannot be injected: \(why)")
     }
 
-    /// The record of a step that was not caused.
+    /// The record of a step that was not injected.
     func missed(_ step: Scenario.Step, _ why: String) -> RunRecord.Fault {
         let kind = step.fault.kind
         var fault = RunRecord.Fault(
-            number: step.number, kind: kind, text: kind.rawValue, way: "", nodes: [], begin: clock.now)
+            number: step.number, kind: kind, text: kind.rawValue, mechanism: "", nodes: [], begin: clock.now)
         fault.failure = why
         return fault
     }
@@ -163,42 +163,44 @@ final class ChaosRun {
 
     // MARK: - The nodes
 
-    /// Tells the figures of the last second. Finds out which nodes are back, and whether any node is left.
-    func look() {
+    /// Logs the figures of the last second. Finds out which nodes are back, and whether any node is left.
+    func poll() {
         load.logSeconds()
         let sample = sampler.last
         guard sample.time > lastPoll else {
-            if clock.now - lastPoll > Self.timeout { lastingOutage = "\(cluster.directory.root) cannot be read any more" }
+            if clock.now - lastPoll > Self.timeout {
+                lastingOutage = "\(cluster.directory.root) cannot be read any more"
+            }
             return
         }
         lastPoll = sample.time
-        for place in faults.indices where !faults[place].isOver { look(at: place, sample) }
+        for position in faults.indices where !faults[position].isOver { poll(at: position, sample) }
         let isExpected = faults.contains { !$0.isOver }
         if !isExpected, sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
             lastingOutage = "all nodes have ended: see \(cluster.directory.logFile(cluster.topology.nodes[0].id))"
         }
     }
 
-    private func look(at place: Int, _ sample: ClusterSampler.Sample) {
-        let fault = faults[place].record
+    private func poll(at position: Int, _ sample: ClusterSampler.Sample) {
+        let fault = faults[position].record
         let isRestart = fault.kind == .restart
-        if isRestart, fault.end == nil, isRestarted(faults[place].active) {
-            return noteEnd(of: place, at: Clocks.monotonic())
+        if isRestart, fault.end == nil, isRestarted(faults[position].active) {
+            return noteEnd(of: position, at: Clocks.monotonic())
         }
         // A restart waits for each of its nodes.
         let limit = Self.timeout * (isRestart ? Double(fault.nodes.count) : 1)
         guard let since = fault.end ?? (isRestart ? fault.begin : nil), sample.time > since else { return }
         if fault.end != nil, sample.status.areBack(fault.nodes) {
-            faults[place].record.caughtUp = sample.time
+            faults[position].record.caughtUp = sample.time
             timeline.finish(fault.number, at: clock.now)
-            logEvent("fault \(fault.number) is over: its nodes have caught up")
+            logEvent("fault \(fault.number) is over: its nodes are in sync")
         } else if sample.time - since > limit {
             giveUp(fault.number, "the nodes of fault \(fault.number) did not catch up within \(Int(limit)) s")
         } else {
             return
         }
-        faults[place].evidence.collectAfter(sample.status)
-        faults[place].isOver = true
+        faults[position].evidence.collectAfter(sample.status)
+        faults[position].isOver = true
     }
 
     /// Whether the command that restarts the nodes has ended.

@@ -8,28 +8,31 @@ import Text
 
 struct ChaosRunCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "run", abstract: "Send payments, cause the faults of a scenario, and check every payment.",
+        commandName: "run", abstract: "Run a load, inject the faults of a scenario, and verify every payment.",
         discussion: """
-            cluster/scenarios has examples. Without a file, a seed chooses the faults.
+            cluster/scenarios has scenarios. Without a file, a seed chooses the faults.
 
             A scenario with 'cluster:' gets a new cluster, which is removed if the run is valid. Any other scenario \
-            breaks the cluster in --dir. Whatever happens, no fault stays behind.
+            runs on the cluster in --dir. Whatever happens, all faults are healed.
 
-            Exit codes: 0 valid, 1 failed (a payment lost or duplicated, a shard that does not go on, a limit missed), \
-            2 unknown (a fault met no payments, or not everything could be checked), 3 void (the machine was too busy \
-            to measure times), 130 interrupted.
+            Exit codes: 0 valid, 1 failed (a payment lost or duplicated, a shard that does not recover, a limit \
+            exceeded), 2 unknown (a fault affected no payments, or the audit was incomplete), 3 inconclusive (the \
+            machine was too busy to measure latency), 130 interrupted.
+
+            Example:
+              suanpan chaos run --seed 19 --duration 10s --rate 2000
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The scenario, a YAML file.", completion: .file(extensions: ["yaml"])) var file: String?
     @OptionGroup var draw: DrawOptions
-    @Option(help: "Cause only the faults with these numbers, as in 1,4.") var only: String?
+    @Option(help: "Inject only the faults with these numbers, as in 1,4.") var only: String?
     @Option(help: "Leave out the faults with these numbers, as in 3.") var without: String?
     @Flag(help: "Ignore 'expect' in the file: no outage is too long.") var unlimited = false
-    @Option(help: "So many runs, one after the other. Each has the next seed. Idle faults are only named.")
+    @Option(help: "The number of runs, each with the next seed. Ineffective faults are only listed.")
     var count: Int?
     @Option(help: "A new directory for the results. Default: chaos/DATE-TIME-NAME", completion: .directory)
     var out: String?
-    @Flag(help: "Keep the cluster and the list of all payments, even if the run is valid.") var keep = false
+    @Flag(help: "Keep the cluster and the journal of all payments, even if the run is valid.") var keep = false
     @OptionGroup var output: EvaluationOutput
 
     func run() throws {
@@ -135,7 +138,7 @@ struct ChaosRunCommand: ParsableCommand {
         var scenario: Scenario
         if let file {
             if draw.isForDrawing {
-                throw FlagError("\(file) says itself what happens: leave out --seed, --profile and --duration")
+                throw FlagError("\(file) defines the faults: leave out --seed, --profile and --duration")
             }
             try draw.checkRate()
             guard let text = FileStore.read(file) else {

@@ -5,10 +5,10 @@ import Foundation
 import LocalCluster
 import Synchronization
 
-/// Asks the nodes ten times a second how they are. It has its own thread, because a silent node takes 300 ms.
+/// Polls the status of the nodes ten times a second. It has its own thread, because an unresponsive node takes 300 ms.
 final class ClusterSampler: Sendable {
     struct Sample: Sendable {
-        /// When the first node was asked, in seconds from the beginning of the load.
+        /// When the first node was polled, in seconds from the beginning of the load.
         var time: Double
         var status: ClusterStatus
     }
@@ -64,9 +64,9 @@ final class ClusterSampler: Sendable {
         switch node.state {
         case .running: status.areBack([node.id]) ? "up" : "catching up"
         case .starting: "catching up"
-        case .paused: poweredOff.contains(node.id) ? "dead" : "paused"
+        case .paused: poweredOff.contains(node.id) ? "down" : "paused"
         case .unresponsive: "paused"
-        case .stopped: "dead"
+        case .stopped: "down"
         }
     }
 
@@ -77,7 +77,7 @@ final class ClusterSampler: Sendable {
         state.withLock { ($0.nodes.all, $0.leaders.all) }
     }
 
-    /// A frozen process stands for a machine without power.
+    /// A paused process models a machine without power.
     func powerOff(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.formUnion(nodes) } }
     func powerOn(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.subtract(nodes) } }
 

@@ -34,14 +34,16 @@ struct EvaluationOutput: ParsableArguments {
     private static func object(_ run: RunRecord, _ evaluation: Evaluation, _ folder: RunFolder) -> JSONObject {
         let faults = evaluation.rows.map { row -> JSONObject in
             [
-                "number": row.number, "text": row.text, "struck": row.isEffective, "outagesMs": row.outages,
-                "recoverySeconds": row.recoveryTime, "recoveryAfterHealingSeconds": row.recoveryTimeAfterHealing, "late": row.late,
+                "number": row.number, "text": row.text, "effective": row.isEffective, "outagesMs": row.outages,
+                "recoverySeconds": row.recoveryTime, "recoveryAfterHealingSeconds": row.recoveryTimeAfterHealing,
+                "late": row.late,
             ]
         }
         return [
             "verdict": evaluation.verdict.rawValue, "reasons": evaluation.reasons, "directory": folder.path,
             "seed": run.seed, "sent": run.sent, "accepted": run.accepted, "rejected": run.rejected,
-            "refused": run.refused, "unknown": run.unknown, "lost": run.audit?.lost, "duplicated": run.audit?.duplicated,
+            "refused": run.refused, "unknown": run.unknown, "lost": run.audit?.lost,
+            "duplicated": run.audit?.duplicated,
             "faults": faults,
         ]
     }

@@ -29,7 +29,7 @@ struct FaultEvidence {
     mutating func collectDuring(_ status: ClusterStatus) {
         switch kind {
         case .kill, .wipe: note("process gone") { !$0.isAlive }
-        case .pause, .powerOff: note("stood still") { $0.isPaused }
+        case .pause, .powerOff: note("process paused") { $0.isPaused }
         case .disk:
             note("process ended") { !$0.isAlive }
             for node in now(status) {

@@ -3,7 +3,7 @@ import ClientConnection
 import CommandSupport
 import LocalCluster
 
-/// Asks a cluster how payments have ended to which a load has got no answer.
+/// Queries the outcomes of the payments that a load has left in doubt.
 struct UnknownOutcomes {
     private(set) var accepted: UInt64 = 0
     private(set) var rejected: UInt64 = 0
@@ -18,7 +18,7 @@ struct UnknownOutcomes {
         // Some payments may still wait for their banks.
         let deadline = Deadline(seconds: 15)
         while true {
-            // A shard that stands still must not hide what the others know.
+            // A shard that is unavailable must not hide what the others know.
             let shards = Dictionary(grouping: open) { cluster.topology.slots.route($0) }
             open = []
             for ids in shards.values {

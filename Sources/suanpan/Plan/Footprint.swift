@@ -8,21 +8,21 @@ import Workload
 /// What payments take in the memory and on the disks of the nodes.
 struct Footprint {
     /// All nodes together.
-    private struct Look {
+    private struct Sample {
         /// Payments, once for each node that has stored them.
         var copies = 0.0
         var memoryBytes = 0.0
         var diskBytes = 0.0
     }
 
-    /// With fewer copies, buffers and files that were prepared in advance count too much.
+    /// With fewer replicas, buffers and files that were prepared in advance count too much.
     private static let leastCopies = 5e7
 
     /// The payments that each node has stored: since it started, and in the whole run.
     private var recent: [NodeID: Double] = [:]
     private var all: [NodeID: Double] = [:]
     /// The nodes after their first load, and as they were last. One pair for each start.
-    private var looks: [(first: Look, last: Look)] = []
+    private var samples: [(first: Sample, last: Sample)] = []
 
     /// Payments that the fullest node has stored since it started.
     var fullest: Double { recent.values.max() ?? 0 }
@@ -31,22 +31,22 @@ struct Footprint {
     mutating func nodesStart() { recent = [:] }
 
     /// Adds the payments of a load that has just ended.
-    mutating func add(_ heard: Acceptances, _ topology: ClusterTopology, in directory: Workspace) throws {
+    mutating func add(_ recorded: Acceptances, _ topology: ClusterTopology, in directory: Workspace) throws {
         let isFirst = recent.isEmpty
         let now = Clocks.monotonic()
         for placement in topology.placements {
-            let count = Double(heard.count(of: placement.shard, from: .zero, to: now))
+            let count = Double(recorded.count(of: placement.shard, from: .zero, to: now))
             for node in placement.nodes {
                 recent[node, default: 0] += count
                 all[node, default: 0] += count
             }
         }
-        var look = Look(copies: recent.values.reduce(0, +))
+        var sample = Sample(copies: recent.values.reduce(0, +))
         for node in try directory.state().running {
-            look.memoryBytes += Double(node.process.flatMap { ProcessUse.of($0.pid) }?.residentBytes ?? 0)
-            look.diskBytes += Self.bytes(in: directory.dataDirectory(node.nodeID))
+            sample.memoryBytes += Double(node.process.flatMap { ProcessUse.of($0.pid) }?.residentBytes ?? 0)
+            sample.diskBytes += Self.bytes(in: directory.dataDirectory(node.nodeID))
         }
-        if isFirst { looks.append((first: look, last: look)) } else { looks[looks.count - 1].last = look }
+        if isFirst { samples.append((first: sample, last: sample)) } else { samples[samples.count - 1].last = sample }
     }
 
     private static func bytes(in path: String) -> Double {
@@ -62,10 +62,10 @@ struct Footprint {
     var memoryBytesPerPayment: Double? { growth(\.memoryBytes) }
     var diskBytesPerPayment: Double? { growth(\.diskBytes) }
 
-    private func growth(_ bytes: KeyPath<Look, Double>) -> Double? {
-        let copies = looks.reduce(0) { $0 + $1.last.copies - $1.first.copies }
+    private func growth(_ bytes: KeyPath<Sample, Double>) -> Double? {
+        let copies = samples.reduce(0) { $0 + $1.last.copies - $1.first.copies }
         guard copies >= Self.leastCopies else { return nil }
-        let grown = looks.reduce(0) { $0 + $1.last[keyPath: bytes] - $1.first[keyPath: bytes] }
+        let grown = samples.reduce(0) { $0 + $1.last[keyPath: bytes] - $1.first[keyPath: bytes] }
         return grown > 0 ? grown / copies : nil
     }
 

@@ -10,32 +10,33 @@ import Workload
 
 struct PlanCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "plan", abstract: "Find out how much a cluster carries, how long that is enough, and what to buy.",
+        commandName: "plan", abstract: "Measure a cluster's capacity, and forecast how many machines you need.",
         discussion: """
-            This makes clusters of its own, searches for the highest rate within the limit, breaks a node and a city, \
-            and removes everything again. It takes half an hour, and the machine should do nothing else. For example:
-              suanpan plan --peak 80000 --growth 40% --machine cores=8,memory=64G,disk=16T,price=0.40
+            This makes clusters of its own, searches for the highest throughput within the service level objective \
+            (SLO), powers off a node and a city, and removes everything again. By default it takes half an hour, and \
+            the machine should do nothing else. Ctrl-C prints what is known so far.
 
-            The result stays in a file. It answers new questions without a new measurement:
-              suanpan plan --from RUN.json --growth 50%
+            The result stays in a file. --from evaluates it for other requirements, without a new measurement. \
+            docs/operating/capacity-planning.md explains the options and the forecast.
 
-            docs/operating/capacity-planning.md explains the flags and the answer.
+            Exit codes: 0 enough for --peak, 1 not enough, 2 the results are too noisy or the run ended early, \
+            3 inconclusive (the capacity is a lower bound), 130 interrupted.
 
-            Exit codes: 0 enough for --peak, 1 not enough, 2 the results differ too much or the run ended early, \
-            3 void (the cluster carries at least this much), 130 interrupted. Ctrl-C prints what is known so far.
+            Example:
+              suanpan plan --budget 20s --slo p99=200ms --peak 5000 --growth 40%
             """)
     @OptionGroup var requirements: PlanFlags
     @Option(help: "How long to measure. Under 10m, only the whole cluster is measured. Default: 30m.")
     var budget: String?
     @Option(
-        help: "Measure the cluster in this directory, and leave it running. Default: new clusters of six nodes.",
+        help: "Measure the cluster in this workspace, and leave it running. Default: new clusters of six nodes.",
         completion: .directory)
     var dir: String?
     @Option(
         help: "The file for the result; new clusters are made next to it. Default: plan-DATE-TIME.json",
         completion: .file(extensions: ["json"]))
     var out: String?
-    @Option(help: "Answer from this earlier result, and measure nothing.", completion: .file(extensions: ["json"]))
+    @Option(help: "Forecast from this earlier result, and measure nothing.", completion: .file(extensions: ["json"]))
     var from: String?
     @Option(
         parsing: .upToNextOption, help: "Compare two earlier results: first the old one, then the new one.",
@@ -55,7 +56,7 @@ struct PlanCommand: ParsableCommand {
         let code: Int32
         if let from {
             let run = try PlanFile(path: from).read()
-            code = try answer(run, try requirements.read(run.requirements))
+            code = try forecast(run, try requirements.read(run.requirements))
         } else {
             code = try measure()
         }
@@ -72,7 +73,7 @@ struct PlanCommand: ParsableCommand {
     }
 
     /// Returns the exit code.
-    private func answer(_ run: PlanRecord, _ requirements: PlanRequirements) throws -> Int32 {
+    private func forecast(_ run: PlanRecord, _ requirements: PlanRequirements) throws -> Int32 {
         let forecast = Forecast(run, requirements)
         if let report { try LoadSetup.write(PlanPage.html(run, requirements), to: report) }
         Terminal.out(try json ? ResultFile.json(run) : forecast.text)
@@ -88,7 +89,7 @@ struct PlanCommand: ParsableCommand {
         let existing = dir.map { Workspace(path: $0) }
         var record = try record(requirements, existing)
         // Before the first trial, only one thing can be certain: no such cluster survives what it should.
-        if Forecast(record, requirements).exitCode == ExitStatus.failed { return try answer(record, requirements) }
+        if Forecast(record, requirements).exitCode == ExitStatus.failed { return try forecast(record, requirements) }
 
         let file = try PlanFile(new: out)
         let disk = existing?.root ?? file.folder
@@ -100,12 +101,12 @@ struct PlanCommand: ParsableCommand {
         let run = PlanRun(record, stage, seconds: seconds)
         var failure: (any Error)?
         do { try run.measure() } catch { failure = error }
-        // Nobody should wait for the answer while the nodes still run.
+        // Nobody should wait for the forecast while the nodes still run.
         stage.end()
         if let failure, run.record.trials.isEmpty { throw failure }
         try file.write(run.record)
-        let code = try answer(run.record, requirements)
-        Terminal.note("to ask again without measuring: suanpan plan --from \(file.path.shellWord)")
+        let code = try forecast(run.record, requirements)
+        Terminal.note("to change the requirements without measuring: suanpan plan --from \(file.path.shellWord)")
         if Interrupts.count > 0 { return ExitStatus.interrupted }
         if let failure { throw failure }
         return code

@@ -5,11 +5,11 @@ import Planning
 import Reports
 import Workload
 
-/// Measures what a cluster carries.
+/// Measures a cluster's capacity.
 ///
 /// ```
-/// reference ──▶ search ──▶ overload, largest debtor, restart ──▶ a node silent: outage, search ──▶ reference
-///           ──▶ a city silent: outage, search ──▶ reference
+/// reference ──▶ search ──▶ overload, largest debtor, restart ──▶ a node down: outage, search ──▶ reference
+///           ──▶ a city down: outage, search ──▶ reference
 /// ```
 /// A short run has only the references and the first search.
 final class PlanRun {
@@ -58,9 +58,11 @@ final class PlanRun {
         // Later loads are uneven on purpose.
         record.imbalance = stage.footprint.imbalance
         if !isShort, let rate = record.searches.first?.found.rate, rate > 0 {
-            Terminal.note("overload: \(Readable.whole(1.3 * rate)) payments a second for 10 s, then fewer")
+            Terminal.note("overload: \(Readable.whole(1.3 * rate)) TPS for 10 s, then fewer")
             record.overload = try stage.overload(rate, slo)
-            if record.overload == nil { Terminal.note("    void: the load generator was the limit; \(timeLeft)") }
+            if record.overload == nil {
+                Terminal.note("    inconclusive: the load generator was the bottleneck; \(timeLeft)")
+            }
             try measureDebtor(rate)
             if let emptyStart { try measureRestart(emptyStart) }
             for loss in [Trial.Loss.node, .city] {
@@ -79,14 +81,14 @@ final class PlanRun {
     // MARK: - Parts
 
     private func reference() throws -> Double {
-        Terminal.note("as many payments as the cluster takes")
+        Terminal.note("maximum throughput")
         let rate = try stage.fastest(seconds: seconds)
         guard rate > 0 else {
             throw LaunchError.failed(
                 "the cluster accepts no payments: 'suanpan cluster status\(stage.directory.flag)' shows why")
         }
         record.references.append(rate)
-        Terminal.note("    \(Readable.whole(rate)) a second; \(timeLeft)")
+        Terminal.note("    \(Readable.whole(rate)) TPS; \(timeLeft)")
         return rate
     }
 
@@ -99,7 +101,7 @@ final class PlanRun {
                 record.searches.append(PlanRecord.Search(loss: loss, nodes: nodes, found: found))
             }
         }
-        let name = loss == .nothing ? "all nodes" : "one \(loss.rawValue) silent"
+        let name = loss == .nothing ? "all nodes" : "one \(loss.rawValue) down"
         try run(&search, name) { record.trials.append($0) }
     }
 
@@ -111,7 +113,7 @@ final class PlanRun {
     ) throws {
         while case .trial(let rate, let seconds) = search.next() {
             guard left >= seconds else { return Terminal.note("\(name): no time is left for another trial") }
-            Terminal.note("\(name): \(Readable.whole(rate)) payments a second for \(Readable.seconds(seconds))")
+            Terminal.note("\(name): \(Readable.whole(rate)) TPS for \(Readable.seconds(seconds))")
             let trial = try stage.trial(at: rate, seconds: seconds, slo, population)
             keep(trial)
             search.observe(trial)
@@ -146,7 +148,7 @@ final class PlanRun {
     /// Returns whether the cluster has lost something.
     private func lose(_ loss: Trial.Loss, at rate: Double) throws -> Bool {
         guard let nodes = try stage.nodes(of: loss) else {
-            Terminal.note("one \(loss.rawValue) silent: shards would stop, so there is nothing to measure")
+            Terminal.note("one \(loss.rawValue) down: shards would stop, so there is nothing to measure")
             return false
         }
         // If the node has the city for itself, both losses are the same.
@@ -159,10 +161,10 @@ final class PlanRun {
             return false
         }
         guard left > Self.fewestTrials * seconds else {
-            Terminal.note("one \(loss.rawValue) silent: no time is left for it")
+            Terminal.note("one \(loss.rawValue) down: no time is left for it")
             return false
         }
-        Terminal.note("one \(loss.rawValue) falls silent, at \(Readable.whole(rate)) payments a second")
+        Terminal.note("one \(loss.rawValue) loses power, at \(Readable.whole(rate)) TPS")
         let outage = try stage.outage(loss, at: rate, slo)
         record.outages.append(outage)
         let time = outage.seconds.map { "for \(Readable.milliseconds($0 * 1_000))" } ?? "until the end"

@@ -6,8 +6,8 @@ import Workload
 
 /// What an overload, and the loss of nodes, do to payments.
 extension PlanStage {
-    /// Sends 30% more payments than the cluster carries for ten seconds, and then fewer and fewer, until payments keep
-    /// the limit again.
+    /// Sends 30% more payments than the cluster's capacity for ten seconds, and then fewer and fewer, until payments
+    /// meet the SLO again.
     ///
     /// ```
     /// 0.9 X, 3 s ──▶ 1.3 X, 10 s ──▶ 0.9 X, 5 s ──▶ 0.8 X, 5 s ──▶ … ──▶ 0.1 X
@@ -15,7 +15,7 @@ extension PlanStage {
     ///
     /// Returns `nil` if the load generator could not send so much.
     ///
-    /// - Parameter rate: X, the highest rate within the limit.
+    /// - Parameter rate: X, the highest rate within the SLO.
     func overload(_ rate: Double, _ slo: ServiceLevelObjective) throws -> PlanRecord.Overload? {
         let (steady, crowded, timeout) = (3.0, 10.0, 5.0)
         let most = 1.3 * rate
@@ -58,12 +58,12 @@ extension PlanStage {
             while clock.now < begin + timeout {
                 try pause()
                 guard load.tenths.steadySecond(after: begin, late: late) != nil else { continue }
-                // A shard with few payments may still stand still.
-                injected.evaluate(load.heard(), clock, baselineEnd: injected.begin)
+                // A shard with few payments may still be unavailable.
+                injected.evaluate(load.recorded(), clock, baselineEnd: injected.begin)
                 if injected.outageSeconds != nil { break }
             }
             _ = try load.finish()
-            injected.evaluate(load.heard(), clock, baselineEnd: injected.begin)
+            injected.evaluate(load.recorded(), clock, baselineEnd: injected.begin)
             let slow = load.tenths.filter { $0.end > begin }.reduce(0) { $0 + $1.slow + $1.refused + $1.unknown }
             return PlanRecord.Outage(loss: loss, rate: rate, seconds: injected.outageSeconds, latePayments: slow)
         }.value

@@ -7,13 +7,13 @@ import Workload
 /// Loads on the cluster as it is now.
 ///
 /// ```
-/// warm-up, until two seconds are alike ──▶ measurement ──▶ the last answers
+/// warm-up, until two seconds are alike ──▶ measurement ──▶ the last replies
 /// ```
 extension PlanStage {
     /// The longest warm-up of a trial.
     private static func warmUp(_ seconds: Double) -> Double { min(10, seconds / 2) }
 
-    /// Sends payments at a fixed rate. Ends early if it cannot keep the limit any more.
+    /// Sends payments at a fixed rate. Ends early if it cannot meet the SLO any more.
     ///
     /// - Parameter population: who pays; `nil` = as usual.
     func trial(
@@ -41,7 +41,7 @@ extension PlanStage {
         let steady = run.tenths.count { (slo.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= slo.milliseconds }
         trial.shareWithinSLO = Double(steady) / Double(max(run.tenths.count, 1))
         let due = Double(max(result.sent + result.notSent, 1))
-        trial.declined = Double(result.refused.reduce(result.notSent) { $0 + $1.count }) / due
+        trial.refused = Double(result.refused.reduce(result.notSent) { $0 + $1.count }) / due
         trial.unknown = Double(result.unknown) / due
         // A short pause at the very end says nothing about the trial.
         let last = run.tenths.suffix(10).map(\.inFlight).sorted()
@@ -54,7 +54,7 @@ extension PlanStage {
         return trial
     }
 
-    /// How many payments a second the cluster takes as fast as possible.
+    /// How many payments per second the cluster takes in a closed loop.
     func fastest(seconds: Double) throws -> Double {
         // Hardly any machine is faster.
         try makeRoom(for: 1e6 * (seconds + Self.warmUp(seconds)))

@@ -14,7 +14,7 @@ import Workload
 final class PlanStage {
     /// A cluster that belongs to the plan: six nodes in three cities.
     static let shape = Scenario.Cluster()
-    /// The nodes together may use this part of the processors. The rest is for the load, and for the kernel's own work.
+    /// The nodes together may use this part of the CPUs. The rest is for the load, and for the kernel's own work.
     private static let nodesPart = 0.7
     /// What a payment takes on each node that keeps it, with a reserve (docs/concepts/performance.md).
     private static let bytesPerPayment = (disk: 220.0, memory: 35.0)
@@ -40,7 +40,7 @@ final class PlanStage {
         isOwn = existing == nil
     }
 
-    /// Each node's share of the processors. `nil` = all nodes use all processors.
+    /// Each node's share of the CPUs. `nil` = all nodes use all CPUs.
     var shares: CPULimits? { (try? directory.state()).flatMap { CPULimits($0) } }
 
     private static func open(_ directory: Workspace, isOwn: Bool) throws -> RunCluster {
@@ -93,7 +93,7 @@ final class PlanStage {
     // MARK: - Load
 
     /// For people: what `load` sends.
-    static let loadName = "one payment in each request, asks no bank"
+    static let loadName = "one payment per request, no authorisation"
 
     /// Single payments, as most clients send them. Simulated banks would take longer than the cluster.
     func load(_ plan: LoadPlan) throws -> LoadConfiguration {
@@ -109,7 +109,7 @@ final class PlanStage {
     func count(_ load: RunLoad) throws {
         isUsed = true
         try directory.requireNodes(during: "a trial")
-        if loss == .nothing { try footprint.add(load.heard(), cluster.topology, in: directory) }
+        if loss == .nothing { try footprint.add(load.recorded(), cluster.topology, in: directory) }
     }
 
     /// Makes sure that disk and memory have room for so many payments. Throws an error if a new cluster has no room
@@ -206,8 +206,8 @@ final class PlanStage {
         return seconds
     }
 
-    /// Waits until each shard has its usual leader again, at most 30 s. After a restart, few nodes lead most shards for a
-    /// while, and the cluster is faster or slower than usual.
+    /// Waits until each shard has its usual leader again, at most 30 s. After a restart, few nodes lead most shards for
+    /// a while, and the cluster is faster or slower than usual.
     private func awaitUsualLeaders() throws {
         let topology = cluster.topology
         _ = try Deadline(seconds: 30).await { () -> Bool? in
