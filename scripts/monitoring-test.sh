@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and tries every
-# alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert may fire. Then
-# this cluster and two others break, and the alerts must notice it. All of it takes about 2 minutes on two cores.
+# Checks the files that `suanpan cluster generate` writes for Prometheus and Grafana. First promtool reads them, and
+# tries every alert with the series of monitoring-test.yml. Then a Prometheus watches a healthy cluster, and no alert
+# may fire. Then this cluster and two others break, and the alerts must notice it. All of it takes about 2 minutes on
+# two cores.
 #
-# LedgerImbalance, ReplicaStateMismatch and EventLoopStall are tried only with the series: on a real cluster, only a bug in Suanpan can
-# cause them.
+# LedgerImbalance, ReplicaStateMismatch and EventLoopStall are tried only with the series: on a real cluster, only a bug
+# in Suanpan can cause them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 scripts/prerequisites.sh promtool:prometheus openssl:openssl
@@ -132,7 +133,7 @@ await_alerts DiskFull DiskFillingUp ReplicaNotVoting
 "$suanpan" cluster kill 1,2,3,4 >/dev/null
 await_alerts NoLeader NodeDown
 
-# Node 1 has the directory and shard 2, and node 2 has shard 1. No bank answers.
+# Node 1 has the directory and shard 2, and node 2 has shard 1. No bank responds.
 begin --nodes 2 --shards 2 --replicas 1
 "$suanpan" cluster partition 1 >/dev/null
 "$suanpan" load --rate 100 --duration 1s >>"$work/load.log" 2>&1 || true
@@ -140,7 +141,8 @@ begin --nodes 2 --shards 2 --replicas 1
 await_alerts CreditsDelayed WindowNotClosing
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster clock all --ahead 5m >/dev/null
-"$suanpan" pay --debtor 17 --instructing 1 --creditor 2 --amount 1 --ask --answer-time 5s >/dev/null 2>&1 || true
+"$suanpan" pay --debtor 17 --instructing 1 --creditor 2 --amount 0.01 --currency CNY --authorise \
+    --response-timeout 5s >/dev/null 2>&1 || true
 "$suanpan" cluster heal >/dev/null
 "$suanpan" cluster disk all --full >/dev/null
 await_alerts LedgerTimeAhead TimeoutsStopped

@@ -11,7 +11,7 @@ tests:
       - {series: 'suanpan_shard_halted_streams{node="1", shard="1"}', values: 1+0x250}
       - {series: 'suanpan_open_window{node="1"}', values: 10+0x250}
       - {series: 'suanpan_settled_window{node="1"}', values: 0+0x250}
-      # Two nodes have shard 1, and none leads it. Of shard 2, no node answers any more.
+      # Two nodes have shard 1, and none leads it. All nodes of shard 2 are down.
       - {series: 'suanpan_shard_leader{node="1", shard="1"}', values: 0+0x250}
       - {series: 'suanpan_shard_leader{node="2", shard="1"}', values: 0+0x250}
       - {series: 'suanpan_shard_leader{node="3", shard="2"}', values: 1 stale _x250}

@@ -16,11 +16,12 @@ async function request(path, method = 'GET', command) {
   try {
     response = await fetch(path, {method, headers, body: command && JSON.stringify(command)});
   } catch {
-    throw new Error(`The console does not answer. ${again}`);
+    throw new Error(`The console does not respond. ${again}`);
   }
   if (response.ok) return response;
   const {error} = await response.json().catch(() => ({}));
-  throw Object.assign(new Error(error ?? `The console has refused this (${response.status}).`), {status: response.status});
+  const {status} = response;
+  throw Object.assign(new Error(error ?? `The console has refused this (${status}).`), {status});
 }
 
 // What the server sends

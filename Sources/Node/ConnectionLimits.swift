@@ -11,7 +11,7 @@ import TLS
 public struct ConnectionLimits {
     private struct Handshake {
         var connection: SecureConnection
-        var order: UInt64
+        var sequence: UInt64
         var isFromNode: Bool
     }
 
@@ -53,7 +53,7 @@ public struct ConnectionLimits {
         let closed = waiting.count < handshakes ? nil : leastWanted
         handshakeCount += 1
         waiting[ObjectIdentifier(connection)] = Handshake(
-            connection: connection, order: handshakeCount, isFromNode: isFromNode)
+            connection: connection, sequence: handshakeCount, isFromNode: isFromNode)
         return closed
     }
 
@@ -63,7 +63,7 @@ public struct ConnectionLimits {
         var crowds: [UInt64: Int] = [:]
         for caller in callers { crowds[caller.connection.account, default: 0] += 1 }
         let largest = crowds.values.max()
-        return callers.filter { crowds[$0.connection.account] == largest }.min { $0.order < $1.order }?.connection
+        return callers.filter { crowds[$0.connection.account] == largest }.min { $0.sequence < $1.sequence }?.connection
     }
 
     /// Adds a client above the limit, which is being sent a refusal.

@@ -27,7 +27,7 @@ public struct SocketError: Error, CustomStringConvertible {
                 "not permitted to use port \(port) of \(address): "
                     + "ports below 1024 need a privilege; choose a higher one"
             case (ECONNREFUSED, _): "\(address):\(port) refuses connections: no process listens there"
-            case (ETIMEDOUT, _): "\(address):\(port) does not answer"
+            case (ETIMEDOUT, _): "\(address):\(port) does not respond"
             // NIO's own text may name the reason twice.
             case (let code?, _): "\(address):\(port): \(String(cString: strerror(code)))"
             case (nil, _): "\(address):\(port): \(error)"

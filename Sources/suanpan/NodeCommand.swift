@@ -15,9 +15,11 @@ struct NodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "node", abstract: "Run one node in the foreground, as systemd or Kubernetes would.",
         discussion: """
+            The node logs to standard error. SIGTERM stops it gracefully, and SIGHUP reloads its certificates.
+
             Examples:
               suanpan cluster create --nodes 1 --shards 1 --replicas 1 --dir single
-              suanpan node --config single/node-1/node.yaml
+              suanpan node --config single/node-1/node.yaml --log-format json
             """)
 
     @Option(help: "The node's file (node.yaml).", completion: .file(extensions: ["yaml"])) var config: String

@@ -66,11 +66,11 @@ struct ClearingTests {
         var state = ConsoleState()
         var html: String { state.sections(isReadOnly: false).map { $0.markup.html }.joined() }
         state.update(.success(snapshot))
-        state.update(.failure(LaunchError.failed("no node answers")))
+        state.update(.failure(LaunchError.failed("no node responds")))
         #expect(PageTags(html).problems == [])
-        #expect(html.contains("no node answers") && html.contains("14,870"))
+        #expect(html.contains("no node responds") && html.contains("14,870"))
         state.update(.success(snapshot))
-        #expect(!html.contains("no node answers"))
+        #expect(!html.contains("no node responds"))
     }
 
     @Test func aClusterWithoutWindows() {

@@ -90,15 +90,15 @@ final class ScriptedCluster: ConsoleSource {
     func clearing() throws -> ClearingSnapshot { try call("clearing") { _ in ClearingSnapshot() } }
 
     func payment(_ id: TransactionID) throws -> PaymentTrace {
-        try call("payment") { _ in PaymentTrace(headline: "story of \(id)", mark: .good, advice: nil, facts: []) }
+        try call("payment") { _ in PaymentTrace(headline: "trace of \(id)", mark: .good, advice: nil, facts: []) }
     }
 
     func runs() -> [MeasuredRun] { [] }
     func report(of name: String) throws -> String { try call("report") { _ in "report of \(name)" } }
-    func preview(_ fault: Fault) throws -> [String] { try call("foresee") { _ in ["\(fault.kind) breaks shard 1"] } }
+    func preview(_ fault: Fault) throws -> [String] { try call("preview") { _ in ["\(fault.kind) breaks shard 1"] } }
 
     func begin(_ fault: Fault) throws -> ActiveFault {
-        try call("order") { state in
+        try call("command") { state in
             state.begun.append(fault)
             let active = try Self.fault(state.begun.count, "\(fault.kind) of node 1")
             state.faults.append(active)
@@ -108,7 +108,7 @@ final class ScriptedCluster: ConsoleSource {
     }
 
     func heal(_ numbers: [Int]) throws -> [ActiveFault] {
-        try call("order") { state in
+        try call("command") { state in
             let ended = state.faults.filter { numbers.isEmpty || numbers.contains($0.number) }
             state.faults.removeAll { ended.contains($0) }
             return ended

@@ -25,7 +25,7 @@ struct ServerTests {
 
     @Test func responsesOfTheSource() throws {
         let console = try OpenConsole()
-        #expect(console.fetch(Self.payment).contains("story of 104-7-20261123-42"))
+        #expect(console.fetch(Self.payment).contains("trace of 104-7-20261123-42"))
         #expect(console.fetch("GET /runs/leader-killed").hasSuffix("report of leader-killed"))
         #expect(console.fetch("GET /runs/%C3%BCbung?x=1").hasSuffix("report of übung"))
     }
@@ -150,7 +150,7 @@ struct ServerTests {
             #expect(response.hasPrefix("HTTP/1.1 403") && response.contains("without --read-only"))
         }
         #expect(console.fetch(Self.payment).hasPrefix("HTTP/1.1 200"))
-        #expect(console.cluster.wait { $0.calls["order"] == nil && $0.calls["foresee"] == nil })
+        #expect(console.cluster.wait { $0.calls["command"] == nil && $0.calls["preview"] == nil })
     }
 
     // MARK: - Connections

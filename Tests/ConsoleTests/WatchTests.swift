@@ -43,8 +43,8 @@ struct WatchTests {
     @Test func anErrorIsShownUntilItIsOver() throws {
         let console = try OpenConsole()
         let browser = console.watch()
-        console.cluster.change { $0.problem = "node 2 answers garbage" }
-        #expect(browser.receive(until: "node 2 answers garbage").contains("node 2 answers garbage"))
+        console.cluster.change { $0.problem = "node 2 returns garbage" }
+        #expect(browser.receive(until: "node 2 returns garbage").contains("node 2 returns garbage"))
         console.cluster.change { $0.problem = nil }
         _ = console.fetch("POST /faults", body: Self.kill)
         #expect(browser.receive(until: "kill of node 1").contains("kill of node 1"))
@@ -71,7 +71,7 @@ struct WatchTests {
         let callers = (0..<8).map { _ in Caller(console.port) }
         for caller in callers { caller.send(console.request("POST /faults", body: Self.kill)) }
         for caller in callers { #expect(caller.receive().hasPrefix("HTTP/1.1 200")) }
-        #expect(console.cluster.wait { $0.begun.count == 8 && $0.atOnce["order"] == 1 })
+        #expect(console.cluster.wait { $0.begun.count == 8 && $0.atOnce["command"] == 1 })
     }
 
     @Test func thePageSaysWhatAFaultAffected() throws {

@@ -75,7 +75,8 @@ extension ClusterMap {
             return positions[..<second].filter { links.isPartitioned($0.node, end.node) }.map { begin -> Markup in
                 let top = min(begin.position.y, end.position.y) - MapLayout.radius - 5
                 return """
-                    <path class='bridge' d='M\(begin.position.x) \(begin.position.y)V\(top)H\(end.position.x)V\(end.position.y)'/>
+                    <path class='bridge' \
+                    d='M\(begin.position.x) \(begin.position.y)V\(top)H\(end.position.x)V\(end.position.y)'/>
 
                     """
             }
