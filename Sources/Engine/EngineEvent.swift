@@ -33,7 +33,7 @@ public struct EngineEvent: Sendable {
         case linkSilent = "link_timeout"
         case refusedByPeer = "refused_by_peer"
         case connectionRefused = "connection_refused"
-        case unreachedByClients = "clients_unreachable"
+        case unreachedByClients = "unreachable_by_clients"
         case leadsForClientsAgain = "leadership_allowed"
         // Groups and their replicas
         case leader = "leader_elected"

@@ -38,7 +38,7 @@ extension RealProcesses {
 
         try machines.move(1, isPublished: false)
         try eventually("node 1 hands over", seconds: 60) {
-            machines.log(of: 1).contains("event=clients_unreachable")
+            machines.log(of: 1).contains("event=unreachable_by_clients")
         }
         try machines.loseNames()
         try machines.stall(2)
