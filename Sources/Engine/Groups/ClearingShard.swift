@@ -202,7 +202,7 @@ final class ClearingShard {
             .creditsCorrected, of: shard,
             [
                 "source": "\(correction.source)", "participants": "\(correction.participants)",
-                "added": "\(correction.added)", "removed": "\(correction.taken)",
+                "added_minor_units": "\(correction.added)", "removed_minor_units": "\(correction.taken)",
             ])
     }
 
