@@ -1,7 +1,7 @@
 """Breaks one real cluster again and again while it settles a window each second, and checks the money after each run.
 
 A usual run kills the leader of one group around a cut-off, and `suanpan settle --follow` at any moment. In every 25th
-run a shard has no majority for twenty cut-offs, and in another one nobody settles for seventy seconds.
+run a shard has no quorum for twenty cut-offs, and in another one nobody settles for seventy seconds.
 
 scripts/settlement-trials.sh starts this program.
 """
@@ -51,9 +51,14 @@ def suanpan(*words, codes=(0,), seconds=90):
     return finish(start(*words, output=subprocess.PIPE), " ".join(words), codes, seconds)
 
 
-def ask(*words, codes=(0,)):
+def query(*words, codes=(0,)):
     """Runs a command that prints JSON."""
     return json.loads(suanpan(*words, "--json", codes=codes))
+
+
+def yuan(minor_units):
+    """An amount as the commands take it."""
+    return f"{minor_units // 100}.{minor_units % 100:02}"
 
 
 def eventually(what, condition, seconds=60):
@@ -95,24 +100,24 @@ class Books:
         """Some participant deposits money, and another one wants some back. That can be refused."""
         payer, receiver = (dice.randrange(1, PARTICIPANTS) for _ in range(2))
         amount = dice.randrange(1, 1_000_000)
-        suanpan("participants", "fund", str(payer), str(amount))
+        suanpan("participants", "fund", str(payer), yuan(amount))
         self.money[payer] += amount
-        if suanpan("participants", "withdraw", str(receiver), str(amount // 2 + 1), codes=(0, 1)):
+        if suanpan("participants", "withdraw", str(receiver), yuan(amount // 2 + 1), codes=(0, 1)):
             self.money[receiver] -= amount // 2 + 1
 
     def check(self):
         """Adds the windows that were settled since the last check. Then compares the three accounts of the money."""
-        settled = ask("window")["settled"]
+        settled = query("window")["settled"]
         for window in range(self.window + 1, settled + 1):
             sums = collections.Counter()
-            for row in ask("window", "positions", str(window)):
+            for row in query("window", "positions", str(window)):
                 sums[row["currency"]] += row["net"]
                 # The lower 20 bits name the sponsor, which settles for those that it sponsors.
                 self.money[row["participant"] & 0xFFFFF] += row["net"] + row["due"]
             if any(sums.values()):
                 raise Violation(f"the positions of window {window} add up to {dict(sums)}, and not to 0")
         self.window = settled
-        bank = ask("simulate", "central-bank")
+        bank = query("simulate", "central-bank")
         if bank["settled"] != settled:
             raise Violation(f"the central bank has settled {bank['settled']} windows, and the cluster {settled}")
         held = {account["participant"]: account["money"] for account in bank["accounts"]}
@@ -120,24 +125,24 @@ class Books:
             money, expected = held.get(participant, 0), self.money[participant]
             if money != expected:
                 raise Violation(
-                    f"participant {participant} has {money} at the central bank, and not {expected}: "
+                    f"participant {participant} has {money} minor units at the central bank, and not {expected}: "
                     "a window or a transfer was booked twice, or not at all")
-            # A shard hears of the settlement a moment later.
-            eventually(f"the ledger has {money} of participant {participant}", lambda: ledger(participant) == money, 20)
+            # A shard applies the settlement a moment later.
+            eventually(f"participant {participant} has {money} minor units", lambda: ledger(participant) == money, 20)
 
 
 def ledger(participant):
-    position = ask("participants", "position", str(participant))
+    position = query("participants", "position", str(participant))
     return position["prefunded"] + position["settled"]
 
 
 def all_settled():
-    windows = ask("window")
+    windows = query("window")
     return windows["settled"] == windows["open"] - 1
 
 
 def two_nodes_of_a_shard(status, dice):
-    """Two nodes without which a shard has no majority, while the directory still has one."""
+    """Two nodes without which a shard has no quorum, while the directory still has one."""
     return dice.choice([
         pair for pair in itertools.combinations([node["id"] for node in status["nodes"]], 2)
         if len(set(pair) & set(status["directory"]["replicas"])) < 2
@@ -149,7 +154,7 @@ def trial(number, seed, settlement, books):
     """One run. Returns what happened, as text."""
     dice = random.Random(f"{seed} {number}")
     is_outage, is_absence = number % 25 == 10, number % 25 == 20
-    status = ask("cluster", "status", "--wait", "60s")
+    status = query("cluster", "status", "--wait", "60s")
     group = dice.choice([status["directory"], *status["shards"]])
     nodes = two_nodes_of_a_shard(status, dice) if is_outage else (group["leader"],)
     processes = [node["pid"] for node in status["nodes"] if node["id"] in nodes]

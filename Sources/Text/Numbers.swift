@@ -8,20 +8,14 @@ extension BinaryInteger {
     /// With a comma between thousands: `14,870`.
     public var grouped: String {
         let digits = Array(String(magnitude))
-        let text = digits.indices.map { place in
-            place > 0 && (digits.count - place) % 3 == 0 ? ",\(digits[place])" : "\(digits[place])"
+        let text = digits.indices.map { index in
+            index > 0 && (digits.count - index) % 3 == 0 ? ",\(digits[index])" : "\(digits[index])"
         }.joined()
         return self < 0 ? "-\(text)" : text
     }
 
     /// With a noun: `1 payment`, `2 payments`.
     public func counted(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
-
-    /// An amount in minor units, with two decimals: `-5,200.00`.
-    public var money: String {
-        let (whole, rest) = magnitude.quotientAndRemainder(dividingBy: 100)
-        return "\(self < 0 ? "-" : "")\(whole.grouped).\(rest.zeroPadded(2))"
-    }
 }
 
 extension [UInt8] {

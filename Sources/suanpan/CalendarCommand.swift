@@ -10,12 +10,16 @@ import Wire
 /// early.
 struct CalendarCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "calendar", abstract: "Business days: which are open, hold one open, open the next one early.",
+        commandName: "calendar", abstract: "Show and override the business days.",
+        discussion: """
+            Example:
+              suanpan calendar
+            """,
         subcommands: [CalendarShow.self, CalendarHold.self, CalendarOpenNext.self, CalendarConfirm.self],
         defaultSubcommand: CalendarShow.self)
 
-    /// Changes the operator's orders for business days.
-    static func order(
+    /// Changes the operator's overrides of business days.
+    static func changeOverrides(
         in directory: Workspace, mayClose: Bool = false,
         _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
     ) throws {
@@ -38,7 +42,11 @@ struct CalendarCommand: ParsableCommand {
 
 struct CalendarShow: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Hours, orders, and the days that each shard has open.")
+        commandName: "show", abstract: "Show the hours, the overrides, and each shard's open days.",
+        discussion: """
+            Example:
+              suanpan calendar show
+            """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
 
@@ -87,13 +95,19 @@ struct CalendarShow: ParsableCommand {
 
 struct CalendarHold: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "hold", abstract: "Keep the days that are open now open past their hours, until --release.",
-        discussion: "A day that has closed never opens again. At most three days are open: a fourth closes the first.")
+        commandName: "hold", abstract: "Keep the open days open past their hours, until --release.",
+        discussion: """
+            A day that has closed never opens again. At most three days are open: a fourth closes the first.
+
+            Examples:
+              suanpan calendar hold
+              suanpan calendar hold --release
+            """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Let days close at their usual hours again.") var release = false
 
     func run() throws {
-        try CalendarCommand.order(in: location.directory, mayClose: release) { overrides, usual in
+        try CalendarCommand.changeOverrides(in: location.directory, mayClose: release) { overrides, usual in
             // If days are already held open, they stay open.
             let held = overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
             overrides.heldFrom = release ? .none : held
@@ -108,11 +122,17 @@ struct CalendarHold: ParsableCommand {
 struct CalendarOpenNext: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open-next",
-        abstract: "Open the next business day now: payments go on where today has closed early.")
+        abstract: "Open the next business day now.",
+        discussion: """
+            Payments then continue in a shard that has closed today early.
+
+            Example:
+              suanpan calendar open-next
+            """)
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
-        try CalendarCommand.order(in: location.directory) { overrides, usual in
+        try CalendarCommand.changeOverrides(in: location.directory) { overrides, usual in
             overrides.openedThrough = usual.upperBound.next
         }
         Terminal.out(
@@ -124,7 +144,12 @@ struct CalendarOpenNext: ParsableCommand {
 struct CalendarConfirm: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
-        discussion: "The shards then close all earlier business days, for good. So check the date first.")
+        discussion: """
+            The shards then close all earlier business days, for good. So check the date first.
+
+            Example:
+              suanpan calendar confirm --date $(TZ=UTC-8 date +%Y%m%d)
+            """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Look at a calendar, not at these clocks.")
     var date: String
@@ -149,8 +174,8 @@ struct CalendarConfirm: ParsableCommand {
 
     /// Returns whether the shard's log has reached the date.
     private func confirm(_ today: BusinessDay, to shard: ShardID, _ client: SuanpanClient) throws -> Bool {
-        let order = Operation.confirmDate(shard: shard, today: today)
-        let reply = try location.directory.query { try client.operate(order, at: .leader(shard)) }
+        let operation = Operation.confirmDate(shard: shard, today: today)
+        let reply = try location.directory.query { try client.operate(operation, at: .leader(shard)) }
         guard reply.result == .done || reply.result == .started else {
             throw LaunchError.failed("\(reply.message): set the clocks, or name the right day with --date")
         }

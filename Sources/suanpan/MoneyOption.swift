@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClearingModel
+import ClientConnection
 import LocalCluster
 import Text
 
@@ -40,4 +41,46 @@ struct CurrencyOption: ExpressibleByArgument {
 
     var number: UInt16 { code.number }
     var defaultValueDescription: String { code.letters }
+}
+
+extension CurrencyOption {
+    /// Throws an error if the user has named another currency than the only possible one.
+    ///
+    /// - Parameter owner: what has this currency, as in `participant 17`.
+    func require(_ currency: UInt16, of owner: String, flag: String = "--currency") throws(FlagError) {
+        guard number != currency else { return }
+        throw FlagError(
+            "\(flag) \(code.letters): \(owner) has the currency \(Money.letters(currency)): correct the amount and "
+                + "the currency")
+    }
+}
+
+extension SuanpanClient {
+    /// The participant's currency. Only regulators, operators and the participant itself may query it.
+    func currency(of participant: ParticipantID, in workspace: Workspace) throws -> UInt16 {
+        let position = try position(of: participant)
+        guard position.status != nil else { throw LaunchError.unknownParticipant(participant, in: workspace) }
+        return position.currency
+    }
+}
+
+extension Access {
+    /// The currency of a payment without `--currency`: that of the debtor. If it cannot be read, the option is
+    /// required.
+    static func currency(of debtor: ParticipantID, _ workspace: Workspace, timeoutSeconds: Double) throws -> UInt16 {
+        do {
+            let client = try asRegulator(workspace, timeoutSeconds: timeoutSeconds)
+            defer { client.close() }
+            return try client.currency(of: debtor, in: workspace)
+        } catch {
+            // A usage error, because exit code 1 would say that an earlier try with the same id was rejected too.
+            throw FlagError("the currency of debtor \(debtor) is unknown (\(error)): give --currency")
+        }
+    }
+}
+
+extension LaunchError {
+    static func unknownParticipant(_ id: ParticipantID, in workspace: Workspace) -> LaunchError {
+        .failed("there is no participant \(id): 'suanpan participants list\(workspace.flag)' shows all of them")
+    }
 }

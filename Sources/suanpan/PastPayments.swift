@@ -6,7 +6,7 @@ import LocalCluster
 import Synchronization
 import Wire
 
-/// Hears what shards have decided, from the oldest payment that they keep. `read` stops where their logs end now.
+/// Replays the notifications of shards, from the oldest payment that they keep. `read` stops where their logs end now.
 ///
 /// ```
 ///   subscription from now on    ──▶ where each shard's log ends
@@ -18,25 +18,25 @@ final class PastPayments<Collected: Sendable>: Sendable {
         var collected: Collected?
         /// The end of each shard's log when the reading began.
         var ends: [ShardID: Ordinal] = [:]
-        /// How far each shard has told its payments.
-        var told: [ShardID: Ordinal] = [:]
-        /// The shards that have told something since the last call of `takeSilent`.
-        var heard: Set<ShardID> = []
+        /// How far each shard's notifications have come.
+        var received: [ShardID: Ordinal] = [:]
+        /// The shards that have sent something since the last call of `takeSilent`.
+        var active: Set<ShardID> = []
         var isExpired = false
         var refusal: Refusal?
 
         func isAtEnd(of shards: [ShardID]) -> Bool {
             shards.allSatisfy { shard in
                 guard let end = ends[shard] else { return false }
-                return told[shard] ?? .zero >= end
+                return received[shard] ?? .zero >= end
             }
         }
 
-        /// The shards whose payments are missing, and that have told nothing since the last call. A node that can tell
-        /// says something every second.
+        /// The shards whose payments are missing, and that have sent nothing since the last call. A node that serves
+        /// the subscription sends a heartbeat every second.
         mutating func takeSilent(of shards: [ShardID]) -> [ShardID] {
-            defer { heard = [] }
-            return shards.filter { !heard.contains($0) && !isAtEnd(of: [$0]) }
+            defer { active = [] }
+            return shards.filter { !active.contains($0) && !isAtEnd(of: [$0]) }
         }
 
         /// How much of the shards' logs was read.
@@ -45,7 +45,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
             for shard in shards {
                 let end = ends[shard]?.rawValue ?? 0
                 all += end
-                read += min(end, told[shard]?.rawValue ?? 0)
+                read += min(end, received[shard]?.rawValue ?? 0)
             }
             return read * 100 / max(all, 1)
         }
@@ -56,10 +56,10 @@ final class PastPayments<Collected: Sendable>: Sendable {
     private let directory: Workspace
     private let collect: @Sendable (inout Collected, [FeedLine]) -> Void
 
-    /// Goes on hearing payments until the client is closed.
+    /// Keeps receiving payments until the client is closed.
     ///
     /// - Parameters:
-    ///   - participant: whose payments to hear; `none` = those of everybody whom the certificate may hear of.
+    ///   - participant: whose payments to receive; `none` = all that the certificate may see.
     ///   - collect: adds payments to what was collected. It is called on the client's event loop.
     init(
         of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in directory: Workspace,
@@ -78,7 +78,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
     }
 
     /// Takes the same parameters as `init`, and returns what was collected. If too many commands read at the same time,
-    /// this one waits for its turn.
+    /// this one waits.
     ///
     /// - Parameter isComplete: whether nothing more is wanted; `nil` = everything is wanted.
     /// - Returns: `isExpired` says that payments may be missing, because the cluster no longer keeps their day.
@@ -109,7 +109,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
     ///
     /// - Parameter isComplete: whether nothing more is wanted; `nil` = everything is wanted.
     func catchUp(until isComplete: (@Sendable (Collected) -> Bool)? = nil) throws {
-        // A replica may lag a little behind the one that has told where its log ends.
+        // A replica may lag a little behind the one that has reported where its log ends.
         var timeout: Deadline?
         var nextReport = Deadline(seconds: 3)
         while true {
@@ -137,11 +137,14 @@ final class PastPayments<Collected: Sendable>: Sendable {
         guard !silent.isEmpty else { return }
         let client = try Access.asRegulator(directory)
         defer { client.close() }
-        let leaderless = try client.windowStatuses().filter { $0.reply == nil && silent.contains($0.shard) }.map(\.shard)
-        guard leaderless.isEmpty else { throw LaunchError.unavailable("no leader in \(leaderless.named)", in: directory) }
+        let leaderless = try client.windowStatuses().filter { $0.reply == nil && silent.contains($0.shard) }.map(
+            \.shard)
+        guard leaderless.isEmpty else {
+            throw LaunchError.unavailable("no leader in \(leaderless.named)", in: directory)
+        }
     }
 
-    /// Throws an error if the cluster tells nothing more.
+    /// Throws an error if the subscription was refused.
     func requireSubscription() throws {
         if let refusal = state.withLock({ $0.refusal }) { throw ClientError.refused(refusal) }
     }
@@ -172,20 +175,20 @@ final class PastPayments<Collected: Sendable>: Sendable {
             switch event {
             case .refused(var refusal):
                 if refusal.code == .tooManySubscriptions {
-                    refusal.message = "too many commands read payments now: type the command again in a minute"
+                    refusal.message = "too many commands read payments now: run the command again in a minute"
                 }
                 state.refusal = refusal
             case .received(let part):
-                state.heard.insert(part.shard)
+                state.active.insert(part.shard)
                 if state.collected != nil { collect(&state.collected!, part.lines) }
-                state.told[part.shard] = part.next
+                state.received[part.shard] = part.next
                 if part.isExpired { state.isExpired = true }
             }
         }
     }
 }
 
-/// Finds the last record of a payment or note in the log of its shard. A query tells only the outcome.
+/// Finds the last record of a payment or note in the log of its shard. A query returns only the outcome.
 func findRecord(of id: TransactionID, in directory: Workspace) throws -> FeedLine {
     let shard = try directory.topology().slots.route(id)
     let found = try PastPayments.read(
@@ -194,7 +197,8 @@ func findRecord(of id: TransactionID, in directory: Workspace) throws -> FeedLin
         if let line = lines.last(where: { $0.payment.id == id }) { found = line }
     }.collected
     guard let found else {
-        throw LaunchError.failed("no shard tells of \(id) any more: the cluster no longer keeps its business day")
+        throw LaunchError.failed(
+            "no shard has the record of \(id) any more: the cluster no longer keeps its business day")
     }
     return found
 }

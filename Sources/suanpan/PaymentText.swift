@@ -11,7 +11,7 @@ import Text
 /// `isRepeated` means that the same id may have been sent before. This is so for every look-up. Then a refusal, or a
 /// day that has not opened yet, is only the result of this try. An earlier try may still be accepted.
 enum PaymentText {
-    /// The fields of a journal line, and also the answer, the ISO reason, and how the payer can go on.
+    /// The fields of a journal line, and also the status, the ISO reason code, and the failure guidance.
     static func object(
         _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
     ) -> JSONObject {
@@ -20,7 +20,7 @@ enum PaymentText {
             case .decided(let decision) where decision.status == .notFound: ["outcome": "notFound"]
             case .decided(let decision), .conflict(let decision):
                 [
-                    "outcome": name(decision), "answer": answer(decision), "isoReason": decision.outcome?.isoReason,
+                    "outcome": name(decision), "status": status(decision), "isoReason": decision.outcome?.isoReason,
                     "guidance": decision.outcome?.row.guidance.rawValue,
                     "repairedBy": decision.outcome?.repairedBy?.rawValue,
                     "resumableUntil": decision.outcome.flatMap { resumable(id, $0, in: directory)?.rawValue },
@@ -34,14 +34,18 @@ enum PaymentText {
         return ["id": "\(id)"] + fields
     }
 
-    /// What has become of the payment, and what to do next.
+    /// The payment's outcome, and what to do next.
     ///
-    /// - Parameter directory: the cluster, for the commands that the text suggests.
+    /// - Parameters:
+    ///   - creditor: `nil` = the caller knows only the id.
+    ///   - directory: the workspace, for the commands that the text suggests.
     static func text(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
+        _ id: TransactionID, _ result: RecordResult, to creditor: ParticipantID? = nil, isRepeated: Bool,
+        in directory: Workspace
     ) -> String {
         let line = "\(id)  \(describe(id, result, isRepeated: isRepeated, in: directory))"
-        return ([line] + advice(id, result, isRepeated: isRepeated, in: directory)).joined(separator: "\n")
+        return ([line] + advice(id, result, to: creditor, isRepeated: isRepeated, in: directory)).joined(
+            separator: "\n")
     }
 
     static func describe(
@@ -52,36 +56,37 @@ enum PaymentText {
         case .conflict(let decision):
             "refused: the first payment with this id was different (AM05); its outcome: \(describe(decision))"
         case .refused(let code): "\(isRepeated ? "unknown" : "not decided"): \(reason(code, id, in: directory))"
-        case .unknown: "unknown: no answer in time"
+        case .unknown: "unknown: no reply in time"
         case .expired: "expired: the cluster no longer keeps the payments of this day"
         }
     }
 
-    /// What to know or do next, in sentences. Empty if nothing is left to do.
+    /// What to know or do next. Empty if nothing is left to do.
     static func advice(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
+        _ id: TransactionID, _ result: RecordResult, to creditor: ParticipantID? = nil, isRepeated: Bool,
+        in directory: Workspace
     ) -> [String] {
         let command = "suanpan payment \(id)"
         let lookUp = "look up the outcome with '\(command)\(directory.flag)'"
-        let doNotPay = "\(lookUp), and do not pay in another way until there is an answer"
+        let doNotPay = "\(lookUp), and do not pay in another way until there is one"
         switch result {
         case .decided(let decision) where decision.status == .notFound:
-            return ["This is not final: '\(command) --void\(directory.flag)' makes the id void for ever"]
+            return ["this is not final: '\(command) --void\(directory.flag)' voids the id for ever"]
         case .decided(let decision) where decision.outcome == .reserved:
-            return ["The participant that was asked has not answered yet: \(lookUp)"]
+            return ["no authorisation response yet: \(lookUp)"]
         case .decided(let decision) where isRepeated && decision.outcome == .dayNotOpen:
-            return ["An earlier try may still be accepted when this day opens: then \(doNotPay)"]
+            return ["an earlier try may still be accepted when this day opens: then \(doNotPay)"]
         case .decided(let decision) where !isRepeated || !isOpenStill(decision):
-            return decision.outcome.map { story(id, $0, in: directory) } ?? []
+            return decision.outcome.flatMap { guidance(id, $0, to: creditor, in: directory) }.map { [$0] } ?? []
         case .conflict:
             return [
-                "To send the first payment again, repeat its --creditor, --amount, --currency and --kind, and also "
-                    + "--agreement, --ask or --ask-creditor if it had one of them"
+                "to send the first payment again, repeat its --creditor, --amount, --currency and --kind, and also "
+                    + "--agreement, --authorise or --authorise-creditor if it had one of them"
             ]
-        case .refused where !isRepeated: return ["The payment was not made"]
-        case .decided, .refused: return ["An earlier try may have been accepted: \(doNotPay)"]
-        case .unknown: return ["It may have been accepted: \(lookUp)"]
-        case .expired: return ["It may have been accepted"]
+        case .refused where !isRepeated: return ["the payment was not made"]
+        case .decided, .refused: return ["an earlier try may have been accepted: \(doNotPay)"]
+        case .unknown: return ["it may have been accepted: \(lookUp)"]
+        case .expired: return ["it may have been accepted"]
         }
     }
 
@@ -91,34 +96,20 @@ enum PaymentText {
         return "\(code.reason) in shard \(slots.route(id)), see 'suanpan cluster status\(directory.flag)'"
     }
 
-    /// Whether an earlier try with the same id may still be accepted after this answer.
+    /// Whether an earlier try with the same id may still be accepted after this reply.
     private static func isOpenStill(_ decision: Decision) -> Bool {
         decision.outcome == .dayNotOpen || decision.status == .chooseAnotherSequence
     }
 
-    /// What became of the question to a participant, or why a refund was rejected, and what the payer can do next.
-    ///
-    /// Only some outcomes tell of a question. An accepted payment, for example, may have asked somebody or nobody.
-    private static func story(_ id: TransactionID, _ outcome: Outcome, in directory: Workspace) -> [String] {
-        let wasNotAsked = "was not asked: it leaves questions unanswered, or too many payments wait for answers."
-        let cause: String? =
-            switch outcome {
-            case .debtorTimeout: "Participant \(id.debtor) was asked, and did not answer in time."
-            case .creditorTimeout: "The payee's side was asked, and did not answer in time."
-            case .debtorOffline: "Participant \(id.debtor) \(wasNotAsked)"
-            case .creditorOffline: "The payee's side \(wasNotAsked)"
-            case .refundExceeded: "All refunds of a payment together never give back more than was paid."
-            case .notRefundable:
-                "The payment is \(Limits.refundDays) days old, or the shard has no room for more refunds."
-            case _ where Outcome.declineReasons.contains(outcome): "The participant that was asked said no."
-            default: nil
-            }
+    /// Why a payment was rejected, and what to do next.
+    private static func guidance(
+        _ id: TransactionID, _ outcome: Outcome, to creditor: ParticipantID?, in directory: Workspace
+    ) -> String? {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
-        let next = outcome.advice(
-            on: id, resuming: "suanpan payment resume \(id)\(agreement)\(directory.flag)",
+        return outcome.advice(
+            on: id, to: creditor, resuming: "suanpan payment resume \(id)\(agreement)\(directory.flag)",
             until: resumable(id, outcome, in: directory))
-        return [cause, next].compactMap { $0 }
     }
 
     /// Until when a failed payment can be resumed. `nil` = it cannot.
@@ -131,7 +122,7 @@ enum PaymentText {
         return end
     }
 
-    /// The outcome, when it was decided, in which window the payment was booked, and the place in the log.
+    /// The outcome, when it was decided, in which window the payment was booked, and its position in the log.
     static func describe(_ decision: Decision) -> String {
         switch decision.status {
         case .notFound: return "not found"
@@ -148,16 +139,17 @@ enum PaymentText {
 
     static func name(_ decision: Decision) -> String { Outcome.name(of: decision.outcomeCode) }
 
-    private static func answer(_ decision: Decision) -> String { decision.status.map { "\($0)" } ?? "unknown" }
+    private static func status(_ decision: Decision) -> String { decision.status.map { "\($0)" } ?? "unknown" }
 
     /// Prints the result, and ends the command with the right exit code.
     static func report(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, json: Bool, in directory: Workspace
+        _ id: TransactionID, _ result: RecordResult, to creditor: ParticipantID? = nil, isRepeated: Bool, json: Bool,
+        in directory: Workspace
     ) throws {
         Terminal.out(
             json
                 ? object(id, result, isRepeated: isRepeated, in: directory).json
-                : text(id, result, isRepeated: isRepeated, in: directory))
+                : text(id, result, to: creditor, isRepeated: isRepeated, in: directory))
         let status = exitStatus(result, isRepeated: isRepeated)
         if status != ExitStatus.ok { throw ExitCode(status) }
     }

@@ -13,43 +13,47 @@ struct SubscribeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "subscribe", abstract: "Show a participant's payments as they are decided, until Ctrl-C.",
         discussion: """
-            These are the payments that it pays, receives or has instructed. With --questions, the command also shows \
-            what a bank hears: the payments that wait for its answer, every reservation of its money, and how they \
-            ended. If the sender makes a payment void, the bank does not hear of it.
+            These are the payments that it pays, receives or has instructed. With --authorisations, the command also \
+            shows a bank's authorisation requests, every reservation of its money, and how they ended. If the sender \
+            voids a payment, the bank is not notified.
 
-            At the end, the command says how to continue from the same place. With --json, each payment has a \
+            At the end, the command says how to continue from the same cursor. With --json, each payment has a \
             'cursor' that --from takes.
 
             Exit codes: 130 interrupted, 1 refused.
+
+            Examples:
+              suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
+              suanpan payment subscribe 17 --from start | head -1
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The participant's number, or 'all'.") var participant: String
+    @Argument(help: "The participant: an id, name, BIC or member id; or 'all'.") var participant: String
     @Option(help: "Begin with the payments after this cursor, or with 'start'. Default: only new payments.")
     var from: String?
-    @Flag(help: "Also show questions to the participant, and reservations of its money. Not for 'audit --heard'.")
-    var questions = false
+    @Flag(help: "Also show authorisation requests and reservations. Not for 'audit --notifications'.")
+    var authorisations = false
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
     func run() throws {
         let directory = location.directory
-        let listener = try listener()
+        let subscriber = try subscriber()
         let client = try Access.asRegulator(directory)
         defer { client.close() }
         let page = FeedPage(from: try cursor(client.topology), json: json)
-        if listener != .none, try client.position(of: listener).status == nil {
-            throw LaunchError.failed(
-                "there is no participant \(listener): "
-                    + "'suanpan participants list\(directory.flag)' shows all of them")
+        if subscriber != .none, try client.position(of: subscriber).status == nil {
+            throw LaunchError.unknownParticipant(subscriber, in: directory)
         }
         Interrupts.install()
-        client.subscribe(to: listener, filter: questions ? .all : .results, from: page.cursor) { page.receive($0) }
+        client.subscribe(to: subscriber, filter: authorisations ? .all : .results, from: page.cursor) {
+            page.receive($0)
+        }
         while Interrupts.count == 0 {
             if let refusal = page.refusal { throw ClientError.refused(refusal) }
             if Terminal.isReaderGone { return }
             Deadline.pause(milliseconds: 50)
         }
-        let options = (questions ? " --questions" : "") + directory.flag
-        Terminal.note("To continue: suanpan payment subscribe \(participant) --from \(page.end())\(options)")
+        let options = (authorisations ? " --authorisations" : "") + directory.flag
+        Terminal.note("To continue: suanpan payment subscribe \(participant.shellWord) --from \(page.end())\(options)")
         // A reader such as `less` may not take the last lines. The second Ctrl-C does not wait for it.
         while page.isWriting {
             if Interrupts.count > 1 { _exit(ExitStatus.interrupted) }
@@ -58,12 +62,8 @@ struct SubscribeCommand: ParsableCommand {
         throw ExitCode(ExitStatus.interrupted)
     }
 
-    private func listener() throws(FlagError) -> ParticipantID {
-        if participant == "all" { return .none }
-        guard let number = UInt32(participant), number > 0 else {
-            throw FlagError("'\(participant)' is no participant: give its number, or 'all'")
-        }
-        return ParticipantID(number)
+    private func subscriber() throws -> ParticipantID {
+        try participant == "all" ? .none : ParticipantOption(argument: participant).id(in: location.directory)
     }
 
     private func cursor(_ topology: ClusterTopology) throws(FlagError) -> FeedCursor {
@@ -75,13 +75,15 @@ struct SubscribeCommand: ParsableCommand {
         guard cursor.shardCount == topology.shardCount else {
             throw FlagError(
                 "--from '\(from)': a cursor of this cluster has a number for each shard (\(topology.shardCount)), and "
-                    + "this one has \(cursor.shardCount). Give the whole cursor that 'suanpan payment subscribe' has shown")
+                    + "this one has \(cursor.shardCount). Give the whole cursor"
+            )
         }
         return cursor
     }
 }
 
-/// Prints what a subscription hears. The client's event loop calls `receive`, and the command's thread everything else.
+/// Prints the notifications of a subscription. The client's event loop calls `receive`, and the command's thread
+/// everything else.
 private final class FeedPage: Sendable {
     private struct State {
         var cursor: FeedCursor
@@ -108,7 +110,7 @@ private final class FeedPage: Sendable {
     /// Whether lines wait for a slow reader.
     var isWriting: Bool { lines.withLockIfAvailable { _ in true } == nil }
 
-    /// Prints nothing more, and returns the place from which to continue.
+    /// Prints nothing more, and returns the cursor from which to continue.
     func end() -> FeedCursor {
         state.withLock {
             $0.isOver = true
@@ -143,7 +145,7 @@ private final class FeedPage: Sendable {
     }
 
     private func writeJSON(_ part: FeedPart, to lines: inout PaymentLines) {
-        // Who continues from the middle of a part hears the whole part again.
+        // A subscriber that continues from the middle of a part receives the whole part again.
         let before = cursor
         var after = before
         after.pass(part)

@@ -40,7 +40,9 @@ extension RealProcesses {
         try cluster.mustRun([
             "participants", "import", cluster.file("m.csv", header + "1,17,payments,9000,9000,16000\n"),
         ])
-        let outcomes = try zip(UInt64(1)..., ["--authorise", "--authorise-creditor", "--authorise-creditor", "--authorise-creditor"]).map {
+        let outcomes = try zip(
+            UInt64(1)..., ["--authorise", "--authorise-creditor", "--authorise-creditor", "--authorise-creditor"]
+        ).map {
             let options = ["pay", "--json", $1, "--response-timeout", "10m"]
             return try cluster.run(options + Payment(sequence: $0).arguments).json["outcome"] as? String
         }

@@ -25,7 +25,7 @@ extension RealProcesses {
 
         try cluster.put("topology.yaml", cluster.text("node-1/data/original-topology.yaml"))
         try cluster.upAgain()
-        #expect(try cluster.submit(payment).json["answer"] as? String == "duplicate")
+        #expect(try cluster.submit(payment).json["status"] as? String == "duplicate")
     }
 
     @Test func anOlderRevocationListIsRefused() throws {
@@ -49,7 +49,7 @@ extension RealProcesses {
     @Test func theCentralBankKeepsItsBooks() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        let (name, fund) = ("central-bank.json", ["participants", "fund", "17", "300"])
+        let (name, fund) = ("central-bank.json", ["participants", "fund", "17", "3.00"])
         try cluster.mustRun(fund)
         let (older, olderState) = (cluster.text(name), cluster.text("cluster.json"))
         try cluster.mustRun(["window", "cut-off"])
@@ -62,7 +62,7 @@ extension RealProcesses {
             }
         }
         try FileManager.default.removeItem(atPath: "\(cluster.path)/\(name)")
-        try expectRefusal("is missing", of: ["simulate", "central-bank"], ["participants", "withdraw", "17", "100"])
+        try expectRefusal("is missing", of: ["simulate", "central-bank"], ["participants", "withdraw", "17", "1.00"])
         try cluster.put(name, newest.replacing(cluster.clusterID, with: String(repeating: "0", count: 32)))
         try expectRefusal("belongs to cluster", of: fund)
         try cluster.put(name, older)

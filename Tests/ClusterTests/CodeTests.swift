@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Merchants, and the codes with which people pay them.
+/// Merchants, and the QR codes with which people pay them.
 extension RealProcesses {
     @Test func merchantsArePaidWithCodes() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
@@ -23,28 +23,28 @@ extension RealProcesses {
         // A payer scans the code of a merchant. The name is nowhere in the code.
         let drawing = "\(cluster.root)/code.svg"
         let made = try cluster.mustRun([
-            "qr", "make", "--merchant", "5001", "--amount", "1999", "--bill", "42", "--svg", drawing, "--json",
+            "qr", "make", "--merchant", "5001", "--amount", "19.99", "--bill", "42", "--svg", drawing, "--json",
         ])
         let code = try #require(made.json["code"] as? String)
         #expect(FileManager.default.fileExists(atPath: drawing))
         let read = try cluster.run("qr", "read", code, "--json")
         #expect(read.json["name"] as? String == #"Li "Nan", Tea"# && read.json["amount"] as? Int == 1_999, "\(read)")
-        #expect(try cluster.mustRun(["qr", "read", code]).out.contains("  19.99 CNY\n"))
+        #expect(try cluster.mustRun(["qr", "read", code]).out.contains("  CNY 19.99\n"))
         let paid = try cluster.run("qr", "pay", code, "--from", "17:9001", "--json")
         #expect(paid.code == 0 && paid.json["outcome"] as? String == "accepted", "\(paid)")
-        #expect(paid.error.contains(#"19.99 CNY to Li "Nan", Tea, 杭州"#), "\(paid)")
+        #expect(paid.error.contains(#"CNY 19.99 to Li "Nan", Tea, 杭州"#), "\(paid)")
         #expect(try cluster.position(of: 17) == (1_999, 0))
         try eventually("the acquirer has the money") { try cluster.position(of: 2) == (0, 1_999) }
         // The code is for one purchase, so a payer pays once with it. Only the shop knows that others have paid too.
         let again = try cluster.run("qr", "pay", code, "--from", "17:9001", "--json")
-        #expect(again.code == 0 && again.json["answer"] as? String == "duplicate", "\(again)")
+        #expect(again.code == 0 && again.json["status"] as? String == "duplicate", "\(again)")
         #expect(try cluster.position(of: 17) == (1_999, 0))
         let stranger = try cluster.run("qr", "pay", code, "--from", "17:9002", "--json")
-        #expect(stranger.code == 0 && stranger.json["answer"] as? String == "decided", "\(stranger)")
-        let other = try cluster.run("qr", "pay", code, "--from", "17:9001", "--amount", "5")
-        #expect(other.code == 64 && other.error.contains("the code says 1999"), "\(other)")
+        #expect(stranger.code == 0 && stranger.json["status"] as? String == "decided", "\(stranger)")
+        let other = try cluster.run("qr", "pay", code, "--from", "17:9001", "--amount", "0.05")
+        #expect(other.code == 64 && other.error.contains("the QR code says CNY 19.99"), "\(other)")
 
-        // The payer has not seen the answer, and types the command again, but with another account.
+        // The payer has not seen the outcome, and runs the command again, but with another account.
         let first = try #require(paid.json["id"] as? String)
         let mistaken = try cluster.run("qr", "pay", code, "--from", "17:9002", "--id", first)
         #expect(mistaken.code == 64 && mistaken.error.contains("belongs to another code or account"), "\(mistaken)")
@@ -52,12 +52,12 @@ extension RealProcesses {
         let poster = try cluster.mustRun(["qr", "make", "--merchant", "5001", "--json"])
         let open = try #require(poster.json["code"] as? String)
         let buy = ["qr", "pay", open, "--from", "17:9001", "--json"]
-        let tea = try cluster.run(buy + ["--amount", "300"])
+        let tea = try cluster.run(buy + ["--amount", "3.00"])
         let id = try #require(tea.json["id"] as? String)
-        #expect(tea.code == 0 && tea.error.contains("\(id)  wants to pay 3.00 CNY"), "\(tea)")
-        let sameTea = try cluster.run(buy + ["--amount", "300", "--id", id])
-        #expect(sameTea.code == 0 && sameTea.json["answer"] as? String == "duplicate", "\(sameTea)")
-        let otherTea = try cluster.run(buy + ["--amount", "301", "--id", id])
+        #expect(tea.code == 0 && tea.error.contains("\(id)  submitting CNY 3.00"), "\(tea)")
+        let sameTea = try cluster.run(buy + ["--amount", "3.00", "--id", id])
+        #expect(sameTea.code == 0 && sameTea.json["status"] as? String == "duplicate", "\(sameTea)")
+        let otherTea = try cluster.run(buy + ["--amount", "3.01", "--id", id])
         #expect(otherTea.code == 1 && otherTea.error.contains("with this id was different"), "\(otherTea)")
         #expect(try cluster.position(of: 17) == (2 * 1_999 + 300, 0))
 
@@ -65,16 +65,16 @@ extension RealProcesses {
         let shown = try cluster.mustRun(["qr", "make", "--payer", "18:7", "--wallet", "2", "--json"])
         let payer = try #require(shown.json["code"] as? String)
         let pay = ["qr", "pay", payer, "--merchant", "5001", "--json", "--amount"]
-        #expect(try cluster.run(pay + ["500"]).json["answer"] as? String == "decided")
-        let twice = try cluster.run(pay + ["500"])
-        #expect(twice.code == 0 && twice.json["answer"] as? String == "duplicate", "\(twice)")
-        let more = try cluster.run(pay + ["600"])
+        #expect(try cluster.run(pay + ["5.00"]).json["status"] as? String == "decided")
+        let twice = try cluster.run(pay + ["5.00"])
+        #expect(twice.code == 0 && twice.json["status"] as? String == "duplicate", "\(twice)")
+        let more = try cluster.run(pay + ["6.00"])
         #expect(more.code == 1 && more.error.contains("was used for another payment") && more.out.isEmpty, "\(more)")
         #expect(try cluster.position(of: 18) == (500, 0))
 
         // Somebody else makes a code. Its digits are right, but no wallet has issued it.
         let forged = try cluster.run(
-            "qr", "pay", "251000000000000000000009", "--merchant", "5001", "--amount", "500")
+            "qr", "pay", "251000000000000000000009", "--merchant", "5001", "--amount", "5.00")
         #expect(forged.code == 1 && forged.error.contains("have not issued this code"), "\(forged)")
         // The minute of a code is over. The wallet's memory has the latest time, in milliseconds after midnight.
         let second = try cluster.mustRun(["qr", "make", "--payer", "18:7", "--wallet", "2", "--json"])
@@ -82,15 +82,15 @@ extension RealProcesses {
         #expect(old.count == 24 && old != payer)
         let parts = cluster.text("codes/\(old)").split(separator: " ")
         try "\(parts[0]) \(parts[1]) 1".write(toFile: "\(cluster.path)/codes/\(old)", atomically: true, encoding: .utf8)
-        let late = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "500")
+        let late = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "5.00")
         #expect(late.code == 1 && late.error.contains("this code is too old"), "\(late)")
         try "18-2-20200101-1 7 1".write(toFile: "\(cluster.path)/codes/\(old)", atomically: true, encoding: .utf8)
-        let ofAnotherDay = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "500")
+        let ofAnotherDay = try cluster.run("qr", "pay", old, "--merchant", "5001", "--amount", "5.00")
         #expect(ofAnotherDay.code != 0 && ofAnotherDay.error.contains("this code is too old"), "\(ofAnotherDay)")
         #expect(try cluster.position(of: 18) == (500, 0))
 
         for (merchant, says) in [("5002", "is suspended"), ("5009", "there is no merchant 5009")] {
-            let refused = try cluster.run("qr", "pay", payer, "--merchant", merchant, "--amount", "500")
+            let refused = try cluster.run("qr", "pay", payer, "--merchant", merchant, "--amount", "5.00")
             #expect(refused.code == 1 && refused.error.contains(says), "\(refused)")
         }
         try cluster.expectValidAudit()
@@ -106,7 +106,7 @@ extension RealProcesses {
             0086670902ME91320016A0112233449988770708123456786304A13A
             """
         let read = try cluster.mustRun(["qr", "read", code])
-        for text in ["BEST TRANSPORT\n", "BEIJING\n", "  23.72 CNY\n", "D15600000000, D15600000001\n"] {
+        for text in ["BEST TRANSPORT\n", "BEIJING\n", "  CNY 23.72\n", "D15600000000, D15600000001\n"] {
             #expect(read.out.contains(text), "\(read)")
         }
         #expect(read.error.contains("for other wallets"), "\(read)")
@@ -117,10 +117,14 @@ extension RealProcesses {
     @Test(
         arguments: [
             (["make"], 64, "give --merchant or --payer"), (["make", "--payer", "17"], 64, "give BANK:ACCOUNT"),
-            (["make", "--payer", "17:9", "--amount", "5"], 64, "--amount and --bill go with --merchant"),
+            (
+                ["make", "--payer", "17:9", "--amount", "0.05"], 64,
+                "--amount, --currency and --bill go with --merchant"
+            ),
             (["make", "--payer", "17:9", "--wallet", "9"], 64, "only these institutions run wallets: 1, 2, 3"),
             (["make", "--merchant", "5001", "--wallet", "2"], 64, "--wallet goes with --payer"),
-            (["make", "--merchant", "5001"], 69, "cluster up"), (["read", "123"], 1, "a payer's code has 24 digits"),
+            (["make", "--merchant", "5001"], 69, "cluster up"),
+            (["read", "123"], 1, "a payer's QR code has 24 digits"),
             (["read", "000201X"], 1, "its checksum is wrong"),
             (["pay", "103740922185006364715298"], 64, "missing: --merchant and --amount"),
             (["pay", "103740922185006364715298", "--from", "17:9"], 64, "this is a payer's code"),

@@ -90,7 +90,8 @@ struct CommandTests {
         ["window", "statement", "17", "--window", "1"], ["plan"], ["agreement", "show"],
         ["agreement", "sign", "--debtor", "17", "--instructing", "1"], ["exchange", "list"],
         [
-            "exchange", "pay", "--debtor", "17", "--instructing", "1", "--source-amount", "0.05", "--creditor", "33", "--amount",
+            "exchange", "pay", "--debtor", "17", "--instructing", "1", "--source-amount", "0.05", "--creditor", "33",
+            "--amount",
             "0.01",
         ],
         ["pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "52.00"],
@@ -110,12 +111,16 @@ struct CommandTests {
 
     @Test(arguments: [
         (["--id", "17-1-20261123-1", "--amount", "52.00"], "missing: --creditor\n"),
-        (["--id", "17"], "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in"), (["--amount", "5200", "--currency", "CNY"], "write 5200.00 for CNY 5,200.00, or 52.00 for 5200 minor units"),
-        (["--amount", "0.00", "--currency", "CNY"], "--amount 0.00: out of range"), (["--amount", "-5"], "--amount -5: give a positive number"),
+        (["--id", "17"], "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in"),
+        (["--amount", "5200", "--currency", "CNY"], "write 5200.00 for CNY 5,200.00, or 52.00 for 5200 minor units"),
+        (["--amount", "0.00", "--currency", "CNY"], "--amount 0.00: out of range"),
+        (["--amount", "-5"], "--amount -5: give a positive number"),
         (["--creditor", "0"], "--creditor 0: participants are numbered"),
-        (["--creditor", "021000021"], "with its clearing system"), (["--kind", "gift"], "choose one of agreementDebit, "),
+        (["--creditor", "021000021"], "with its clearing system"),
+        (["--kind", "gift"], "choose one of agreementDebit, "),
         (["--currency", "156"], "The ISO 4217 code, as in CNY"),
-        (["--authorise", "--authorise-creditor"], "not both"), (["--response-timeout", "3s"], "--response-timeout goes with --authorise"),
+        (["--authorise", "--authorise-creditor"], "not both"),
+        (["--response-timeout", "3s"], "--response-timeout goes with --authorise"),
         (["--authorise", "--response-timeout", "11m"], "--response-timeout '11m': give 100ms to 10m"),
         (["--authorise", "--wait", "soon"], "--wait 'soon': give a time"),
     ])

@@ -52,7 +52,7 @@ extension RealProcesses {
         // With the new replica and one old one there is a majority that knows the payment.
         try cluster.kill(.node(3))
         let again = try cluster.submit(payment)
-        #expect(again.json["answer"] as? String == "duplicate", "\(again)")
+        #expect(again.json["status"] as? String == "duplicate", "\(again)")
     }
 
     @Test func aFlippedBitInTheLog() throws {
@@ -92,10 +92,10 @@ extension RealProcesses {
         #expect(try cluster.submit(Payment(sequence: 2)).code == 0)
         for other in [leader, 6 - leader - victim] {
             let again = try cluster.submit(payment)
-            #expect(again.json["answer"] as? String == "duplicate", "\(again)")
+            #expect(again.json["status"] as? String == "duplicate", "\(again)")
             #expect(again.json["index"] as? Int == first.json["index"] as? Int, "\(again)")
             let altered = try cluster.submit(payment.altered(amount: 1))
-            #expect(altered.json["answer"] as? String == "idConflict", "\(altered)")
+            #expect(altered.json["status"] as? String == "idConflict", "\(altered)")
             if other == leader {
                 try cluster.restart(.node(leader))
                 _ = try cluster.awaitLeader(of: shard)
@@ -157,7 +157,7 @@ extension RealProcesses {
         try cluster.awaitCaughtUp()
         try awaitRepair(of: victim, in: cluster)
         let again = try cluster.submit(payment)
-        #expect(again.json["answer"] as? String == "duplicate", "\(again)")
+        #expect(again.json["status"] as? String == "duplicate", "\(again)")
         #expect(again.json["index"] as? Int == first.json["index"] as? Int, "\(again)")
         let audit = try cluster.run("audit", "--json")
         #expect(audit.code == 0, "\(audit)")

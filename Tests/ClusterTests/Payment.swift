@@ -1,5 +1,9 @@
 import ClearingModel
 import Foundation
+import Text
+
+/// An amount of CNY, as options take it.
+func yuan(_ minorUnits: Int) -> String { Money(minorUnits, currency: 156).decimal }
 
 /// A payment as `pay` takes it.
 struct Payment {
@@ -17,7 +21,9 @@ struct Payment {
         self.amount = amount
     }
 
-    var arguments: [String] { ["--id", "\(id)", "--creditor", "\(creditor)", "--amount", "\(amount)"] }
+    var arguments: [String] {
+        ["--id", "\(id)", "--creditor", "\(creditor)", "--amount", yuan(amount), "--currency", "CNY"]
+    }
 
     func altered(amount: Int) -> Payment {
         var copy = self

@@ -63,7 +63,7 @@ extension RealProcesses {
         #expect(interrupted.code == 130 && interrupted.error.contains("stopped again"), "\(interrupted)")
         for (a, b) in links { try cluster.cut(a, b, false) }
         try cluster.upAgain()
-        #expect(try cluster.submit(payment).json["answer"] as? String == "duplicate")
+        #expect(try cluster.submit(payment).json["status"] as? String == "duplicate")
     }
 
     /// Starts a command while another cluster chooses its ports. Expects that it waits, says so, and ends at Ctrl-C.

@@ -195,7 +195,7 @@ extension RealProcesses {
         #expect(try cluster.submit(payment).code == 0)
         try cluster.mustRun(["cluster", "kill", "2,3"])
         // Shortly after the loss of its leader, a replica still serves its subscriptions.
-        try eventually("node 1 hears no leader") { cluster.log(of: 1).contains("event=no_leader") }
+        try eventually("node 1 has no leader") { cluster.log(of: 1).contains("event=no_leader") }
         let commands = try [["payment", "statistics"], ["exchange", "list"], ["payment", "refund", "\(payment.id)"]].map
         {
             try cluster.start($0)

@@ -30,17 +30,17 @@ struct RealProcesses {
         #expect(first.code == 0, "\(first)")
         #expect(first.json["id"] as? String == "\(payment.id)")
         #expect(first.json["outcome"] as? String == "accepted")
-        #expect(first.json["answer"] as? String == "decided")
+        #expect(first.json["status"] as? String == "decided")
         let index = first.json["index"] as? Int
 
         let again = try cluster.submit(payment)
         #expect(again.code == 0, "\(again)")
-        #expect(again.json["answer"] as? String == "duplicate")
+        #expect(again.json["status"] as? String == "duplicate")
         #expect(again.json["index"] as? Int == index, "the same id gets the original answer")
 
         let altered = try cluster.run(["pay"] + payment.altered(amount: 5_201).arguments)
         #expect(altered.code == 1)
-        #expect(altered.out.contains("AM05") && altered.out.contains("--ask"), "\(altered)")
+        #expect(altered.out.contains("AM05") && altered.out.contains("--authorise"), "\(altered)")
 
         let asked = try cluster.run("payment", "\(payment.id)", "--json")
         #expect(asked.code == 0 && asked.json["index"] as? Int == index, "\(asked)")
@@ -58,7 +58,7 @@ struct RealProcesses {
         try cluster.down()
         #expect(cluster.processes.isEmpty)
         #expect(
-            try cluster.run("pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "1").code
+            try cluster.run("pay", "--debtor", "17", "--instructing", "1", "--creditor", "2", "--amount", "0.01").code
                 == 69)
         try cluster.mustRun(["cluster", "purge"])
         #expect(!FileManager.default.fileExists(atPath: cluster.path))

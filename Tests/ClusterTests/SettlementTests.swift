@@ -6,7 +6,7 @@ extension RealProcesses {
     @Test func fromTheCutOffToTheMoney() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
-        try cluster.mustRun(["participants", "fund", "17", "1000"])
+        try cluster.mustRun(["participants", "fund", "17", "10.00"])
         #expect(try cluster.money(of: 17) == 1_000)
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2), Payment(debtor: 18, sequence: 1, creditor: 2)])
         // Nothing is settled before the cut-off.
@@ -21,7 +21,7 @@ extension RealProcesses {
         let settled = try cluster.mustRun(["settle", "--file", "\(cluster.root)/s.csv", "--json"])
         #expect(settled.json["window"] as? Int == 1 && settled.json["payments"] as? Int == 2, "\(settled)")
 
-        // 17 had paid 1000 in advance, and the central bank has collected the rest.
+        // 17 had prefunded CNY 10.00, and the central bank has collected the rest.
         try eventually("every shard has the settlement") { try [2, 17, 18].map(cluster.money) == [10_400, 0, 0] }
         #expect(try cluster.centralBank() == [2: 10_400, 17: 0, 18: 0])
         let csv = try cluster.mustRun(["window", "positions", "1", "--csv"]).out
@@ -29,7 +29,9 @@ extension RealProcesses {
         #expect(try String(contentsOfFile: "\(cluster.root)/s-1.csv", encoding: .utf8) == csv)
         #expect(settled.error.contains("written: \(cluster.root)/s-1.csv\n"), "\(settled)")
         let positions = try cluster.mustRun(["window", "positions", "1"])
-        #expect(positions.out.contains("\n        sum       156   10400    10400      0  9400\n"), "\(positions)")
+        let cells = positions.out.split(separator: "\n").map { $0.split(separator: " ") }
+        #expect(cells.last == ["sum", "104.00", "104.00", "0.00", "94.00"], "\(positions)")
+        #expect(cells.contains { $0.first == "17" && $0.contains("Bank") }, "\(positions)")
         let list = try cluster.mustRun(["window"])
         #expect(list.out.hasPrefix("window  state\n     2  open\n     1  settled\n"), "\(list)")
 
@@ -48,7 +50,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let payment = Payment(debtor: 17, sequence: 1, creditor: 2)
         try cluster.pay([payment])
-        #expect(try cluster.mustRun(["payment", "\(payment.id)"]).out.contains("The money of window 1 moves when"))
+        #expect(try cluster.mustRun(["payment", "\(payment.id)"]).out.contains("window 1 is not settled yet"))
         try cluster.mustRun(["window", "cut-off"])
         try eventually("only the time of the booking is missing") {
             try cluster.run("window", "positions", "1", "--xml").error.contains("has not booked window 1")
@@ -57,10 +59,10 @@ extension RealProcesses {
         let message = try cluster.mustRun(["window", "positions", "1", "--xml"]).out
         #expect(message.contains("<MsgId>1-"), "\(message)")
         #expect(try String(contentsOfFile: "\(cluster.root)/s-1.XML", encoding: .utf8) == message)
-        #expect(try cluster.mustRun(["payment", "\(payment.id)"]).out.contains("The money of window 1 has moved"))
+        #expect(try cluster.mustRun(["payment", "\(payment.id)"]).out.contains("window 1 is settled"))
     }
 
-    /// Ctrl-C ends the wait for the central bank's answer. Without the answer, the window is not settled.
+    /// Ctrl-C ends the wait for the central bank's reply. Without the reply, the window is not settled.
     @Test func aSettlementThatIsInterrupted() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
@@ -85,11 +87,11 @@ extension RealProcesses {
         late.signal(SIGINT)
         try expectInterruption(of: late)
         #expect(try cluster.mustRun(["window", "--json"]).json["settled"] as? Int == 0)
-        // The central bank answers again and again, but each answer is lost.
+        // The central bank replies again and again, but each reply is lost.
         try cluster.mustRun(["simulate", "central-bank", "--delay", "0", "--lose-replies", "100"])
-        let unanswered = try cluster.run("settle", "--timeout", "3s")
-        #expect(unanswered.code == 1, "\(unanswered)")
-        #expect(unanswered.error.matches(of: /asking until it does/).count == 1, "\(unanswered)")
+        let lost = try cluster.run("settle", "--timeout", "3s")
+        #expect(lost.code == 1, "\(lost)")
+        #expect(lost.error.matches(of: /retrying until it does/).count == 1, "\(lost)")
     }
 
     private func expectInterruption(of settle: Child) throws {
@@ -101,7 +103,7 @@ extension RealProcesses {
     @Test func aSettlementThatIsKilledGoesOn() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
         defer { cluster.end() }
-        // The central bank answers late, and loses every other answer.
+        // The central bank replies late, and loses every other reply.
         try cluster.mustRun(["simulate", "central-bank", "--delay", "300ms", "--lose-replies", "50"])
         for window in 1...4 {
             try cluster.pay([Payment(debtor: 17, sequence: UInt64(window), creditor: 2, amount: 100)])
@@ -128,25 +130,25 @@ extension RealProcesses {
         let cluster = try LocalCluster.up(nodes: 1, shards: 2, "--replicas", "1")
         defer { cluster.end() }
         func withdraw(_ participant: Int, _ amount: Int) throws -> Outcome {
-            try cluster.run("participants", "withdraw", "\(participant)", "\(amount)")
+            try cluster.run("participants", "withdraw", "\(participant)", yuan(amount))
         }
-        let deposit = try cluster.mustRun(["participants", "fund", "17", "1000"])
+        let deposit = try cluster.mustRun(["participants", "fund", "17", "10.00"])
         let number = try #require(deposit.out.firstMatch(of: /transfer ([0-9]+)/), "\(deposit)").1
         // The same transfer again changes nothing.
-        try cluster.mustRun(["participants", "fund", "17", "1000", "--transfer", "\(number)"])
+        try cluster.mustRun(["participants", "fund", "17", "10.00", "--transfer", "\(number)"])
         #expect(try cluster.money(of: 17) == 1_000)
-        let other = try cluster.run("participants", "fund", "18", "1000", "--transfer", "\(number)")
-        #expect(other.code == 64 && other.error.contains("participants fund 17 1000 --transfer \(number)"), "\(other)")
+        let other = try cluster.run("participants", "fund", "18", "10.00", "--transfer", "\(number)")
+        #expect(other.code == 64 && other.error.contains("participants fund 17 10.00 --transfer \(number)"), "\(other)")
 
         let tooMuch = try withdraw(17, 1_001)
-        #expect(tooMuch.code == 1 && tooMuch.error.contains("cannot withdraw 1001 now"), "\(tooMuch)")
+        #expect(tooMuch.code == 1 && tooMuch.error.contains("cannot withdraw CNY 10.01 now"), "\(tooMuch)")
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2, amount: 700)])
-        // 300 are left. What 2 was paid is not there before the settlement.
+        // CNY 3.00 are left. What 2 was paid is not there before the settlement.
         #expect(try cluster.mustRun(["participants", "position", "17", "--json"]).json["withdrawable"] as? Int == 300)
-        #expect(try withdraw(17, 301).error.contains("at most 300: it has 1000 at the settlement agent, and windows"))
-        #expect(try withdraw(2, 1).error.contains("at most 0: it has 0 at the settlement agent\n"))
+        #expect(try withdraw(17, 301).error.contains("CNY 3.00: it has CNY 10.00 at the settlement agent, and"))
+        #expect(try withdraw(2, 1).error.contains("CNY 0.00: it has CNY 0.00 at the settlement agent\n"))
         #expect(try withdraw(17, 300).code == 0)
-        let agent = try cluster.run("participants", "fund", "30", "5")
+        let agent = try cluster.run("participants", "fund", "30", "0.05")
         #expect(agent.code == 1 && agent.error.contains("its kind is settlementAgent"), "\(agent)")
         try cluster.mustRun(["window", "cut-off"])
         #expect(try withdraw(2, 1).code == 1)
@@ -167,12 +169,12 @@ extension RealProcesses {
         )
         .write(toFile: exported, atomically: true, encoding: .utf8)
         try cluster.mustRun(["simulate", "central-bank", "--short", "17"])
-        let refused = try cluster.run("participants", "fund", "17", "5")
+        let refused = try cluster.run("participants", "fund", "17", "0.05")
         #expect(refused.code == 1 && refused.error.contains("participant 17 has no money of its own"), "\(refused)")
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2)])
         try cluster.mustRun(["window", "cut-off"])
         let settled = try cluster.mustRun(["settle"])
-        let inDefault = "participant 17 is in default: it could not pay the 5200 that were due"
+        let inDefault = "participant 17 is in default: it could not pay the CNY 52.00 that were due"
         #expect(settled.error.contains(inDefault), "\(settled)")
         // The payment stands, and 2 gets its money.
         try eventually("2 has its money") { try cluster.money(of: 2) == 5_200 }
@@ -188,8 +190,8 @@ extension RealProcesses {
         }
         try cluster.mustRun(["participants", "set", "17", "--status", "active"])
         #expect(try outcome(3) == "debtorSuspended")
-        let withdrawal = try cluster.run("participants", "withdraw", "17", "1")
-        #expect(withdrawal.code == 1 && withdrawal.error.contains("gets no money back"), "\(withdrawal)")
+        let withdrawal = try cluster.run("participants", "withdraw", "17", "0.01")
+        #expect(withdrawal.code == 1 && withdrawal.error.contains("cannot withdraw, because"), "\(withdrawal)")
         try cluster.mustRun(["participants", "set", "17", "--end-default"])
         #expect(try outcome(4) == "accepted")
     }
@@ -198,10 +200,10 @@ extension RealProcesses {
     @Test func whoIsClosingCannotWithdrawInDefault() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
-        try cluster.mustRun(["participants", "fund", "17", "300"])
-        let begun = try cluster.mustRun(["participants", "withdraw", "17", "100"])
+        try cluster.mustRun(["participants", "fund", "17", "3.00"])
+        let begun = try cluster.mustRun(["participants", "withdraw", "17", "1.00"])
         let number = try #require(begun.out.firstMatch(of: /transfer ([0-9]+)/), "\(begun)").1
-        // As if the command had been killed before it could tell the central bank.
+        // As if the command had been killed before it could notify the central bank.
         let books = cluster.text("central-bank.json").replacing("\"done\"", with: "\"open\"")
             .replacing("\"200\"", with: "\"300\"")
         try books.write(toFile: "\(cluster.path)/central-bank.json", atomically: true, encoding: .utf8)
@@ -213,14 +215,14 @@ extension RealProcesses {
         let settled = try cluster.mustRun(["settle"])
         #expect(settled.error.contains("until 'suanpan participants set 17 --end-default"), "\(settled)")
         try cluster.mustRun(["simulate", "central-bank", "--short", "none"])
-        try cluster.mustRun(["participants", "fund", "17", "70"])
+        try cluster.mustRun(["participants", "fund", "17", "0.70"])
         try eventually("17 has money again") { try cluster.money(of: 17) == 70 }
-        let refused = try cluster.run(["participants", "withdraw", "17", "70"])
+        let refused = try cluster.run(["participants", "withdraw", "17", "0.70"])
         #expect(refused.code == 1 && refused.error.contains("because it is in default"), "\(refused)")
         // The ledger had allowed this one before the default.
-        try cluster.mustRun(["participants", "withdraw", "17", "100", "--transfer", "\(number)"])
+        try cluster.mustRun(["participants", "withdraw", "17", "1.00", "--transfer", "\(number)"])
         try cluster.mustRun(["participants", "set", "17", "--end-default"])
-        try cluster.mustRun(["participants", "withdraw", "17", "70"])
+        try cluster.mustRun(["participants", "withdraw", "17", "0.70"])
     }
 
     @Test func aFullDiskAtTheCentralBank() throws {
@@ -261,15 +263,41 @@ extension RealProcesses {
         }
         #expect(try reconcile(statement).code == 0)
         let wrong = try reconcile(statement.replacing("credit,19,", with: "credit,91,"))
-        #expect(wrong.code == 1 && wrong.out.contains("\n1 different;"), "\(wrong)")
+        #expect(wrong.code == 1 && wrong.out.contains("\n1 wrongAmount;"), "\(wrong)")
         let opposite = try reconcile(statement.replacing("credit", with: "debit"))
-        #expect(opposite.code == 1 && opposite.out.contains("\n6 opposite;"), "\(opposite)")
+        #expect(opposite.code == 1 && opposite.out.contains("\n6 wrongDirection;"), "\(opposite)")
         let broken = try reconcile(statement.replacing("credit,19,", with: "credit,0.19,"))
-        #expect(broken.code == 64 && broken.error.contains("own.csv: line 4 (amount): '0.19'"), "\(broken)")
+        #expect(broken.code == 64 && broken.error.contains("own.csv: line 4 (amountMinorUnits): '0.19'"), "\(broken)")
         #expect(broken.out.isEmpty && broken.error.contains("nothing was compared"), "\(broken)")
+        let bare = try reconcile(statement.replacing("amountMinorUnits", with: "amount"))
+        #expect(bare.code == 64 && bare.error.contains("or 'amountDecimal' (as in 52.00)"), "\(bare)")
+        let decimal = statement.replacing("MinorUnits", with: "Decimal").replacing("credit,", with: "credit,0.")
+        #expect(try reconcile(decimal).code == 0)
         let file = try cluster.file("own.csv", statement)
         let early = try cluster.run("window", "reconcile", file, "--participant", "2", "--window", "2")
         #expect(early.code == 2 && early.error.contains("still open"), "\(early)")
+    }
+
+    @Test func amountsHaveTheDecimalsOfTheirCurrency() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
+        defer { cluster.end() }
+        let banks = "id,kind,currency,netDebitCapMinorUnits\n41,bank,JPY,9000\n42,bank,JPY,0\n"
+        try cluster.mustRun(["participants", "import", try cluster.file("banks.csv", banks)])
+        // Without --currency, it is that of the debtor.
+        let yen = try cluster.mustRun(["pay", "--debtor", "41", "--creditor", "42", "--amount", "5200"])
+        #expect(yen.error.contains("submitting JPY 5,200, "), "\(yen)")
+        #expect(try cluster.position(of: 41) == (5_200, 0))
+        #expect(try cluster.mustRun(["participants", "position", "41"]).out.contains(" JPY 3,800\n"))
+        for (arguments, says) in [
+            (["pay", "--debtor", "17", "--creditor", "2", "--amount", "5200"], "or 52.00 for 5200 minor units"),
+            (["pay", "--debtor", "99", "--creditor", "2", "--amount", "52.00"], "give --currency"),
+            (["participants", "fund", "41", "52.00"], "JPY has no decimals"),
+            (["participants", "fund", "17", "52.00", "--currency", "EUR"], "participant 17 has the currency CNY"),
+        ] {
+            let refused = try cluster.run(arguments)
+            #expect(refused.code == 64 && refused.error.contains(says), "\(refused)")
+        }
+        #expect(try cluster.position(of: 17) == (0, 0) && cluster.money(of: 17) == 0)
     }
 
     @Test func windowsByTheClock() throws {

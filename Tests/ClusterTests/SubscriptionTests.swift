@@ -44,7 +44,7 @@ extension RealProcesses {
         // The next run begins behind what this one has heard.
         let last = try pay(9)
         let again = try cluster.start("payment", "subscribe", "17", "--from", String(cursor))
-        try hears(again, "\(Payment(sequence: 9).id)  5200 to 2  accepted")
+        try hears(again, "\(Payment(sequence: 9).id)  CNY 52.00 to 2  accepted")
         #expect(again.out.split(separator: "\n").count == 1, "\(again.out)")
         stranger.signal(SIGINT)
         #expect(try stranger.wait().out.isEmpty)

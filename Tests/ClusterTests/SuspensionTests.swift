@@ -55,7 +55,7 @@ extension RealProcesses {
         #expect(late.code == 1 && late.error.contains("another command has stopped or started"), "\(late)")
         #expect(try cluster.status().nodes.map(\.pid) == nodes)
         if nodes.contains(nil) { try cluster.upAgain() }
-        #expect(try cluster.submit(payment).json["answer"] as? String == "duplicate")
+        #expect(try cluster.submit(payment).json["status"] as? String == "duplicate")
     }
 
     /// Closes the terminal of a suspended command. The command gets both signals.

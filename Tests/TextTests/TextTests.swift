@@ -41,11 +41,6 @@ struct NumberTests {
         #expect([0, 1, 14_870].map { $0.counted("payment") } == ["0 payments", "1 payment", "14,870 payments"])
     }
 
-    @Test func amountsOfMoney() {
-        #expect([0, 7, 520_000, -520_005].map(\.money) == ["0.00", "0.07", "5,200.00", "-5,200.05"])
-        #expect(Int128.min.money == "-1,701,411,834,604,692,317,316,873,037,158,841,057.28")
-    }
-
     @Test(arguments: [0, 7, 10, 1_234, UInt64.max])
     func digitsInABuffer(number: UInt64) {
         var bytes: [UInt8] = []

@@ -7,26 +7,31 @@ import Workload
 
 struct AgreementCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "agreement", abstract: "Agreements by which an institution debits a payer's account.",
+        commandName: "agreement", abstract: "Manage the agreements (mandates) by which an institution debits a payer.",
         discussion: """
-            The payer's bank keeps the agreements, and compares each debit with them when it is asked. Here the banks \
-            are simulated.
+            The payer's bank keeps the agreements, and checks them when it authorises a debit. Here the banks are \
+            simulated.
+
+            Example:
+              suanpan agreement show
             """,
         subcommands: [AgreementSign.self, AgreementSuspend.self, AgreementRescind.self, AgreementShow.self])
 }
 
 struct AgreementSuspend: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "suspend", abstract: "The payer tells the bank to refuse all debits for now.")
+        commandName: "suspend", abstract: "Suspend an agreement: the bank declines its debits for now.",
+        discussion: AgreementChoice.examples(of: "suspend"))
     @OptionGroup var choice: AgreementChoice
-    @Flag(help: "End the suspension: the agreement counts again.") var end = false
+    @Flag(help: "End the suspension: the agreement is active again.") var end = false
 
     func run() throws { try choice.change(to: end ? .active : .suspended) }
 }
 
 struct AgreementRescind: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rescind", abstract: "The payer or the institution ends the agreement for ever.")
+        commandName: "rescind", abstract: "End an agreement for ever.",
+        discussion: AgreementChoice.examples(of: "rescind"))
     @OptionGroup var choice: AgreementChoice
 
     func run() throws { try choice.change(to: .rescinded) }
@@ -34,9 +39,12 @@ struct AgreementRescind: ParsableCommand {
 
 struct AgreementShow: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "The agreements that the banks keep, or one of them.",
+        commandName: "show", abstract: "Show the agreements that the banks keep, or one of them.",
         discussion: """
-            'signing' means that the bank has said yes, and does not know yet whether the signing was accepted.
+            'signing' means that the bank has approved the signing, and does not know its outcome yet.
+
+            Example:
+              suanpan agreement show
             """)
     private static let shown = 50
 
@@ -48,15 +56,31 @@ struct AgreementShow: ParsableCommand {
         let book = try AgreementBook(in: location.directory)
         let agreements = try number.map { [try book.get($0, in: location.directory)] } ?? book.all()
         if json { return Terminal.out("[" + agreements.map(Self.object).map(\.json).joined(separator: ",\n ") + "]") }
+        let currencies = currencies()
+        func maximum(_ one: Agreement) -> String {
+            if one.maximumAmount == 0 { return "-" }
+            return currencies[one.signing.debtor].map { "\(Money(one.maximumAmount, currency: $0))" }
+                ?? "\(one.maximumAmount.grouped) minor units"
+        }
+        let names = ParticipantNames(of: agreements.prefix(Self.shown).map(\.signing.debtor), in: location.directory)
         let rows = agreements.prefix(Self.shown).map { one in
             [
-                "\(one.number)", "\(one.signing.debtor)", "\(one.signing.instructing)",
-                one.maximumAmount == 0 ? "-" : "\(one.maximumAmount)", Self.end(one) ?? "-", one.status.rawValue,
+                "\(one.number)", names.label(one.signing.debtor), "\(one.signing.instructing)",
+                maximum(one), Self.end(one) ?? "-", one.status.rawValue,
             ]
         }
-        Terminal.out(Table(["number", "bank", "institution", "largest amount", "until", "status"], rows: rows).text)
+        let header = ["number", "bank", "institution", "maximum", "until", "status"]
+        Terminal.out(Table(header, rows: rows, right: [3], left: [1]).shortening(column: 1).text)
         let rest = agreements.count - rows.count
         if rest > 0 { Terminal.out("… and \(rest) more; --json shows all") }
+    }
+
+    /// The participants' currencies. There are none while the cluster is down, but the agreements are in a file.
+    private func currencies() -> [ParticipantID: UInt16] {
+        guard let client = try? Access.asRegulator(location.directory, timeoutSeconds: 2) else { return [:] }
+        defer { client.close() }
+        let participants = (try? DirectoryContents(client).participants) ?? []
+        return Dictionary(uniqueKeysWithValues: participants.map { ($0.id, $0.currency) })
     }
 
     private static func object(_ one: Agreement) -> JSONObject {
@@ -77,6 +101,14 @@ struct AgreementChoice: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The agreement's number, as 'suanpan agreement show' has it.") var number: UInt64
 
+    static func examples(of command: String) -> String {
+        """
+        Examples:
+          n=$(suanpan agreement sign --debtor 17 | awk '/^agreement/ {print $2}')
+          suanpan agreement \(command) $n
+        """
+    }
+
     func change(to status: Agreement.Status) throws {
         let book = try AgreementBook(in: location.directory)
         let agreement = try book.get(number, in: location.directory)
@@ -85,8 +117,8 @@ struct AgreementChoice: ParsableArguments {
         }
         guard agreement.status != .signing else {
             throw LaunchError.failed(
-                "the bank does not know yet whether agreement \(number) was signed. When the bank runs, it asks the "
-                    + "cluster once a second: then type the command again")
+                "the bank does not know yet whether agreement \(number) was signed. When the bank runs, it queries the "
+                    + "cluster once a second: then run the command again")
         }
         try book.change(agreement, to: status)
         Terminal.out("agreement \(number) is \(status.rawValue)")

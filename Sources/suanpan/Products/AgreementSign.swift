@@ -11,31 +11,30 @@ import Workload
 
 struct AgreementSign: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "sign", abstract: "Sign an agreement, and pay for the first time: both or neither.",
+        commandName: "sign", abstract: "Sign an agreement and make its first payment, atomically.",
         discussion: """
-            In a new cluster, a customer of bank 17 signs an agreement with institution 1, and pays 25.00. Later \
-            payments may be up to 500.00:
-              suanpan agreement sign --debtor 17 --instructing 1 --amount 2500 --maximum 50000
+            The bank responds with the number of the agreement. 'suanpan pay --agreement NUMBER --authorise' debits \
+            the payer under it.
 
-            The bank answers with the number of the agreement. If it is 123, this debits 30.00 by it:
-              suanpan pay --debtor 17 --instructing 1 --creditor 1 --amount 3000 --agreement 123 --ask --wait 5s
+            Exit codes: 0 accepted, 1 rejected or refused, 2 unknown or awaiting authorisation. After 2 or Ctrl-C, run \
+            the command again with --id and the id that it has shown. So nobody signs or pays twice.
 
-            Exit codes: 0 accepted, 1 rejected or refused, 2 unknown, or the bank has not answered yet. After 2 or \
-            Ctrl-C, type the command again with --id and the id that it has shown. So nobody signs or pays twice.
+            Example:
+              suanpan agreement sign --debtor 17 --amount 25.00 --maximum 500.00
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "The payer's bank: a participant's number.") var debtor: UInt32
+    @Option(help: "The payer's bank: an id, name, BIC or member id.") var debtor: ParticipantOption
     @Option(help: "The payer's account at this bank. 'suanpan pay' debits account 0.") var account: UInt64 = 0
-    @Option(help: "The institution that may debit: a participant with a certificate in the cluster's directory.")
-    var instructing: UInt32
-    @Option(help: "Who gets the first payment: a participant's number (default: the institution).")
-    var creditor: UInt32?
-    @Option(help: "The first payment, in minor units; 0 = only sign.") var amount: UInt64 = 0
-    @Option(help: "The largest amount of a later payment, in minor units (default: no limit).") var maximum: UInt64 = 0
+    @Option(help: "The institution that may debit: a participant with a certificate in the workspace.")
+    var instructing = ParticipantOption.first
+    @Option(help: "Who gets the first payment (default: the institution).")
+    var creditor: ParticipantOption?
+    @Option(help: "The first payment, as in 25.00 (default: only sign).") var amount: MoneyOption?
+    @Option(help: "The largest amount of a later payment, as in 500.00 (default: no limit).") var maximum: MoneyOption?
     @Option(help: "The last day of the agreement, as in 20271231 (default: it has no end).") var until: String?
-    @Option(help: "The currency's ISO 4217 number.") var currency: UInt16 = 156
+    @Option(help: "The ISO 4217 code, as in CNY (default: the debtor's currency).") var currency: CurrencyOption?
     @Option(help: "To try again: the id of the signing, as the first try has shown it.") var id: String?
-    @Option(help: "How long to wait for the answer of the bank, as in 5s.") var wait = "10s"
+    @Option(help: "How long to wait for the bank's response, as in 5s.") var wait = "10s"
     @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
@@ -44,36 +43,38 @@ struct AgreementSign: ParsableCommand {
         let given = try self.id.map { try parseID($0) }
         let validUntil = try validUntil()
         let maximumWait = try parseWait(wait)
-        let parties: [(flag: String, id: UInt32?)] = [
-            ("debtor", debtor), ("instructing", instructing), ("creditor", creditor),
-        ]
-        if let wrong = parties.first(where: { $0.id == 0 }) {
-            throw FlagError("--\(wrong.flag) 0: participants are numbered from 1")
-        }
-        let institution = ParticipantID(instructing)
+        let debtor = try debtor.id(in: directory, flag: "--debtor")
+        let institution = try instructing.id(in: directory, flag: "--instructing")
+        let creditor = try creditor?.id(in: directory, flag: "--creditor") ?? institution
         let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
-        let id = try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution)
+        let currency =
+            try currency?.number
+            ?? Access.currency(of: debtor, directory, timeoutSeconds: timeout.seconds)
+        let amount = try amount?.minorUnits(in: currency) ?? 0
+        let maximum = try maximum?.minorUnits(in: currency, flag: "--maximum") ?? 0
+        let id = try client.id(given: given, debtor: debtor, instructing: institution)
         guard validUntil == .none || validUntil >= id.day else {
             throw FlagError("--until \(validUntil.compactText): this day is over")
         }
         var signing = Instruction.sign(
-            id, paying: amount, currency: currency, to: creditor.map { ParticipantID($0) } ?? institution,
+            id, paying: amount, currency: currency, to: creditor,
             maximumAmount: maximum, validUntil: validUntil, timeout: LoadAuthorisations.usualTimeout)
         signing.debtorAccount = account
         let listener = SigningListener(id, client)
         try listener.awaitBeginning(within: timeout.seconds)
-        let plan = "wants to sign an agreement" + (amount == 0 ? "" : ", and to pay \(amount)")
+        let plan = "signing an agreement" + (amount == 0 ? "" : ", and paying \(signing.money)")
         var result = try payOnce(id, plan, in: directory) { try client.submit([signing])[0].result }
         var agreement: UInt64?
         if given != nil, case .decided(let decision) = result, decision.outcome == .accepted {
-            // The first try may have been accepted long ago, so the listener hears nothing. The bank knows the number.
+            // The first try may have been accepted long ago, so no notification comes. The bank knows the number.
             agreement = try? AgreementBook(in: directory).all().first { $0.signing == id }?.number
         } else if case .decided(let decision) = result,
             decision.outcome == .reserved || decision.outcome == .accepted
         {
             // The reply may be `accepted` if the client had to send the signing twice. But no reply has the number.
-            Terminal.note("\(id)  waits for the answer of participant \(debtor); Ctrl-C ends the wait, not the signing")
+            Terminal.note(
+                "\(id)  awaiting authorisation by participant \(debtor); Ctrl-C ends the wait, not the signing")
             if let end = listener.end(within: maximumWait) {
                 result = .decided(end.decision)
                 if end.decision.outcome == .accepted { agreement = end.payment.agreement }
@@ -99,12 +100,12 @@ struct AgreementSign: ParsableCommand {
             return Terminal.out((fields + ["agreement": agreement]).json)
         }
         Terminal.out(PaymentText.text(id, result, isRepeated: isRepeated, in: location.directory))
-        if let agreement { Terminal.out("The agreement has the number \(agreement)") }
+        if let agreement { Terminal.out("agreement \(agreement) is signed") }
     }
 }
 
-/// Hears how a signing ends. The replies to requests have the outcome, but only the record of the bank's yes has the
-/// number of the agreement. `findRecord` would read all earlier payments to find it.
+/// Subscribes to the outcome of a signing. The replies to requests have the outcome, but only the record of the bank's
+/// approval has the number of the agreement. `findRecord` would read all earlier payments to find it.
 private final class SigningListener: Sendable {
     private struct State {
         var hasBegun = false
@@ -134,7 +135,7 @@ private final class SigningListener: Sendable {
         }
     }
 
-    /// Waits until the shard tells everything that it decides from now on.
+    /// Waits until the subscription to the shard is active.
     func awaitBeginning(within seconds: Double) throws {
         let deadline = Deadline(seconds: Int(seconds.rounded(.up)))
         let hasBegun = try deadline.await(every: 5) { () throws -> Bool? in
@@ -144,11 +145,11 @@ private final class SigningListener: Sendable {
         }
         guard hasBegun == nil else { return }
         throw LaunchError.timeout(
-            waitingFor: "a node that tells what shard \(shard) decides", seconds: deadline.seconds,
+            waitingFor: "a subscription to shard \(shard)", seconds: deadline.seconds,
             state: "this try has sent nothing")
     }
 
-    /// `nil` = the bank has not answered in time. There is no error, because the payment may already be accepted.
+    /// `nil` = the bank has not responded in time. There is no error, because the payment may already be accepted.
     func end(within seconds: Double) -> FeedLine? {
         Deadline(seconds: Int(seconds.rounded(.up))).await(every: 5) { state.withLock { $0.end } }
     }

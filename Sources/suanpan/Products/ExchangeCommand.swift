@@ -7,28 +7,43 @@ import Text
 
 struct ExchangeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exchange", abstract: "Payments in which the payer and the payee have different currencies.",
+        commandName: "exchange", abstract: "Make and list cross-currency (FX) payments.", discussion: examples,
         subcommands: [ExchangePay.self, ExchangeList.self])
+
+    /// A generated cluster has one currency, so every example begins by adding another one.
+    static let examples = """
+        Examples:
+          printf '%s\\n' id,kind,currency,netDebitCapDecimal 5003,bank,EUR,0.00 \\
+            5001,fxProvider,CNY,0.00 5002,fxProvider,EUR,1000.00 > fx.csv
+          suanpan participants import fx.csv
+          suanpan simulate fx-provider &
+          suanpan exchange pay --debtor 17 --source-amount 77.50 \\
+            --creditor 5003 --amount 10.00 --currency EUR
+          suanpan exchange list
+          kill $!
+        """
 }
 
 struct ExchangeList: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "Show exchanges, and who owes money.",
         discussion: """
-            An exchange has two payments. The payer's payment to the FX provider is the price. The provider's payment \
-            to the payee is the delivery. The states are:
+            An exchange has two legs. In the source leg, the payer pays the FX provider. In the destination leg, the \
+            provider pays the payee. The states are:
 
             owed: the provider has money, and the payee has nothing for it. 'suanpan simulate fx-provider' pays the \
-            payee, or gives the price back. But if the payee has given back only a part, use 'suanpan payment refund'.
+            payee, or refunds the source leg. But if the payee has refunded only a part, use 'suanpan payment refund'.
             unpaid: the payee has money, and the provider has nothing for it.
             reserved: money is reserved, and nobody has paid.
-            done: both payments are made, and nobody owes anything.
-            failed: nothing was paid, or everything was given back.
+            done: both legs are paid, and nobody owes anything.
+            failed: nothing was paid, or everything was refunded.
 
             For owed and unpaid, a line says who owes how much to whom. Exchanges of days that the cluster no longer \
             keeps are not shown.
 
             Exit codes: 0 nobody owes anything, 1 somebody does.
+
+            \(ExchangeCommand.examples)
             """)
     private static let shown = 50
 
@@ -54,9 +69,9 @@ struct ExchangeList: ParsableCommand {
         // The states that need attention come first.
         let sorted = Exchange.State.allCases.map { state in exchanges.filter { $0.state == state } }
         let shown = sorted.joined().prefix(Self.shown)
-        let header = ["state", "payment", "id", "amount", "refunded"]
+        let header = ["state", "leg", "id", "amount", "refunded"]
         let rows = shown.flatMap(Self.rows)
-        if !rows.isEmpty { Terminal.out(Table(header, rows: rows, right: [3]).text) }
+        if !rows.isEmpty { Terminal.out(Table(header, rows: rows, right: [3, 4]).text) }
         for debt in shown.compactMap(\.debt) { Terminal.out("\(debt)") }
         if exchanges.count > Self.shown { Terminal.out("… and \(exchanges.count - Self.shown) more; --json shows all") }
         let counts = sorted.compactMap { group in group.first.map { "\(group.count) \($0.state)" } }
@@ -64,14 +79,14 @@ struct ExchangeList: ParsableCommand {
         Terminal.out(counts.isEmpty ? sum : "\(sum): \(counts.joined(separator: ", "))")
     }
 
-    /// A row for each payment, so that a terminal with 80 columns has room for them. The first row has the state.
+    /// A row for each leg, so that a terminal with 80 columns has room for them. The first row has the state.
     private static func rows(_ exchange: Exchange) -> [[String]] {
         var rows: [[String]] = []
-        for (name, leg) in [("price", exchange.sourceLeg), ("delivery", exchange.destinationLeg)] {
+        for (name, leg) in [("source", exchange.sourceLeg), ("dest.", exchange.destinationLeg)] {
             guard let leg else { continue }
-            let currency = CurrencyCode(number: leg.payment.currency)?.letters ?? "\(leg.payment.currency)"
+            let refunded = Money(leg.refunded, currency: leg.payment.currency).number
             let state = rows.isEmpty ? exchange.state.rawValue : ""
-            rows.append([state, name, "\(leg.payment.id)", "\(leg.payment.amount) \(currency)", "\(leg.refunded)"])
+            rows.append([state, name, "\(leg.payment.id)", "\(leg.payment.money)", refunded])
         }
         return rows
     }
@@ -79,8 +94,8 @@ struct ExchangeList: ParsableCommand {
     private static func object(_ exchange: Exchange) -> JSONObject {
         let debt = exchange.debt
         return [
-            "state": exchange.state.rawValue, "price": exchange.sourceLeg.map(payment),
-            "delivery": exchange.destinationLeg.map(payment), "debtor": debt?.debtor.rawValue,
+            "state": exchange.state.rawValue, "sourceLeg": exchange.sourceLeg.map(payment),
+            "destinationLeg": exchange.destinationLeg.map(payment), "debtor": debt?.debtor.rawValue,
             "creditor": debt?.creditor.rawValue, "owed": debt?.amount, "currency": debt?.currency,
         ]
     }

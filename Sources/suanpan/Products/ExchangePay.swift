@@ -4,63 +4,65 @@ import Client
 import ClientConnection
 import CommandSupport
 import LocalCluster
+import Text
 
 struct ExchangePay: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay in one currency, and let the payee get another one.",
         discussion: """
-            Here bank 17 pays 77.50 in its currency, and bank 5003 gets 10.00 in its own:
-              suanpan exchange pay --debtor 17 --instructing 1 --price 7750 --creditor 5003 --amount 1000
+            The FX provider authorises the source leg, after it has reserved the destination leg for the payee. While \
+            no provider runs, nobody pays. The command prints the outcomes of both legs.
 
-            The payment of the price asks the FX provider. This one reserves the amount for the payee, says yes, and \
-            then pays the payee. 'suanpan simulate fx-provider' simulates it. While no provider runs, nobody pays.
+            A payment has only one authoriser, so the payer's bank gets no authorisation request. If the bank must \
+            approve, it submits the payment itself: --instructing is the debtor.
 
-            A payment asks only one side, so nobody asks the payer's bank. If the bank must agree, it sends the \
-            payment itself: --debtor and --instructing have the same number.
+            Exit codes: 0 both legs are accepted, 1 the payee gets nothing, 2 unknown. After 2 or Ctrl-C, run the \
+            command again with --id and the id that it has shown first. So nobody pays twice.
 
-            The command prints the outcome of the price, and then of the payment to the payee.
-
-            Exit codes: 0 both are accepted, 1 the payee gets nothing, 2 unknown. After 2 or Ctrl-C, type the command \
-            again with --id and the id that it has shown first. So nobody pays twice.
+            \(ExchangeCommand.examples)
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "Who pays: a participant's number.") var debtor: UInt32
-    @Option(help: "Who sends the payment: a participant with a certificate in the cluster's directory.")
-    var instructing: UInt32
-    @Option(help: "What the payer pays: a whole number of minor units.") var sourceLeg: UInt64
-    @Option(help: "Who is paid: a participant with another currency.") var creditor: UInt32
-    @Option(help: "What the payee gets: a whole number of minor units of its own currency.") var amount: UInt64
-    @Option(help: "To try again: the id of the price, as the first try has shown it.") var id: String?
-    @Option(help: "How long the provider may take, as in 30s. Its own answer time counts if that is longer.")
+    @Option(help: "Who pays: an id, name, BIC or member id.") var debtor: ParticipantOption
+    @Option(help: "Who submits the payment: a participant with a certificate in the workspace.")
+    var instructing = ParticipantOption.first
+    @Option(help: "What the payer pays, as in 77.50.") var sourceAmount: MoneyOption
+    @Option(help: "Its ISO 4217 code, as in CNY (default: the debtor's currency).") var sourceCurrency: CurrencyOption?
+    @Option(help: "Who is paid: a participant with another currency.") var creditor: ParticipantOption
+    @Option(help: "What the payee gets, as in 10.00.") var amount: MoneyOption
+    @Option(help: "Its ISO 4217 code, as in EUR (default: the creditor's currency).") var currency: CurrencyOption?
+    @Option(help: "To try again: the id of the source leg, as the first try has shown it.") var id: String?
+    @Option(help: "How long the provider may take, as in 30s. Its own response timeout applies if that is longer.")
     var responseTimeout = "10s"
     @Option(help: "How long to wait for each reply of the cluster.") var timeout = DurationOption(seconds: 10)
-    @Flag(help: "Print a line of JSON for each payment.") var json = false
+    @Flag(help: "Print a line of JSON for each leg.") var json = false
 
     func run() throws {
         let given = try id.map { try parseID($0) }
-        try checkAmount(sourceLeg, flag: "price")
-        try checkAmount(amount)
         let time = try parseResponseTimeout(responseTimeout)
         let directory = location.directory
+        let debtor = try debtor.id(in: directory, flag: "--debtor")
+        let creditor = try creditor.id(in: directory, flag: "--creditor")
+        let institution = try instructing.id(in: directory, flag: "--instructing")
         let reader = try Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
         defer { reader.close() }
-        let (receiver, order) = try parties(DirectoryContents(reader))
-        let institution = ParticipantID(instructing)
+        let (receiver, order, delivered) = try parties(from: debtor, to: creditor, DirectoryContents(reader))
+        let paid = try sourceAmount.minorUnits(in: receiver.currency, flag: "--source-amount")
         let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let payment = Instruction.sourceLeg(
-            try client.id(given: given, debtor: ParticipantID(debtor), instructing: institution), paying: sourceLeg,
+            try client.id(given: given, debtor: debtor, instructing: institution), paying: paid,
             currency: receiver.currency, to: receiver.id, for: order, timeout: time)
-        // When the time is over, the shard may need a moment to end the payment.
+        // After the timeout, the shard may need a moment to end the payment.
         let maximumWait = Double(max(time, receiver.responseTimeout)) / 10 + 5
-        let plan = "wants to pay \(sourceLeg), so that participant \(creditor) gets \(amount)"
+        let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: directory)
+        let plan = "submitting \(payment.money) for \(delivered), \(names.label(debtor)) → \(names.label(creditor))"
         let result = try payOnce(payment.id, plan, in: directory) {
             try client.pay(
                 payment, maximumWait: maximumWait,
                 hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(directory.flag)'")
         }
         if case .decided(let decision) = result, decision.outcome == .confirmationRequired {
-            // The usual advice is to confirm the payment. But it asks the provider, so it cannot ask the bank too.
+            // The usual advice is to confirm the payment. But the provider is its only authoriser.
             Terminal.note(
                 "nothing was paid: participant \(debtor) must send the payment itself, with --instructing \(debtor)")
             return try report(payment.id, result)
@@ -77,18 +79,21 @@ struct ExchangePay: ParsableCommand {
             Terminal.note(
                 "participant \(creditor) is not paid yet. 'suanpan exchange list\(directory.flag)' says who owes money "
                     + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(directory.flag)' pays "
-                    + "participant \(creditor), or gives the price back")
+                    + "participant \(creditor), or refunds the source leg")
         }
         try report(destinationLeg, end.map { RecordResult.decided($0) } ?? .unknown)
     }
 
-    /// Which participant of the FX provider gets the price, and what the payee gets from whom.
-    private func parties(_ contents: DirectoryContents) throws -> (receiver: Participant, order: ExchangeOrder) {
+    /// Which participant of the FX provider gets the source leg, and what the payee gets from whom.
+    private func parties(from debtor: ParticipantID, to creditor: ParticipantID, _ contents: DirectoryContents) throws
+        -> (
+            receiver: Participant, order: ExchangeOrder, delivered: Money
+        )
+    {
         let directory = location.directory
-        func participant(_ number: UInt32) throws -> Participant {
-            if let known = contents.participants.first(where: { $0.id.rawValue == number }) { return known }
-            throw LaunchError.failed(
-                "there is no participant \(number): 'suanpan participants list\(directory.flag)' shows all of them")
+        func participant(_ id: ParticipantID) throws -> Participant {
+            if let known = contents.participants.first(where: { $0.id == id }) { return known }
+            throw LaunchError.unknownParticipant(id, in: directory)
         }
         func provider(of currency: UInt16) throws -> Participant {
             let known = contents.exchangeProviders.first { $0.currency == currency && $0.status == .active }
@@ -98,15 +103,19 @@ struct ExchangePay: ParsableCommand {
         let (payer, payee) = (try participant(debtor), try participant(creditor))
         guard payer.currency != payee.currency else {
             throw LaunchError.failed(
-                "participants \(payer.id) and \(payee.id) have the same currency, \(payer.currency): use "
+                "participants \(payer.id) and \(payee.id) have the same currency, \(Money.letters(payer.currency)): use "
                     + "'suanpan pay\(directory.flag)'")
         }
-        let order = ExchangeOrder(amount: amount, payee: payee.id, provider: try provider(of: payee.currency).id)
-        return (try provider(of: payer.currency), order)
+        try sourceCurrency?.require(payer.currency, of: "debtor \(payer.id)", flag: "--source-currency")
+        try currency?.require(payee.currency, of: "creditor \(payee.id)")
+        let order = ExchangeOrder(
+            amount: try amount.minorUnits(in: payee.currency), payee: payee.id,
+            provider: try provider(of: payee.currency).id)
+        return (try provider(of: payer.currency), order, Money(order.amount, currency: payee.currency))
     }
 
-    /// Prints what became of a payment, without the usual advice. For example, the payer can do nothing about the
-    /// payment to the payee.
+    /// Prints the outcome of a leg, without the usual guidance. For example, the payer can do nothing about the
+    /// destination leg.
     private func report(_ id: TransactionID, _ result: RecordResult) throws {
         let directory = location.directory
         if json { return try PaymentText.report(id, result, isRepeated: true, json: true, in: directory) }

@@ -3,18 +3,19 @@ import Client
 import ClientConnection
 import LocalCluster
 import Settlement
+import Text
 import Wire
 
 extension DirectoryContents {
     /// An organisation has a participant for each currency. Together they exchange one for the other.
     var exchangeProviders: [Participant] { participants.filter { $0.kind == .fxProvider } }
 
-    /// The participants that simulated banks may play. An FX provider that takes a price must also pay the payee, so
-    /// 'suanpan simulate fx-provider' plays it.
+    /// The participants that simulated banks may play. An FX provider that approves a source leg must also pay the
+    /// payee, so 'suanpan simulate fx-provider' plays it.
     var banks: [ParticipantID] { participants.filter { $0.kind != .fxProvider }.map(\.id) }
 }
 
-/// Hears of all payments that the FX providers make and get, from the oldest one that the cluster keeps.
+/// Subscribes to all payments that the FX providers make and get, from the oldest one that the cluster keeps.
 struct ExchangeWatch {
     /// Its certificate names all FX providers.
     let client: SuanpanClient
@@ -36,16 +37,16 @@ struct ExchangeWatch {
 
     func close() { client.close() }
 
-    /// Waits until everything is heard that was decided before. Ctrl-C ends the wait with an error.
+    /// Waits for the notifications of everything that was decided before. Ctrl-C ends the wait with an error.
     func catchUp() throws { try payments.catchUp() }
 
-    /// Throws an error if the cluster tells nothing more.
+    /// Throws an error if the subscription was refused.
     func requireSubscription() throws { try payments.requireSubscription() }
 
     var exchanges: [Exchange] { payments.use { $0.exchanges } }
 
-    /// Learns from the reply to a record of a provider. No subscription tells a provider that a payer has cancelled its
-    /// price, or that a business day is over.
+    /// Learns from the reply to a record of a provider. No subscription notifies a provider that a payer has cancelled
+    /// its source leg, or that a business day is over.
     func receive(_ result: RecordResult, of record: Instruction) {
         switch result {
         case .decided(let decision): payments.use { $0.receive([FeedLine(decision, record)]) }
@@ -66,7 +67,7 @@ extension LaunchError {
     /// - Parameter currency: the currency that nobody has; `nil` = there is no FX provider at all.
     static func noExchangeProvider(of currency: UInt16? = nil, in directory: Workspace) -> LaunchError {
         .failed(
-            "the cluster has no active FX provider" + (currency.map { " for the currency \($0)" } ?? "")
+            "the cluster has no active FX provider" + (currency.map { " for \(Money.letters($0))" } ?? "")
                 + ": 'suanpan participants import FILE\(directory.flag)' adds one, as a participant of the kind "
                 + "fxProvider for each currency")
     }

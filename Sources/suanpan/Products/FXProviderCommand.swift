@@ -5,23 +5,23 @@ import ClientConnection
 import CommandSupport
 import LocalCluster
 import Settlement
+import Text
 
 struct FXProviderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fx-provider", abstract: "Simulate the FX providers of a cluster, until Ctrl-C.",
         discussion: """
-            An FX provider gets a price in one currency, and pays the payee in another one. The payment of the price \
-            asks it first. Then it reserves the amount for the payee, takes the price, and pays. If the payee can get \
-            nothing, it refuses the price. If the payee gives everything back later, so does the provider. This \
-            provider takes every rate.
+            An FX provider reserves the destination leg, approves the source leg, and then pays the payee. If the \
+            payee cannot be paid, it declines. If the payee refunds everything later, so does the provider. This \
+            provider accepts every rate.
 
             This command plays all participants of the kind fxProvider. It may end at any moment: the next one learns \
             from the cluster what is left to do. For that, the nodes look through all kept payments. So start the next \
             one before the cluster forgets their business days.
 
-            'suanpan exchange pay' orders an exchange. 'suanpan exchange list' shows what FX providers owe.
-
             Exit codes: 1 failed, 130 interrupted.
+
+            \(ExchangeCommand.examples)
             """)
     @OptionGroup var location: WorkspaceOptions
 
@@ -55,13 +55,13 @@ struct FXProviderCommand: ParsableCommand {
     }
 
     private func report(_ record: Instruction, _ result: RecordResult) {
-        let deed =
+        let action =
             switch record.act {
-            case .accept: "yes to"
-            case .reject: "no to"
-            default: record.kind == .refund ? "refund" : "delivery"
+            case .accept: "approval of"
+            case .reject: "decline of"
+            default: record.kind == .refund ? "refund" : "destination leg"
             }
         let outcome = PaymentText.describe(record.id, result, isRepeated: true, in: location.directory)
-        Terminal.out("\(deed) \(record.id), \(record.amount) to \(record.creditor): \(outcome)")
+        Terminal.out("\(action) \(record.id), \(record.money) to \(record.creditor): \(outcome)")
     }
 }

@@ -9,16 +9,27 @@ import Wire
 
 struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "qr", abstract: "Codes that merchants and payers show: make and read codes, and pay with them.",
+        commandName: "qr", abstract: "Make, read and pay QR codes.",
+        discussion: """
+            Example:
+              suanpan qr make --merchant 5001 --amount 19.99 --bill 42
+            """,
         subcommands: [QRMake.self, QRRead.self, QRPay.self])
 }
 
 struct QRRead: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "read",
-        abstract: "What a code says. If the directory knows the merchant, the name comes from there.")
+        abstract: "Show what a QR code says.",
+        discussion: """
+            If the directory knows the merchant, the name comes from there.
+
+            Examples:
+              code=$(suanpan qr make --merchant 5001 --json | cut -d'"' -f4)
+              suanpan qr read "$code"
+            """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The text of the code, in quotes.") var code: String
+    @Argument(help: "The QR code's text, in quotes.") var code: String
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
@@ -42,7 +53,7 @@ struct QRRead: ParsableCommand {
             ("merchant", shop.id.rawValue), ("name", shop.name), ("city", shop.city), ("status", "\(shop.status)"),
             ("acquirer", shop.acquirer.rawValue), ("currency", code.currency.letters),
         ]
-        if let amount = code.amount { fields.append(("amount", Price(units: amount, currency: code.currency))) }
+        if let amount = code.amount { fields.append(("amount", Money(amount, currency: code.currency.number))) }
         if let bill = code.bill { fields.append(("bill", bill)) }
         return fields
     }
@@ -52,26 +63,17 @@ struct QRRead: ParsableCommand {
         var fields: [(String, any JSONValue)] = [
             ("name", code.name), ("city", code.city), ("wallets", code.wallets), ("currency", code.currency.letters),
         ]
-        if let amount = code.amount { fields.append(("amount", Price(units: amount, currency: code.currency))) }
+        if let amount = code.amount { fields.append(("amount", Money(amount, currency: code.currency.number))) }
         return fields
     }
 
     private static func text(_ value: any JSONValue) -> String {
         switch value {
         case let words as [String]: words.joined(separator: ", ")
-        case let price as Price: price.description
+        case let money as Money: money.description
         default: value as? String ?? value.json
         }
     }
-}
-
-/// An amount as people write it, as in `19.99 CNY`. In JSON it is a number of minor units.
-struct Price: JSONValue, CustomStringConvertible {
-    let units: UInt64
-    let currency: CurrencyCode
-
-    var description: String { "\(DecimalAmount.text(UInt128(units), places: currency.places)) \(currency.letters)" }
-    var json: String { "\(units)" }
 }
 
 extension SuanpanClient {
@@ -83,7 +85,7 @@ extension SuanpanClient {
                 + "them")
     }
 
-    /// The currency in which a merchant is paid. Only regulators and operators may ask.
+    /// The currency in which a merchant is paid. Only regulators and operators may query it.
     func currency(of merchant: Merchant) throws -> CurrencyCode {
         let number = try position(of: merchant.acquirer).currency
         if let currency = CurrencyCode(number: number) { return currency }
@@ -94,8 +96,9 @@ extension SuanpanClient {
 
 extension WalletGroup {
     /// Reads the option `--wallet`.
-    init(flag institution: UInt32) throws(FlagError) {
-        guard let known = WalletGroup.run(by: ParticipantID(institution)) else {
+    init(flag option: ParticipantOption?, in workspace: Workspace) throws {
+        let institution = try (option ?? .first).id(in: workspace, flag: "--wallet")
+        guard let known = WalletGroup.run(by: institution) else {
             let all = WalletGroup.all.map { "\($0.institution)" }.joined(separator: ", ")
             throw FlagError("--wallet \(institution): only these institutions run wallets: \(all)")
         }

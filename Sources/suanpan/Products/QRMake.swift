@@ -8,22 +8,24 @@ import Text
 
 struct QRMake: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "make", abstract: "Make the code that a merchant or a payer shows.",
+        commandName: "make", abstract: "Make the QR code that a merchant or a payer presents.",
         discussion: """
-            For bill 42 of 19.99, and for the customer of bank 17 with account 9001:
-              suanpan qr make --merchant 5001 --amount 1999 --bill 42
-              suanpan qr make --payer 17:9001
+            All wallets can read a merchant's QR code (EMVCo). With --bill it is dynamic, for one purchase. Otherwise \
+            it is static. A payer's QR code is good for one purchase, within a minute.
 
-            All wallets can read a merchant's code. With --bill, the code is for one purchase. Without it, the code is \
-            for many. A payer's code is good for one purchase, within a minute.
+            Examples:
+              suanpan qr make --merchant 5001 --amount 19.99 --currency CNY --bill 42
+              suanpan qr make --payer 17:9001
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "A merchant's number in the directory.") var merchant: UInt64?
-    @Option(help: "In a merchant's code: how much to pay, in minor units (default: the payer says it).")
-    var amount: UInt64?
+    @Option(help: "In a merchant's code: the amount, as in 19.99 (default: the payer enters it).")
+    var amount: MoneyOption?
+    @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
     @Option(help: "In a merchant's code: the number of the bill.") var bill: UInt64?
     @Option(help: "A payer's bank and account: BANK:ACCOUNT.") var payer: String?
-    @Option(help: "In a payer's code: the institution that runs the wallet (default: 1).") var wallet: UInt32?
+    @Option(help: "In a payer's code: the institution that runs the wallet (default: 1).") var wallet:
+        ParticipantOption?
     @Option(help: "Also draw the code into this file.", completion: .file(extensions: ["svg"])) var svg: String?
     @Flag(help: "Print JSON.") var json = false
 
@@ -31,23 +33,27 @@ struct QRMake: ParsableCommand {
         guard (merchant == nil) != (payer == nil) else {
             throw FlagError("give --merchant or --payer, and not both: whose code is it?")
         }
-        if payer != nil, amount != nil || bill != nil { throw FlagError("--amount and --bill go with --merchant") }
+        if payer != nil, amount != nil || currency != nil || bill != nil {
+            throw FlagError("--amount, --currency and --bill go with --merchant")
+        }
         if merchant != nil, wallet != nil { throw FlagError("--wallet goes with --payer") }
-        try checkAmount(amount)
-        let wallet = try WalletGroup(flag: wallet ?? 1)
-        let account = try payer.map { try CustomerAccount($0, flag: "payer") }
+        let wallet = try WalletGroup(flag: wallet, in: location.directory)
+        let account = try payer.map { try CustomerAccount($0, flag: "payer", in: location.directory) }
         try LoadSetup.requireWritable(svg, flag: "svg")
         let client = try Access.asRegulator(location.directory)
         defer { client.close() }
         if let merchant {
             let shop = try client.known(MerchantID(merchant), in: location.directory)
+            let own = try client.currency(of: shop)
+            try currency?.require(own.number, of: "merchant \(shop.id)")
             let code = MerchantCode(
-                merchant: shop.id, currency: try client.currency(of: shop), amount: amount, bill: bill)
-            try show(code.text(for: shop), for: "\(shop.name), \(shop.city)", options: "--from 17:9001")
+                merchant: shop.id, currency: own, amount: try amount?.minorUnits(in: own.number), bill: bill)
+            let example = amount == nil ? " --amount \(Money(1_999, currency: own.number).decimal)" : ""
+            try show(code.text(for: shop), for: "\(shop.name), \(shop.city)", options: "--from 17:9001\(example)")
         } else if let account {
             let code = try issue(by: wallet, to: account, client)
             try show(
-                code.text, for: "a customer of bank \(account.bank)", options: "--merchant 5001 --amount 1999")
+                code.text, for: "a customer of bank \(account.bank)", options: "--merchant 5001 --amount 19.99")
         }
     }
 
@@ -72,12 +78,12 @@ struct QRMake: ParsableCommand {
     ///   - options: an example of what somebody needs to pay with the code.
     private func show(_ text: String, for owner: String, options: String) throws {
         guard let picture = QRCode(text) else {
-            throw LaunchError.failed("the code has \(text.utf8.count) bytes, too many for a picture")
+            throw LaunchError.failed("the text has \(text.utf8.count) bytes, too many for a QR code")
         }
         if let svg { try LoadSetup.write(picture.svg, to: svg) }
         if json { return Terminal.out((["code": text] as JSONObject).json) }
         Terminal.out(picture.picture(hasColours: Terminal.hasColours))
-        Terminal.out("The code of \(owner). To pay with it, for example:")
+        Terminal.out("The QR code of \(owner). To pay with it, for example:")
         Terminal.out("  suanpan qr pay \(text.shellWord) \(options)\(location.directory.flag)")
     }
 }

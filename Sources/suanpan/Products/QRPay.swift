@@ -9,34 +9,33 @@ import Text
 
 struct QRPay: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pay", abstract: "Pay with a code.",
+        commandName: "pay", abstract: "Pay with a QR code.",
         discussion: """
-            A payer scans the code of a merchant, and pays from account 9001 at bank 17:
-              suanpan qr pay CODE --from 17:9001
+            A payer scans a merchant's QR code (--from). If it has a bill number, an account pays it only once a day. \
+            Or a merchant scans a payer's QR code (--merchant), which pays only once, within a minute.
 
-            If the code has the number of a bill, an account pays only once with it on a day.
+            Exit codes: 0 accepted, 1 rejected or refused, 2 unknown or awaiting authorisation. After 2 or Ctrl-C, run \
+            the command again with --id and the id that it has shown. So nobody pays twice.
 
-            Merchant 5001 scans the code of a payer. Each such code pays only once, within a minute:
-              suanpan qr pay CODE --merchant 5001 --amount 1999
-
-            Exit codes: 0 accepted, 1 rejected or refused, 2 unknown, or nobody has answered yet. After 2 or Ctrl-C, \
-            type the command again with --id and the id that it has shown. So nobody pays twice.
+            Examples:
+              code=$(suanpan qr make --merchant 5001 --json | cut -d'"' -f4)
+              suanpan qr pay "$code" --from 17:9001 --amount 19.99 --currency CNY
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The text of the code, in quotes.") var code: String
+    @Argument(help: "The QR code's text, in quotes.") var code: String
     @Option(help: "With a merchant's code: the payer's bank and account, BANK:ACCOUNT.") var from: String?
     @Option(help: "With a merchant's code: the institution that runs the payer's wallet (default: 1).")
-    var wallet: UInt32?
+    var wallet: ParticipantOption?
     @Option(help: "With a payer's code: the merchant's number in the directory.") var merchant: UInt64?
-    @Option(help: "A whole number of minor units: 5200 is 52.00. A merchant's code may say it.") var amount: UInt64?
+    @Option(help: "The amount, as in 19.99, unless the merchant's code has it.") var amount: MoneyOption?
+    @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
     @Option(help: "To try again: the id of the payment, as the first try has shown it.") var id: String?
-    @Flag(help: "Ask the payer's bank. The payment is accepted only if the bank says yes.") var ask = false
-    @Option(help: "With --ask: how long to wait for the outcome, as in 5s.") var wait = "10s"
+    @Flag(help: "Request authorisation from the payer's bank.") var authorise = false
+    @Option(help: "With --authorise: how long to wait for the outcome, as in 5s.") var wait = "10s"
     @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        try checkAmount(amount)
         let given = try id.map { try parseID($0) }
         switch try Code(code) {
         case .merchant(let code): try pay(code, as: given)
@@ -49,14 +48,16 @@ struct QRPay: ParsableCommand {
     private func pay(_ code: MerchantCode, as given: TransactionID?) throws {
         if merchant != nil { throw FlagError("--merchant goes with a payer's code, and this is a merchant's code") }
         guard let from else { throw FlagError("missing: --from BANK:ACCOUNT, the account that pays") }
-        let account = try CustomerAccount(from, flag: "from")
-        if let wanted = code.amount, let amount = self.amount, amount != wanted {
-            throw FlagError("--amount \(amount): the code says \(wanted), so leave out this flag")
+        let account = try CustomerAccount(from, flag: "from", in: location.directory)
+        try currency?.require(code.currency.number, of: "the QR code")
+        let entered = try self.amount?.minorUnits(in: code.currency.number)
+        if let wanted = code.amount, let entered, entered != wanted {
+            throw FlagError("the QR code says \(Money(wanted, currency: code.currency.number)): leave out --amount")
         }
-        guard let amount = code.amount ?? self.amount else {
+        guard let amount = code.amount ?? entered else {
             throw FlagError("missing: --amount, because the code leaves it to the payer")
         }
-        let institution = try WalletGroup(flag: wallet ?? 1).institution
+        let institution = try WalletGroup(flag: wallet, in: location.directory).institution
         let client = try Access.asParticipant(institution, location.directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let shop = try payee(code.merchant, client)
@@ -65,7 +66,7 @@ struct QRPay: ParsableCommand {
         var payment = shop.payment(
             id, kind: .qrMerchantPresented, amount: amount, currency: code.currency.number, from: account.number)
         payment.reference = code.bill ?? 0
-        try send(payment, as: given, to: shop, code.currency, client, isForOnePurchase: code.isForOnePurchase)
+        try send(payment, as: given, to: shop, client, isForOnePurchase: code.isForOnePurchase)
     }
 
     private func pay(_ code: PayerCode, as given: TransactionID?) throws {
@@ -79,17 +80,21 @@ struct QRPay: ParsableCommand {
         defer { reader.close() }
         let shop = try payee(MerchantID(merchant), reader)
         let currency = try reader.currency(of: shop)
+        try self.currency?.require(currency.number, of: "merchant \(shop.id)")
+        let minorUnits = try amount.minorUnits(in: currency.number)
         guard let issued = try location.directory.issuedCode(code.text) else {
             throw LaunchError.failed(
                 "the wallets of institution \(code.wallet.institution) have not issued this code: the payer's wallet "
                     + "must make a new one")
         }
-        let client = try Access.asParticipant(code.wallet.institution, location.directory, timeoutSeconds: timeout.seconds)
+        let client = try Access.asParticipant(
+            code.wallet.institution, location.directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         var payment = shop.payment(
-            issued.payment, kind: .qrConsumerPresented, amount: amount, currency: currency.number, from: issued.account)
+            issued.payment, kind: .qrConsumerPresented, amount: minorUnits, currency: currency.number,
+            from: issued.account)
         payment.acceptBy = issued.acceptBy
-        try send(payment, as: given, to: shop, currency, client, isForOnePurchase: true)
+        try send(payment, as: given, to: shop, client, isForOnePurchase: true)
     }
 
     private func payee(_ id: MerchantID, _ client: SuanpanClient) throws -> Merchant {
@@ -102,16 +107,16 @@ struct QRPay: ParsableCommand {
 
     /// - Parameter isForOnePurchase: whether the id of the payment follows from the code.
     private func send(
-        _ payment: Instruction, as given: TransactionID?, to shop: Merchant, _ currency: CurrencyCode,
+        _ payment: Instruction, as given: TransactionID?, to shop: Merchant,
         _ client: SuanpanClient, isForOnePurchase: Bool
     ) throws {
         if let given, given != payment.id {
             throw FlagError("--id \(given) belongs to another code or account: repeat those of the first try")
         }
         var payment = payment
-        if ask { payment.askBank() }
+        if authorise { payment.requestAuthorisation() }
         let maximumWait = try parseWait(wait)
-        let plan = "wants to pay \(Price(units: payment.amount, currency: currency)) to \(shop.name), \(shop.city)"
+        let plan = "submitting \(payment.money) to \(shop.name), \(shop.city)"
         let maker = payment.kind == .qrMerchantPresented ? "the merchant" : "the payer's wallet"
         let conflict =
             isForOnePurchase

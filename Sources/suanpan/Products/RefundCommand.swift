@@ -4,28 +4,32 @@ import Client
 import ClientConnection
 import CommandSupport
 import LocalCluster
+import Text
 import Wire
 
 struct RefundCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refund", abstract: "Give back the money of an accepted payment, in part or in full.",
+        commandName: "refund", abstract: "Refund an accepted payment, in part or in full.",
         discussion: """
-            The participant that was paid sends the refund. This gives back 10.00 of a payment:
-              suanpan payment refund 17-1-20261123-42 --amount 1000
-
-            All refunds of a payment together never give back more than was paid. They are possible for \
+            The creditor submits the refund. The refunds of a payment never exceed its amount. They are possible for \
             \(Limits.refundDays) business days. The cluster itself may keep the payment for a shorter time. Then it \
             cannot check the payment: say what it was, with --payee and --paid.
 
-            Exit codes: 0 accepted, 1 rejected or refused, 2 unknown. After 2 or Ctrl-C, type the command again with \
-            --id and the id that it has shown. The same --id gets the same answer, so the money is given back only once.
+            Exit codes: 0 accepted, 1 rejected or refused, 2 unknown. After 2 or Ctrl-C, run the command again with \
+            --id and the id that it has shown. So the money is refunded only once.
+
+            Examples:
+              id=17-1-$(TZ=UTC-8 date +%Y%m%d)-2
+              suanpan pay --id $id --creditor 2 --amount 52.00 --currency CNY
+              suanpan payment refund $id --amount 10.00 --currency CNY
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The payment: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var payment: String
-    @Option(help: "How much to give back: 1000 is 10.00 (default: the whole payment).") var amount: UInt64?
+    @Option(help: "How much to refund, as in 10.00 (default: the whole payment).") var amount: MoneyOption?
+    @Option(help: "The ISO 4217 code, as in CNY (default: the payment's currency).") var currency: CurrencyOption?
     @Option(help: "To try again: the id of the refund, as the first try has shown it.") var id: String?
-    @Option(help: "Who was paid, if the cluster no longer keeps the payment.") var payee: UInt32?
-    @Option(help: "How much was paid, if the cluster no longer keeps the payment.") var paid: UInt64?
+    @Option(help: "Who was paid, if the cluster no longer keeps the payment.") var payee: ParticipantOption?
+    @Option(help: "How much was paid, if the cluster no longer keeps the payment.") var paid: MoneyOption?
     @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
@@ -34,25 +38,28 @@ struct RefundCommand: ParsableCommand {
         let given = try id.map { try parseID($0) }
         try checkNumbers()
         do {
-            try giveBack(payment, as: given, in: location.directory)
+            try refund(payment, as: given, in: location.directory)
         } catch {
             // If the outcome is unknown, money may have moved. An earlier try with the same --id may have moved it too.
             if given == nil, (error as? ExitCode)?.rawValue != ExitStatus.unknown {
-                Terminal.note("nothing was given back")
+                Terminal.note("nothing was refunded")
             }
             throw error
         }
     }
 
     /// - Parameter given: the id of the first try; `nil` = this is the first try.
-    private func giveBack(_ payment: TransactionID, as given: TransactionID?, in directory: Workspace) throws {
+    private func refund(_ payment: TransactionID, as given: TransactionID?, in directory: Workspace) throws {
         let original = try original(payment, in: directory)
+        try currency?.require(original.currency, of: "the payment")
+        let amount = try amount?.minorUnits(in: original.currency)
         let payee = original.creditor
         let client = try Access.asParticipant(payee, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let refundID = try directory.query { try client.id(given: given, debtor: payee, instructing: payee) }
         let refund = Instruction.refund(amount ?? original.amount, of: original, id: refundID)
-        let plan = "wants to give back \(refund.amount) to participant \(refund.creditor)"
+        let names = ParticipantNames(of: json ? [] : [payee, refund.creditor], in: directory)
+        let plan = "refunding \(refund.money), \(names.label(payee)) → \(names.label(refund.creditor))"
         let result = try payOnce(refund.id, plan, in: directory) { try client.pay(refund) }
         try report(refund, result, in: directory)
     }
@@ -68,8 +75,10 @@ struct RefundCommand: ParsableCommand {
             if decision.outcome == .insufficientFunds, !json {
                 Terminal.out("\(refund.id)  \(PaymentText.describe(decision))")
                 if !isTooMuch {
-                    let deposit = "suanpan participants fund \(refund.id.debtor) \(refund.amount)\(directory.flag)"
-                    Terminal.out("Deposit money: '\(deposit)'. Then refund again" + (id == nil ? "" : ", without --id"))
+                    let deposit =
+                        "suanpan participants fund \(refund.id.debtor) \(refund.money.decimal)\(directory.flag)"
+                    Terminal.out(
+                        "deposit money with '\(deposit)', and refund again" + (id == nil ? "" : ", without --id"))
                 }
                 throw ExitCode(ExitStatus.failed)
             }
@@ -78,10 +87,8 @@ struct RefundCommand: ParsableCommand {
     }
 
     private func checkNumbers() throws(FlagError) {
-        try checkAmount(amount)
-        try checkAmount(paid, flag: "paid")
+        if let currency { _ = try amount?.minorUnits(in: currency.number) }
         guard (payee == nil) == (paid == nil) else { throw FlagError("give --payee and --paid together") }
-        if payee == 0 { throw FlagError("--payee 0: participants are numbered from 1") }
     }
 
     /// The payment, as the cluster says. If the cluster no longer keeps it, the user must know it.
@@ -93,8 +100,8 @@ struct RefundCommand: ParsableCommand {
         guard decision.status == .decided, decision.outcome == .accepted else {
             if let other = try client.payment(insteadOf: id, in: directory) {
                 throw LaunchError.failed(
-                    "\(id) has failed, and \(other) has paid instead: 'suanpan payment refund \(other)\(directory.flag)' gives "
-                        + "its money back")
+                    "\(id) has failed, and \(other) has paid instead: "
+                        + "run 'suanpan payment refund \(other)\(directory.flag)'")
             }
             throw LaunchError.failed(
                 "only an accepted payment can be refunded, and this is what the cluster says of \(id): "
@@ -114,19 +121,18 @@ struct RefundCommand: ParsableCommand {
     private func forgotten(
         _ id: TransactionID, _ client: SuanpanClient, in directory: Workspace
     ) throws -> Instruction {
-        let doubt = "Suanpan cannot check this payment, because it no longer keeps the payments of its business day"
-        guard let payee, let paid else {
+        let warning =
+            "the cluster cannot check this payment, because it no longer keeps the payments of its business day"
+        guard let payee = try payee?.id(in: directory, flag: "--payee"), let paid else {
             throw LaunchError.failed(
-                "\(doubt). If your own books have it, say with --payee and --paid who was paid, and how much")
+                "\(warning): give --payee and --paid from your own books")
         }
-        Terminal.note("\(doubt). So it believes that participant \(payee) was paid \(paid)")
-        let position = try client.position(of: ParticipantID(payee))
-        guard position.status != nil else {
-            throw LaunchError.failed(
-                "there is no participant \(payee): 'suanpan participants list\(directory.flag)' shows all of them")
-        }
-        return Instruction(
-            id: id, kind: .payout, amount: paid, currency: position.currency, creditor: ParticipantID(payee))
+        let currency = try client.currency(of: payee, in: directory)
+        let payment = Instruction(
+            id: id, kind: .payout, amount: try paid.minorUnits(in: currency, flag: "--paid"), currency: currency,
+            creditor: payee)
+        Terminal.note("\(warning): it assumes that participant \(payee) was paid \(payment.money)")
+        return payment
     }
 
     /// Whether the refund is more than what is left of the payment, as far as the cluster keeps the earlier refunds. If
@@ -141,14 +147,17 @@ struct RefundCommand: ParsableCommand {
                 refunds.append(line.payment)
             }
         }
+        func money(_ minorUnits: UInt64) -> Money { Money(minorUnits, currency: refund.currency) }
         if let other = past.collected.first(where: { $0.originalAmount != paid }) {
-            Terminal.note("an earlier refund says that \(other.originalAmount) were paid, and this one says \(paid)")
+            Terminal.note(
+                "an earlier refund says that \(money(other.originalAmount)) were paid, and this one says \(money(paid))"
+            )
             return true
         }
         let sum = past.collected.reduce(0) { $0 + $1.amount }
         guard sum <= paid, refund.amount > paid - sum else { return false }
-        let rest = past.isExpired ? "at most \(paid - sum)" : "\(paid - sum)"
-        Terminal.note("\(sum) of \(paid) were given back before, so \(rest) are left")
+        let rest = (past.isExpired ? "at most " : "") + "\(money(paid - sum))"
+        Terminal.note("\(money(sum)) of \(money(paid)) were refunded before, so \(rest) are left")
         return true
     }
 }

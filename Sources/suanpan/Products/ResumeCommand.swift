@@ -8,37 +8,41 @@ import Wire
 
 struct ResumeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Go on with a purchase whose payment has failed.",
+        commandName: "resume", abstract: "Resume a purchase whose payment has failed.",
         discussion: """
             'suanpan payment ID' says why the payment has failed, and what the payer can do. When that is done, \
-            this pays under a new id. Or the payer uses another account, here account 42 at bank 18:
-              suanpan payment resume 17-1-20261123-42 --from 18:42
+            this pays under a new id. With --from, the payer uses another account.
 
             A purchase is paid once, even if two programs resume it at the same time. If it has been resumed before, \
-            the command goes on with the last payment for it.
+            the command continues with the last payment for it.
 
-            Exit codes: 0 paid, now or before, 1 not paid, 2 unknown, or nobody has answered yet.
+            Exit codes: 0 paid, now or before, 1 not paid, 2 unknown or awaiting authorisation.
+
+            Examples:
+              id=17-1-$(TZ=UTC-8 date +%Y%m%d)-3
+              suanpan pay --id $id --creditor 2 --amount 900.00 || echo rejected
+              suanpan payment resume $id
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "A failed payment: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var id: String
     @Option(help: "Pay from another account: BANK:ACCOUNT, as in 18:42.") var from: String?
     @Option(help: "The number of the agreement, if the payer has signed a new one.") var agreement: UInt64?
-    @Option(help: "How long to wait for the answer of a bank, as in 5s.") var wait = "10s"
+    @Option(help: "How long to wait for a bank's response, as in 5s.") var wait = "10s"
     @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
         let directory = location.directory
         let first = try parseID(id)
-        let account = try from.map { try CustomerAccount($0, flag: "from") }
+        let account = try from.map { try CustomerAccount($0, flag: "from", in: directory) }
         let maximumWait = try parseWait(wait)
         let client = try Access.asParticipant(first.instructing, directory, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let purchase = Purchase(first: first, client: client, directory: directory, maximumWait: maximumWait)
-        if let result = try purchase.hope(for: first) { return try report(first, earlier: result) }
+        if let result = try purchase.liveResult(for: first) { return try report(first, earlier: result) }
         let failed = try findRecord(of: first, in: directory)
         guard failed.payment.kind?.isPayment == true else {
-            throw LaunchError.failed("\(first) was cancelled, or is no payment: nothing can take its place")
+            throw LaunchError.failed("\(first) was cancelled, or is no payment: it cannot be resumed")
         }
         if account != nil, first.debtor == first.instructing {
             throw FlagError("--from: no customer pays \(first), but participant \(first.debtor) itself")
@@ -50,26 +54,26 @@ struct ResumeCommand: ParsableCommand {
         var payment = failed.payment.resumed(as: next, from: account?.number)
         if let agreement { payment.agreement = agreement }
         if failed.decision.outcome == .confirmationRequired {
-            // Without its question, the payee's side could not refuse the payment.
+            // Without its authorisation request, the payee's side could not decline the payment.
             guard payment.flags != Instruction.creditorAuthorises else {
                 throw LaunchError.failed(
-                    "\(first) asks the payee's side, and no payment asks both sides: participant \(first.debtor) must "
-                        + "send it itself")
+                    "\(first) is authorised by the payee's side, and a payment has one authoriser: "
+                        + "participant \(first.debtor) must send it itself")
             }
-            payment.askBank()
+            payment.requestAuthorisation()
         }
-        if let (last, result) = try purchase.name(next) { return try report(last, earlier: result) }
+        if let (last, result) = try purchase.register(next) { return try report(last, earlier: result) }
         let result = try client.pay(payment, maximumWait: maximumWait)
-        try PaymentText.report(next, result, isRepeated: false, json: json, in: directory)
+        try PaymentText.report(next, result, to: payment.creditor, isRepeated: false, json: json, in: directory)
         if payment.kind == .sign {
             Terminal.note("'suanpan agreement show\(directory.flag)' has the number of the agreement")
         }
     }
 
-    /// Tells of a payment that this command has not sent.
+    /// Reports a payment that this command has not sent.
     private func report(_ id: TransactionID, earlier result: RecordResult) throws {
         if case .decided(let decision) = result, decision.outcome == .accepted {
-            Terminal.note("This was paid before. Nothing was paid now.")
+            Terminal.note("the purchase was paid before: nothing was paid now")
         }
         try PaymentText.report(id, result, isRepeated: true, json: json, in: location.directory)
     }

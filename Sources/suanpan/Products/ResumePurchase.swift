@@ -5,7 +5,7 @@ import CommandSupport
 import LocalCluster
 import Wire
 
-/// The payments for one purchase. Each of them takes the place of the one before, which has failed.
+/// The payments for one purchase. Each of them replaces the one before, which has failed.
 ///
 /// ```
 ///   first ──note──▶ second ──note──▶ last ──note──▶ the next one is sent only after this note
@@ -15,25 +15,25 @@ struct Purchase {
     let client: SuanpanClient
     let directory: Workspace
     /// How many seconds another program has to send a payment that it has named.
-    let timeout: Double
+    let maximumWait: Double
 
-    /// Lets `next` take the place of the last payment. `nil` = `next` may be sent now.
+    /// Registers `next` as the successor of the last payment. `nil` = `next` may be sent now.
     ///
     /// - Returns: the payment that pays already, or may still pay, and its result.
-    func name(_ next: TransactionID) throws -> (id: TransactionID, result: RecordResult)? {
+    func register(_ next: TransactionID) throws -> (id: TransactionID, result: RecordResult)? {
         var last = first
         var passed: Set = [first]
         while true {
-            if let result = try hope(for: last) { return (last, result) }
+            if let result = try liveResult(for: last) { return (last, result) }
             let reply = try client.submit([.note(last, resumedBy: next)])[0].result
             switch reply {
             case .decided(let decision) where decision.outcome == .noted: return nil
             case .conflict:
                 let other = try findRecord(of: last.note, in: directory).payment.relatedID
-                Terminal.note("\(last) was resumed before: \(other) has taken its place")
+                Terminal.note("\(last) was resumed before: \(other) has replaced it")
                 guard passed.insert(other).inserted else {
                     throw LaunchError.failed(
-                        "\(first) cannot be resumed, because its payments take each other's place in a circle. All of "
+                        "\(first) cannot be resumed, because its payments replace each other in a cycle. All of "
                             + "them have failed, so begin again with a new payment")
                 }
                 last = other
@@ -44,16 +44,16 @@ struct Purchase {
             default:
                 let state = PaymentText.describe(last.note, reply, isRepeated: false, in: directory)
                 throw LaunchError.failed(
-                    "nothing was paid, because the cluster has not noted that \(next) takes the place of \(last): "
-                        + "\(state). Type the command again")
+                    "nothing was paid, because the cluster has not noted that \(next) replaces \(last): "
+                        + "\(state). Run the command again")
             }
         }
     }
 
     /// The result of a payment that pays already, or may still pay. `nil` = it has failed for ever.
-    func hope(for id: TransactionID) throws -> RecordResult? {
-        // Another program may be sending this payment now, or its bank has not answered yet.
-        if id != first { _ = client.outcome(of: id, within: timeout) }
+    func liveResult(for id: TransactionID) throws -> RecordResult? {
+        // Another program may be sending this payment now, or its bank has not responded yet.
+        if id != first { _ = client.outcome(of: id, within: maximumWait) }
         var result = try client.result(of: id)
         if id != first, case .decided(let decision) = result, decision.status == .notFound {
             result = try client.submit([.queryOrVoid(id)])[0].result
@@ -73,7 +73,7 @@ extension SuanpanClient {
         var passed: Set = [failed]
         while try isDecided(last.note, as: .noted) {
             last = try findRecord(of: last.note, in: directory).payment.relatedID
-            // Wrong notes may form a circle.
+            // Wrong notes may form a cycle.
             guard passed.insert(last).inserted else { return nil }
         }
         return try last != failed && isDecided(last, as: .accepted) ? last : nil

@@ -10,10 +10,13 @@ import Wire
 struct StatisticsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "statistics",
-        abstract: "How many failed purchases were paid after all, by bank and reason.",
+        abstract: "Show how many failed purchases were recovered, by bank and reason.",
         discussion: """
             A purchase counts once, for the bank and the reason of its first failure. It is recovered if a later \
             payment for it is accepted. Failures that nobody can repair do not count.
+
+            Example:
+              suanpan payment statistics
             """)
     private static let shown = 50
 
@@ -27,7 +30,7 @@ struct StatisticsCommand: ParsableCommand {
         let past = try PastPayments.read(
             of: .none, .instructed, from: client.clearingShards, in: directory, into: Recoveries()
         ) { recoveries, lines in recoveries.receive(lines) }
-        if past.isExpired { Terminal.note("only the business days count that the cluster still keeps") }
+        if past.isExpired { Terminal.note("only the business days that the cluster still keeps are counted") }
         let last = past.collected.lastPayments
         let accepted = zip(last, try client.query(last)).filter { $1.status == .decided && $1.outcome == .accepted }
         let rows = past.collected.rows(accepted: Set(accepted.map { $0.0 }))
@@ -44,9 +47,9 @@ struct StatisticsCommand: ParsableCommand {
         }
         Terminal.out(
             "\(sums.failed.counted("purchase")) failed: \(sums.resumed.grouped) resumed, "
-                + "\(sums.recovered.grouped) paid after all")
+                + "\(sums.recovered.grouped) recovered")
         guard !rows.isEmpty else { return }
-        let header = ["bank", "reason", "guidance", "failed", "resumed", "paid"]
+        let header = ["bank", "reason", "guidance", "failed", "resumed", "recovered"]
         Terminal.out("\n" + Table(header, rows: rows.prefix(Self.shown).map(Self.cells), left: [0]).text)
         if rows.count > Self.shown { Terminal.out("… and \(rows.count - Self.shown) more rows; --json shows all") }
     }

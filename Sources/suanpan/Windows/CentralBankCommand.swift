@@ -9,28 +9,31 @@ import Wire
 
 struct CentralBankCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "central-bank", abstract: "The books of the simulated central bank, and how it behaves.",
+        commandName: "central-bank", abstract: "Show the simulated central bank's books, or change its behaviour.",
         discussion: """
-            The central bank is the file central-bank.json in the cluster's directory. There participants have money \
-            with which they settle: the settlement agent holds it for them. It is what 'suanpan participants position' shows as \
-            prefunded and settled.
+            The central bank is the file central-bank.json in the workspace. It has the balances that the settlement \
+            agent holds for the participants: prefunded plus settled, in 'suanpan participants position'.
 
             What you set here stays until you change it.
+
+            Examples:
+              suanpan simulate central-bank --delay 200ms --lose-replies 30
+              suanpan simulate central-bank --delay 0 --lose-replies 0
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "How long it takes to answer 'suanpan settle', as in 2s; 0 = it answers at once.") var delay: String?
-    @Option(help: "Of 100 such answers, so many get lost after it has booked.") var loseReplies: Int?
+    @Option(help: "How long it takes to reply to 'suanpan settle', as in 2s; 0 = at once.") var delay: String?
+    @Option(help: "The percentage of these replies that are lost after it has booked.") var loseReplies: Int?
     @Option(help: "Participants that have no other money there, as in 17,18, or 'none'.") var short: String?
     @Flag(help: "Print JSON.") var json = false
 
-    private var isOrder: Bool { delay != nil || loseReplies != nil || short != nil }
+    private var isChange: Bool { delay != nil || loseReplies != nil || short != nil }
 
     func run() throws {
-        let order = try order()
+        let change = try change()
         let bank: CentralBank
-        if isOrder {
+        if isChange {
             bank = try location.directory.atCentralBank { books -> CentralBank in
-                order(&books.behaviour)
+                change(&books.behaviour)
                 return books
             }
         } else {
@@ -40,7 +43,7 @@ struct CentralBankCommand: ParsableCommand {
     }
 
     /// What the flags change.
-    private func order() throws -> (inout CentralBank.Behaviour) -> Void {
+    private func change() throws -> (inout CentralBank.Behaviour) -> Void {
         let seconds = try delay.map { try BankResponseOptions.seconds($0, flag: "delay") }
         if let seconds, seconds > 3_600 { throw FlagError("--delay \(delay ?? ""): give at most 1h") }
         if let loseReplies, !(0...100).contains(loseReplies) {
@@ -56,7 +59,7 @@ struct CentralBankCommand: ParsableCommand {
 
     /// With a mistyped number, everybody would still pay, and the user would wonder why.
     private func known(_ text: String) throws -> [ParticipantID] {
-        let ids = try BankCommand.numbers(text, flag: "short")
+        let ids = try BankCommand.participants(text, flag: "short", in: location.directory)
         let client = try Access.asRegulator(location.directory)
         defer { client.close() }
         for id in ids {
@@ -84,20 +87,31 @@ struct CentralBankCommand: ParsableCommand {
         let short = behaviour.short.map(\.description).joined(separator: ", ")
         let facts = [
             ["last settled window", bank.bookings.last.map { "\($0.window)" } ?? "none"],
-            ["answers after", "\(behaviour.delayMilliseconds) ms"],
-            ["lost answers", "\(behaviour.lostReplies) of 100"],
+            ["replies after", "\(behaviour.delayMilliseconds) ms"],
+            ["lost replies", "\(behaviour.lostReplies)%"],
             ["without other money", short.isEmpty ? "nobody" : short],
         ]
         var text = Table(rows: facts).text
         // Below hundreds of accounts, nobody would see what has changed.
-        if isOrder { return text }
+        if isChange { return text }
         let accounts = bank.accounts.filter { $0.money != 0 }
         if !accounts.isEmpty {
-            let rows = accounts.map { ["\($0.participant)", "\($0.currency)", "\($0.money)"] }
-            text += "\n" + Table(["participant", "currency", "money at the settlement agent"], rows: rows).text
+            let names = ParticipantNames(of: accounts.map { ParticipantID($0.participant) }, in: location.directory)
+            let rows = accounts.map {
+                [
+                    "\($0.participant)", names.name(ParticipantID($0.participant)),
+                    "\(Money($0.money, currency: $0.currency))",
+                ]
+            }
+            text +=
+                "\n"
+                + Table(["participant", "name", "balance at the settlement agent"], rows: rows, right: [2]).shortening(
+                    column: 1
+                ).text
         }
         for transfer in bank.transfers where transfer.state == .open {
-            text += "\ntransfer \(transfer.number) was cut short. To continue: \(transfer.command(location.directory))"
+            text +=
+                "\ntransfer \(transfer.number) was interrupted. To continue: \(transfer.command(location.directory))"
         }
         return text
     }

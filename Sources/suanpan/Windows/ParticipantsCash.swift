@@ -5,14 +5,18 @@ import ClientConnection
 import CommandSupport
 import LocalCluster
 import Settlement
+import Text
 import Wire
 
 struct ParticipantsFund: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "fund", abstract: "Move money of a participant from the central bank to the settlement agent.",
+        commandName: "fund", abstract: "Prefund a participant: deposit its money with the settlement agent.",
         discussion: """
             The participant can spend it at once. The open window is settled with it, and so are later ones. A window \
             that was cut off before is not. The central bank is simulated (see 'suanpan simulate central-bank').
+
+            Example:
+              suanpan participants fund 17 1000.00 --currency CNY
             """)
     @OptionGroup var cash: CashOptions
 
@@ -21,10 +25,14 @@ struct ParticipantsFund: ParsableCommand {
 
 struct ParticipantsWithdraw: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "withdraw", abstract: "Pay a participant's money at the settlement agent back to it.",
+        commandName: "withdraw", abstract: "Withdraw a participant's money from the settlement agent.",
         discussion: """
             Money that a window may still need stays until 'suanpan settle' has settled the window. So does money that \
             the participant was paid in such a window. 'suanpan participants position' shows how much is withdrawable.
+
+            Examples:
+              suanpan participants fund 25 1000.00 --currency CNY
+              suanpan participants withdraw 25 500.00 --currency CNY
             """)
     @OptionGroup var cash: CashOptions
 
@@ -34,21 +42,22 @@ struct ParticipantsWithdraw: ParsableCommand {
 /// A deposit or a withdrawal. The central bank gives it a number, and the id in the ledger is made from this number.
 struct CashOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The participant's number.") var participant: UInt32
-    @Argument(help: "A whole number of minor units: 5200 is 52.00.") var amount: UInt64
-    @Option(help: "Continue this transfer, which was cut short. It counts only once.") var transfer: UInt64?
+    @Argument(help: "The participant: an id, name, BIC or member id.") var participant: ParticipantOption
+    @Argument(help: "The amount, with all decimals of its currency, as in 1000.00.") var amount: MoneyOption
+    @Option(help: "The ISO 4217 code, as in CNY (default: the participant's currency).") var currency: CurrencyOption?
+    @Option(help: "Continue this interrupted transfer. It is booked only once.") var transfer: UInt64?
 
     func run(isWithdrawal: Bool) throws {
-        guard (1...Limits.maximumAmount).contains(amount) else {
-            throw FlagError("amount \(amount): give 1 to \(Limits.maximumAmount), in minor units")
-        }
+        if let currency { _ = try amount.minorUnits(in: currency.number, flag: "amount") }
         let directory = location.directory
         let reader = try Access.asRegulator(directory)
         defer { reader.close() }
         let participants = try DirectoryContents(reader).participants
-        let owner = try owner(among: participants)
+        let owner = try owner(participant.id(in: directory), among: participants)
+        try currency?.require(owner.currency, of: "participant \(owner.id)")
+        let amount = try amount.minorUnits(in: owner.currency, flag: "amount")
         try requireCurrentBooks(reader)
-        let known = try earlier(isWithdrawal: isWithdrawal)
+        let known = try earlier(amount, of: owner.id, isWithdrawal: isWithdrawal)
         let agent =
             if let known {
                 ParticipantID(known.agent)
@@ -59,7 +68,7 @@ struct CashOptions: ParsableArguments {
         defer { client.close() }
         let home = client.topology.slots.home(of: owner.id)
         let today = try client.payableDay(of: home)
-        var current = try known ?? begin(isWithdrawal: isWithdrawal, of: owner, by: agent, on: today)
+        var current = try known ?? begin(amount, isWithdrawal: isWithdrawal, of: owner, by: agent, on: today)
         while true {
             let result = try client.submit([current.record])[0].result
             if case .decided(let decision) = result, decision.outcome == .dayClosed {
@@ -76,11 +85,11 @@ struct CashOptions: ParsableArguments {
         }
     }
 
-    private func owner(among participants: [Participant]) throws(LaunchError) -> Participant {
-        guard let owner = participants.first(where: { $0.id.rawValue == participant }) else {
-            throw .failed(
-                "there is no participant \(participant): "
-                    + "'suanpan participants list\(location.directory.flag)' shows all of them")
+    private func owner(_ participant: ParticipantID, among participants: [Participant]) throws(LaunchError)
+        -> Participant
+    {
+        guard let owner = participants.first(where: { $0.id == participant }) else {
+            throw .unknownParticipant(participant, in: location.directory)
         }
         if let sponsor = owner.id.sponsor {
             throw .failed("participant \(participant) pays with the money of its sponsor: name participant \(sponsor)")
@@ -92,7 +101,7 @@ struct CashOptions: ParsableArguments {
         return owner
     }
 
-    /// The whole directory may be an older copy. Then only the ledger can tell that the books lack windows.
+    /// The whole workspace may be an older copy. Then only the ledger shows that the books lack windows.
     private func requireCurrentBooks(_ reader: SuanpanClient) throws {
         let settled = try reader.windows().windows.settled
         guard try (location.directory.centralBank().bookings.last?.window ?? 0) < settled.rawValue else { return }
@@ -101,12 +110,15 @@ struct CashOptions: ParsableArguments {
     }
 
     /// The transfer that the user wants to continue; `nil` = a new one.
-    private func earlier(isWithdrawal: Bool) throws -> CentralBank.Transfer? {
+    private func earlier(_ amount: UInt64, of participant: ParticipantID, isWithdrawal: Bool) throws -> CentralBank
+        .Transfer?
+    {
         guard let transfer else { return nil }
         let known = try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
             try bank.transfer(transfer)
         }
-        guard known.participant == participant, known.amount == amount, known.isWithdrawal == isWithdrawal else {
+        guard known.participant == participant.rawValue, known.amount == amount, known.isWithdrawal == isWithdrawal
+        else {
             throw FlagError("--transfer \(transfer) is another one: '\(known.command(location.directory))'")
         }
         // If the ledger has lost the refusal with its disks, it could book the transfer now.
@@ -118,7 +130,7 @@ struct CashOptions: ParsableArguments {
     }
 
     private func begin(
-        isWithdrawal: Bool, of owner: Participant, by agent: ParticipantID, on day: BusinessDay
+        _ amount: UInt64, isWithdrawal: Bool, of owner: Participant, by agent: ParticipantID, on day: BusinessDay
     ) throws -> CentralBank.Transfer {
         let now = Clocks.wall()
         return try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
@@ -126,8 +138,9 @@ struct CashOptions: ParsableArguments {
         }
     }
 
-    /// Tells the central bank and the user what the ledger has decided.
+    /// Reports the ledger's outcome to the central bank and the user.
     private func end(_ transfer: CentralBank.Transfer, _ result: RecordResult, _ reader: SuanpanClient) throws {
+        let id = ParticipantID(transfer.participant)
         guard case .decided(let decision) = result, let outcome = decision.outcome, outcome.isKept else {
             Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
             throw ExitCode(ExitStatus.unknown)
@@ -135,37 +148,42 @@ struct CashOptions: ParsableArguments {
         try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
             try bank.end(transfer.number, isAccepted: outcome.isAccepted)
         }
-        guard outcome.isAccepted else { throw LaunchError.failed(refusal(outcome, reader)) }
+        guard outcome.isAccepted else {
+            throw LaunchError.failed(rejection(outcome, of: transfer.record.money, by: id, reader))
+        }
+        let names = ParticipantNames(of: [id], in: location.directory)
         Terminal.out(
-            transfer.isWithdrawal
-                ? "\(amount) were paid back to participant \(participant) (transfer \(transfer.number))"
-                : "participant \(participant) has \(amount) more at the settlement agent (transfer \(transfer.number))")
+            "participant \(names.label(id)) has \(transfer.isWithdrawal ? "withdrawn" : "deposited") "
+                + "\(transfer.record.money) (transfer \(transfer.number))")
     }
 
-    /// Why the ledger has refused the transfer, and what to do.
-    private func refusal(_ outcome: Outcome, _ reader: SuanpanClient) -> String {
-        let (id, directory) = (ParticipantID(participant), location.directory)
+    /// Why the ledger has rejected the transfer, and what to do.
+    private func rejection(_ outcome: Outcome, of amount: Money, by id: ParticipantID, _ reader: SuanpanClient)
+        -> String
+    {
+        let directory = location.directory
         switch outcome {
-        case .insufficientFunds: return "participant \(id) cannot withdraw \(amount) now\(explanation(reader))"
+        case .insufficientFunds: return "participant \(id) cannot withdraw \(amount) now\(explanation(for: id, reader))"
         case .debtorSuspended where (try? reader.position(of: id))?.isInDefault == true:
-            return "participant \(id) gets no money back, because it is in default: "
+            return "participant \(id) cannot withdraw, because it is in default: "
                 + "\(id.release(in: directory)) allows it again"
         case .debtorSuspended:
-            return "participant \(id) gets no money back, because it is neither active nor closing: "
+            return "participant \(id) cannot withdraw, because it is neither active nor closing: "
                 + "'suanpan participants set \(id) --status active\(directory.flag)' allows it again"
-        default: return "the ledger refuses the transfer: \(outcome.name)"
+        default: return "the ledger has rejected the transfer: \(outcome.name)"
         }
     }
 
     /// How much the participant can withdraw, and why not more.
-    private func explanation(_ reader: SuanpanClient) -> String {
+    private func explanation(for id: ParticipantID, _ reader: SuanpanClient) -> String {
         let reason = "windows that are not settled may need the money"
         // The ledger has refused the withdrawal, also if it does not say now what the participant has.
-        guard let position = try? reader.position(of: ParticipantID(participant)),
+        guard let position = try? reader.position(of: id),
             let withdrawable = position.withdrawable
         else { return ": \(reason)" }
         let money = position.prefunded + position.settled
-        return ", but at most \(withdrawable): it has \(money) at the settlement agent"
+        return ", but at most \(Money(withdrawable, currency: position.currency)): it has "
+            + "\(Money(money, currency: position.currency)) at the settlement agent"
             + (money > withdrawable ? ", and \(reason)" : "")
     }
 
@@ -176,7 +194,7 @@ struct CashOptions: ParsableArguments {
             case .decided(let decision): PaymentText.name(decision)
             case .conflict: "another record has its id"
             case .refused(let code): code.reason
-            case .unknown: "no answer in time"
+            case .unknown: "no reply in time"
             case .expired: "the cluster no longer keeps the records of its day"
             }
         guard result == .expired else {
@@ -184,8 +202,8 @@ struct CashOptions: ParsableArguments {
         }
         let flag = location.directory.flag
         return "\(reason), so nobody can say whether it was booked. "
-            + "'suanpan participants position \(participant)\(flag)' shows what the ledger has (prefunded and settled), and "
-            + "'suanpan simulate central-bank\(flag)' what it must have"
+            + "'suanpan participants position \(transfer.participant)\(flag)' shows what the ledger has "
+            + "(prefunded and settled), and 'suanpan simulate central-bank\(flag)' what it must have"
     }
 }
 
@@ -199,7 +217,7 @@ extension ParticipantID {
 extension CentralBank.Transfer {
     /// The command that continues this transfer.
     func command(_ directory: Workspace) -> String {
-        "suanpan participants \(isWithdrawal ? "withdraw" : "fund") \(participant) \(amount) "
+        "suanpan participants \(isWithdrawal ? "withdraw" : "fund") \(participant) \(record.money.decimal) "
             + "--transfer \(number)\(directory.flag)"
     }
 }

@@ -9,12 +9,17 @@ import Text
 
 struct SettleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "settle", abstract: "Settle the windows that were cut off, at the simulated central bank.",
+        commandName: "settle", abstract: "Settle the closed windows at the simulated central bank.",
         discussion: """
-            The command may end at any moment, also by a crash. The next one goes on where it has stopped, and no \
+            Settlement is idempotent: after a crash, the next command continues where this one stopped, and no \
             window is settled twice. 'suanpan simulate central-bank' shows the central bank's books.
 
             Exit codes: 0 every window that was cut off is settled, 1 failed, 130 interrupted.
+
+            Examples:
+              suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
+              suanpan window cut-off
+              suanpan settle
             """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Until Ctrl-C, settle each window as soon as it is closed.") var follow = false
@@ -28,7 +33,7 @@ struct SettleCommand: ParsableCommand {
     @Option(help: "How long to wait until a window is closed, or until the central bank responds.")
     var timeout = DurationOption(seconds: 30)
     @Flag(help: "Print a line of JSON for each window.") var json = false
-    /// The process number of the command that has started this one. They end together.
+    /// The process id of the command that has started this one. They end together.
     @Option(help: .hidden) var parent: Int32?
 
     func run() throws {
@@ -43,8 +48,8 @@ struct SettleCommand: ParsableCommand {
         if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
         var maximumWait = Deadline(seconds: timeout.wholeSeconds)
         var hasSettled = false
-        // The window for which the central bank has not answered, as last reported.
-        var unanswered: WindowID?
+        // The window for which the central bank has not replied, as last reported.
+        var pending: WindowID?
         while Interrupts.count == 0 {
             do {
                 switch try settler.step() {
@@ -64,17 +69,17 @@ struct SettleCommand: ParsableCommand {
                         maximumWait = Deadline(seconds: max(timeout.wholeSeconds, 1))
                     }
                     Deadline.pause(milliseconds: 50)
-                // Ctrl-C has ended the wait for the answer. Now it ends the loop.
-                case .noAnswer where Interrupts.count > 0: break
-                case .noAnswer(let window):
+                // Ctrl-C has ended the wait for the reply. Now it ends the loop.
+                case .noReply where Interrupts.count > 0: break
+                case .noReply(let window):
                     guard follow || !maximumWait.hasPassed else {
                         throw LaunchError.failed(
-                            "the central bank has not answered for window \(window). It may have booked it: "
-                                + "'suanpan settle\(location.directory.flag)' asks again, and nothing is booked twice")
+                            "the central bank has not replied for window \(window). It may have booked it: "
+                                + "'suanpan settle\(location.directory.flag)' retries, and nothing is booked twice")
                     }
-                    if unanswered != window {
-                        Terminal.note("window \(window): the central bank has not answered; asking until it does")
-                        unanswered = window
+                    if pending != window {
+                        Terminal.note("window \(window): the central bank has not replied; retrying until it does")
+                        pending = window
                     }
                     Deadline.pause(milliseconds: 200)
                 case .settled(let settlement, let booking):
@@ -82,17 +87,17 @@ struct SettleCommand: ParsableCommand {
                     hasSettled = true
                     maximumWait = Deadline(seconds: timeout.wholeSeconds)
                 }
-            } catch let error where follow && Self.mayPass(error) {
+            } catch let error where follow && Self.isTransient(error) {
                 Terminal.note("\(error); trying again")
                 Deadline.pause(milliseconds: 1_000)
             }
         }
-        Terminal.note("interrupted: 'suanpan settle\(location.directory.flag)' goes on where this one has stopped")
+        Terminal.note("interrupted: 'suanpan settle\(location.directory.flag)' continues where this one has stopped")
         throw ExitCode(ExitStatus.interrupted)
     }
 
     /// A shard may have no leader for a while, all nodes may be down, and a disk may be full.
-    private static func mayPass(_ error: any Error) -> Bool {
+    private static func isTransient(_ error: any Error) -> Bool {
         if error is ClientError { return true }
         switch error as? LaunchError {
         case .file?, .notRunning?: return true
@@ -111,11 +116,11 @@ struct SettleCommand: ParsableCommand {
             ]
             Terminal.out(fields.json)
         } else {
-            let due = sums.filter { $0.due > 0 }.map { "\($0.due) in currency \($0.currency)" }
+            let due = sums.filter { $0.due > 0 }.map { "\(Money($0.due, currency: $0.currency))" }
             Terminal.out(
                 "window \(settlement.window) is settled: \(payments.counted("payment")) of "
                     + "\(settlement.rows.count.counted("participant")); "
-                    + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: ", "))"))
+                    + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: " and "))"))
         }
     }
 }

@@ -3,6 +3,7 @@ import ClientConnection
 import CommandSupport
 import LocalCluster
 import Settlement
+import Text
 import Wire
 
 /// Settles closed windows, one after the other.
@@ -10,15 +11,15 @@ import Wire
 /// ```
 ///   reports of all shards ──▶ central bank ──▶ file ──▶ directory: defaults ──▶ directory: settled
 /// ```
-/// Each step may be repeated, and then changes nothing. So it does not matter where an earlier settlement has stopped.
+/// Each step is idempotent. So it does not matter where an earlier settlement has stopped.
 struct Settler {
     enum Step {
         /// Every window that was cut off is settled.
         case nothingToDo(open: WindowID)
         /// The next window is not closed yet. The error says why.
         case waiting(SettlementError)
-        /// The central bank's answer was lost.
-        case noAnswer(WindowID)
+        /// The central bank's reply was lost.
+        case noReply(WindowID)
         case settled(Settlement, CentralBank.Booking)
     }
 
@@ -49,24 +50,24 @@ struct Settler {
         reader.close()
     }
 
-    /// Looks where the windows stand, and settles the next one if it is closed.
+    /// Polls the windows' status, and settles the next one if it is closed.
     func step() throws -> Step {
         let known = try client.windows()
         let next = known.windows.settled.next
         guard next < known.windows.open else { return .nothingToDo(open: known.windows.open) }
-        // The reports are large. So ask for them only when all of them are there.
+        // The reports are large. So fetch them only when all of them are there.
         let waits = try WindowStatusPoll(reader, known).waits(for: next)
         guard waits.isEmpty else { return .waiting(.notClosed(next, waits)) }
         let settlement = try noteRefusal(of: next) { try reader.settlement(of: next) }
-        guard let booking = try noteRefusal(of: next, { try handIn(settlement) }) else { return .noAnswer(next) }
+        guard let booking = try noteRefusal(of: next, { try submit(settlement) }) else { return .noReply(next) }
         if let file { try write(settlement, booking, to: file) }
         try declareDefault(of: booking.inDefault, after: settlement)
         let reply = try client.windows(.settled(next, digest: settlement.digest))
         guard reply.result != .otherDigest else {
             throw LaunchError.failed(
                 "window \(next) was settled already, with other positions than these (digest "
-                    + "\(settlement.digestText)). Run 'suanpan audit\(directory.flag)', keep the data, and ask the "
-                    + "developers")
+                    + "\(settlement.digestText)). Run 'suanpan audit\(directory.flag)', keep the data, and report this "
+                    + "as a bug")
         }
         return .settled(settlement, booking)
     }
@@ -82,8 +83,8 @@ struct Settler {
         }
     }
 
-    /// `nil` = the answer was lost. The same window may be handed in again, and is booked once.
-    private func handIn(_ settlement: Settlement) throws -> CentralBank.Booking? {
+    /// `nil` = the reply was lost. The same window may be submitted again, and is booked once.
+    private func submit(_ settlement: Settlement) throws -> CentralBank.Booking? {
         let now = Clocks.wall()
         let (booking, behaviour, isLost) = try directory.atCentralBank { bank throws(CentralBank.Refusal) in
             let booking = try bank.settle(settlement, at: now)
@@ -91,7 +92,7 @@ struct Settler {
         }
         if behaviour.delayMilliseconds > 0 {
             Deadline.pause(milliseconds: behaviour.delayMilliseconds) { Interrupts.count > 0 }
-            // Ctrl-C ends the pause early, before the answer has come.
+            // Ctrl-C ends the pause early, before the reply has come.
             if Interrupts.count > 0 { return nil }
         }
         return isLost ? nil : booking
@@ -106,10 +107,13 @@ struct Settler {
             // The settlement lets a participant pay again. So its shard must know of the default first.
             let deadline = Deadline(seconds: 10)
             while try reader.position(of: participant).directoryVersion < version {
-                if deadline.hasPassed { throw LaunchError.unavailable("a shard lags behind the directory", in: directory) }
+                if deadline.hasPassed {
+                    throw LaunchError.unavailable("a shard lags behind the directory", in: directory)
+                }
                 Deadline.pause(milliseconds: 10)
             }
-            let due = settlement.positions.first { $0.participant == participant }?.due ?? 0
+            guard let position = settlement.positions.first(where: { $0.participant == participant }) else { continue }
+            let due = Money(position.due, currency: position.currency)
             Terminal.note(
                 "participant \(participant) is in default: it could not pay the \(due) that were due, and its "
                     + "collateral has paid them. It can neither send payments nor withdraw money until "

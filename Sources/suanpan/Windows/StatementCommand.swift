@@ -13,59 +13,72 @@ struct StatementOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "The number of a closed window.") var window: UInt32
 
-    func statement(of participant: UInt32) throws -> Statement {
-        guard participant > 0 else { throw FlagError("participant 0: participants are numbered from 1") }
+    func statement(of participant: ParticipantID) throws -> Statement {
         guard window > 0 else { throw FlagError("--window 0: windows are numbered from 1") }
         let (statement, sums) = try StatementReader.read(
-            ParticipantID(participant), WindowID(window), in: location.directory)
+            participant, WindowID(window), in: location.directory)
+        let names = ParticipantNames(of: [participant], in: location.directory)
         Terminal.note(
-            "window \(window), participant \(participant): debits \(sums.debits) in "
-                + "\(sums.debitCount.counted("payment")), credits \(sums.credits) in "
-                + "\(sums.creditCount.counted("payment")). The window is settled with these sums")
+            "window \(window), participant \(names.label(participant)): "
+                + "\(sums.debitCount.counted("debit")) of \(Money(sums.debits, currency: sums.currency)), "
+                + "\(sums.creditCount.counted("credit")) of \(Money(sums.credits, currency: sums.currency))")
         return statement
     }
 }
 
 struct StatementCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "statement", abstract: "Write what a participant has paid and received in a closed window.",
-        discussion: "Money is in minor units. Deposits and withdrawals are in no window.")
-    @Argument(help: "The participant's number.") var participant: UInt32
+        commandName: "statement", abstract: "Write a participant's statement of a closed window, as CSV.",
+        discussion: """
+            Deposits and withdrawals are in no window.
+
+            \(WindowCommand.examples("statement 17 --window 1"))
+            """)
+    @Argument(help: "The participant: an id, name, BIC or member id.") var participant: ParticipantOption
     @OptionGroup var options: StatementOptions
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
     func run() throws {
-        try options.statement(of: participant).write(asJSON: json) { Terminal.out(lines: $0) }
+        try options.statement(of: participant.id(in: options.location.directory)).write(asJSON: json) {
+            Terminal.out(lines: $0)
+        }
     }
 }
 
 struct ReconcileCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "reconcile", abstract: "Compare a participant's own list of payments with its statement.",
+        commandName: "reconcile", abstract: "Reconcile a participant's own list of payments with its statement.",
         discussion: """
-            FILE is CSV. Its first line names the columns, and two of them are 'id' and 'amount'. Amounts are in minor \
-            units. If there is a column 'type', it says 'debit' or 'credit'. What 'suanpan window statement' writes is such a \
-            file.
+            FILE is CSV. It has the column 'id', and either 'amountMinorUnits' (5200) or 'amountDecimal' (52.00). \
+            If there is a column 'type', it says 'debit' or 'credit'. 'suanpan window statement' writes such a file.
 
             missing: the cluster has booked the payment, and FILE does not have it.
             extra: FILE has the payment, and the cluster has not booked it in this window.
-            twice: an earlier line of FILE has the same payment.
-            different: the amounts differ.
-            opposite: FILE has a debit where the cluster has a credit, or the other way round.
+            duplicate: an earlier line of FILE has the same payment.
+            wrongAmount: the amounts differ.
+            wrongDirection: FILE has a debit where the cluster has a credit, or the other way round.
 
             Exit codes: 0 no difference, 1 differences, 2 the cluster cannot give the statement now, 64 FILE cannot be \
-            read, or has mistakes.
+            read, or has errors.
+
+            \(WindowCommand.examples("statement 17 --window 1 > own.csv"))
+              suanpan window reconcile own.csv --participant 17 --window 1
             """)
     private static let shown = 50
 
     @Argument(help: "The participant's list.", completion: .file(extensions: ["csv"])) var file: String
-    @Option(help: "The participant's number.") var participant: UInt32
+    @Option(help: "The participant: an id, name, BIC or member id.") var participant: ParticipantOption
     @OptionGroup var options: StatementOptions
     @Flag(help: "Print JSON, with all differences.") var json = false
 
     func run() throws {
-        let own = try ownPayments()
-        let result = Reconciliation(own, try statement())
+        let data = try contents()
+        let participant = try fromCluster {
+            try self.participant.id(in: options.location.directory, flag: "--participant")
+        }
+        let currency = try fromCluster { try self.currency(of: participant) }
+        let own = try ownPayments(data, of: participant, in: currency)
+        let result = Reconciliation(own, try fromCluster { try options.statement(of: participant) })
         let counts = Reconciliation.Finding.Kind.allCases.map { (kind: $0.rawValue, count: result.count($0)) }
         let differences = counts.reduce(0) { $0 + $1.count }
         if json {
@@ -74,11 +87,11 @@ struct ReconcileCommand: ParsableCommand {
         } else if differences == 0 {
             Terminal.out("no difference: \(own.payments.count.counted("payment"))")
         } else {
-            let header = ["difference", "payment", "line", "in the file", "booked"]
-            Terminal.out(Table(header, rows: result.prefix(Self.shown).map(Self.row)).text)
+            let header = ["difference", "payment", "line", "file \(currency.letters)", "booked \(currency.letters)"]
+            Terminal.out(Table(header, rows: result.prefix(Self.shown).map { Self.row($0, currency) }).text)
             if differences > Self.shown { Terminal.out("… and \(differences - Self.shown) more; --json shows all\n") }
             let texts = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.kind)" }
-            Terminal.out("\(texts.joined(separator: ", ")); 'suanpan payment ID' says what became of a payment")
+            Terminal.out("\(texts.joined(separator: ", ")); 'suanpan payment ID' shows a payment's outcome")
         }
         if differences > 0 { throw ExitCode(ExitStatus.failed) }
     }
@@ -96,9 +109,17 @@ struct ReconcileCommand: ParsableCommand {
         Terminal.out("]}")
     }
 
-    private func statement() throws -> Statement {
+    private func currency(of participant: ParticipantID) throws -> CurrencyCode {
+        let client = try Access.asRegulator(options.location.directory)
+        defer { client.close() }
+        let number = try client.currency(of: participant, in: options.location.directory)
+        if let currency = CurrencyCode(number: number) { return currency }
+        throw LaunchError.failed("participant \(participant) has the currency \(number), which is not in ISO 4217")
+    }
+
+    private func fromCluster<Value>(_ query: () throws -> Value) throws -> Value {
         do {
-            return try options.statement(of: participant)
+            return try query()
         } catch let error where Self.isFailure(error) {
             Terminal.note("suanpan: \(error)")
             throw ExitCode(ExitStatus.unknown)
@@ -111,21 +132,27 @@ struct ReconcileCommand: ParsableCommand {
         return error is ClientError || error is SettlementError
     }
 
-    private func ownPayments() throws -> OwnPayments {
+    private func contents() throws -> Data {
         guard access("\(file)/", F_OK) != 0 else { throw FlagError("\(file) cannot be read: it is a directory") }
-        let data: Data
         do {
-            data = try Data(contentsOf: URL(fileURLWithPath: file), options: .alwaysMapped)
+            return try Data(contentsOf: URL(fileURLWithPath: file), options: .alwaysMapped)
         } catch {
             throw FlagError("\(file) cannot be read: \(error.localizedDescription)")
         }
+    }
+
+    private func ownPayments(_ data: Data, of participant: ParticipantID, in currency: CurrencyCode) throws
+        -> OwnPayments
+    {
         do {
-            return try data.withUnsafeBytes { try OwnPayments(csv: $0, of: ParticipantID(participant)) }
+            return try data.withUnsafeBytes {
+                try OwnPayments(csv: $0, of: participant, currency: currency)
+            }
         } catch let errors as OwnPayments.Errors {
             let rest = errors.count - errors.list.count
             let lines =
                 errors.list.map { "\(file): \($0)" } + (rest > 0 ? ["… and \(rest) more"] : [])
-                + ["nothing was compared: mend these lines and run the command again"]
+                + ["nothing was compared: correct these lines and run the command again"]
             throw FlagError(lines.joined(separator: "\n"))
         }
     }
@@ -137,10 +164,10 @@ struct ReconcileCommand: ParsableCommand {
         ]
     }
 
-    private static func row(_ finding: Reconciliation.Finding) -> [String] {
-        func text(_ number: UInt64?) -> String { number.map(\.description) ?? "-" }
+    private static func row(_ finding: Reconciliation.Finding, _ currency: CurrencyCode) -> [String] {
+        func text(_ amount: UInt64?) -> String { amount.map { Money($0, currency: currency.number).number } ?? "-" }
         return [
-            finding.kind.rawValue, "\(finding.id)", text(finding.line.map { UInt64($0) }), text(finding.ownAmount),
+            finding.kind.rawValue, "\(finding.id)", finding.line?.description ?? "-", text(finding.ownAmount),
             text(finding.bookedAmount),
         ]
     }

@@ -12,11 +12,7 @@ enum StatementReader {
     ) throws -> (statement: Statement, sums: SettlementRow) {
         let client = try Access.asRegulator(directory)
         defer { client.close() }
-        guard try client.position(of: participant).status != nil else {
-            throw LaunchError.failed(
-                "there is no participant \(participant): "
-                    + "'suanpan participants list\(directory.flag)' shows all of them")
-        }
+        let currency = try client.currency(of: participant, in: directory)
         try client.requireCutOff(window, in: directory)
         let report = try client.report(of: client.topology.slots.home(of: participant), window: window)
         switch report.result {
@@ -35,18 +31,22 @@ enum StatementReader {
         guard past.collected.isComplete(row) else {
             throw difference(row, past.collected.sums, isExpired: past.isExpired, directory)
         }
-        return (past.collected.take(), past.collected.sums)
+        var sums = past.collected.sums
+        sums.currency = currency
+        return (past.collected.take(), sums)
     }
 
     private static func difference(
-        _ row: SettlementRow?, _ heard: SettlementRow, isExpired: Bool, _ directory: Workspace
+        _ row: SettlementRow?, _ received: SettlementRow, isExpired: Bool, _ directory: Workspace
     ) -> LaunchError {
-        let (booked, told) = ((row?.debitCount ?? 0) + (row?.creditCount ?? 0), heard.debitCount + heard.creditCount)
+        let (booked, notified) = (
+            (row?.debitCount ?? 0) + (row?.creditCount ?? 0), received.debitCount + received.creditCount
+        )
         return .failed(
-            "the closed window has \(booked) payments of participant \(heard.participant), and the shards tell of "
-                + "\(told). "
+            "the closed window has \(booked) payments of participant \(received.participant), and the shards have sent "
+                + "\(notified). "
                 + (isExpired
                     ? "The cluster no longer keeps the payments of all days of this window"
-                    : "Run 'suanpan audit\(directory.flag)', keep the data, and ask the developers"))
+                    : "Run 'suanpan audit\(directory.flag)', keep the data, and report this as a bug"))
     }
 }

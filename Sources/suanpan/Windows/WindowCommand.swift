@@ -11,19 +11,36 @@ import Workload
 /// `suanpan window …`: shows the settlement windows, and cuts them off.
 struct WindowCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "window", abstract: "Settlement windows: where they stand, who owes how much, cut one off.",
+        commandName: "window", abstract: "Show and cut off settlement windows, with their net positions.",
+        discussion: """
+            Example:
+              suanpan window
+            """,
         subcommands: [
             WindowList.self, WindowShow.self, WindowPositions.self, WindowCutOff.self, WindowSchedule.self,
             StatementCommand.self, ReconcileCommand.self,
         ], defaultSubcommand: WindowList.self)
+
+    /// The examples of a command that needs a closed window.
+    static func examples(_ command: String) -> String {
+        """
+        Examples:
+          suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
+          suanpan window cut-off && suanpan settle
+          suanpan window \(command)
+        """
+    }
 }
 
 struct WindowList: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "The open window, those that are not settled yet, and the last settled one.",
+        commandName: "list", abstract: "List the open window, the unsettled ones, and the last settled one.",
         discussion: """
             Accepted payments are booked in the open window. When it is cut off, the next one opens. The old one is \
             closed as soon as every shard has all credits of it. Then 'suanpan settle' can settle it.
+
+            Example:
+              suanpan window list
             """)
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print JSON.") var json = false
@@ -31,13 +48,13 @@ struct WindowList: ParsableCommand {
     func run() throws {
         let client = try Access.asRegulator(location.directory)
         defer { client.close() }
-        let survey = try WindowStatusPoll(client)
-        let reply = survey.directory
+        let status = try WindowStatusPoll(client)
+        let reply = status.directory
         let first = max(reply.windows.settled.rawValue, 1)
         let windows = (first...reply.windows.open.rawValue).reversed().map { WindowID($0) }
         if json {
             let states = windows.map { window -> JSONObject in
-                ["window": window.rawValue, "state": survey.state(of: window).rawValue]
+                ["window": window.rawValue, "state": status.state(of: window).rawValue]
             }
             let fields: JSONObject = [
                 "open": reply.windows.open.rawValue, "settled": reply.windows.settled.rawValue,
@@ -45,7 +62,7 @@ struct WindowList: ParsableCommand {
             ]
             return Terminal.out(fields.json)
         }
-        Terminal.out(Table(["window", "state"], rows: windows.map { ["\($0)", survey.text(of: $0)] }).text)
+        Terminal.out(Table(["window", "state"], rows: windows.map { ["\($0)", status.text(of: $0)] }).text)
         let calendar = client.topology.calendar
         Terminal.out(WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.directory))
         if reply.cutOffAt > .zero { Terminal.out("last cut-off: \(Self.text(reply.cutOffAt))") }
@@ -70,7 +87,8 @@ struct WindowOptions: ParsableArguments {
 
 struct WindowShow: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "One window: what it waits for, or its sums. Money is in minor units.")
+        commandName: "show", abstract: "Show what a window waits for, or its totals.",
+        discussion: WindowCommand.examples("show 1"))
     @OptionGroup var options: WindowOptions
     @Flag(help: "Print JSON.") var json = false
 
@@ -78,9 +96,9 @@ struct WindowShow: ParsableCommand {
         let (id, directory) = (try options.id(), options.location.directory)
         let client = try Access.asRegulator(directory)
         defer { client.close() }
-        let survey = try WindowStatusPoll(client)
-        guard id <= survey.directory.windows.open else { return try client.requireCutOff(id, in: directory) }
-        let (state, waits) = (survey.state(of: id), survey.waits(for: id))
+        let status = try WindowStatusPoll(client)
+        guard id <= status.directory.windows.open else { return try client.requireCutOff(id, in: directory) }
+        let (state, waits) = (status.state(of: id), status.waits(for: id))
         let hasSums = state == .closed || state == .settled
         let settlement = try hasSums ? client.settlement(of: id) : nil
         let sums = settlement?.sums ?? []
@@ -104,7 +122,8 @@ struct WindowShow: ParsableCommand {
         guard !sums.isEmpty else { return }
         let rows = sums.map { sum in
             [
-                "\(sum.currency)", "\(participants(sum.currency))", "\(sum.debitCount)", "\(sum.debits)", "\(sum.due)",
+                Money.letters(sum.currency), participants(sum.currency).grouped, sum.debitCount.grouped,
+                Money(sum.debits, currency: sum.currency).number, Money(sum.due, currency: sum.currency).number,
             ]
         }
         Terminal.out("\n" + Table(["currency", "participants", "payments", "amount", "due"], rows: rows).text)
@@ -113,14 +132,16 @@ struct WindowShow: ParsableCommand {
 
 struct WindowPositions: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "positions", abstract: "What each participant owes or is owed for a closed window.",
+        commandName: "positions", abstract: "Show the multilateral net positions of a closed window.",
         discussion: """
-            Money is in minor units. 'debits' is what the participant has paid, and 'credits' what it has received. \
+            'debits' is what the participant has paid, and 'credits' what it has received. \
             'net' is positive if the participant is owed money. 'due' is what the central bank has to collect from the \
             participant's own account, because its money at the settlement agent is not enough.
+
+            \(WindowCommand.examples("positions 1"))
             """)
     @OptionGroup var options: WindowOptions
-    @Flag(help: "The settlement file, with the sums in the last line.") var csv = false
+    @Flag(help: "The settlement file, as CSV, with the totals at the end.") var csv = false
     @Flag(help: "The settlement file of a settled window as an ISO 20022 message (pacs.009).") var xml = false
     @Flag(help: "Print JSON.") var json = false
 
@@ -142,12 +163,21 @@ struct WindowPositions: ParsableCommand {
             }
             return Terminal.out(rows.json)
         }
-        func cells(_ name: String, _ row: SettlementRow) -> [String] {
-            [name, "\(row.currency)", "\(row.debits)", "\(row.credits)", "\(row.net)", "\(row.due)"]
+        let names = ParticipantNames(of: settlement.rows.map(\.participant), in: directory)
+        func amounts(_ row: SettlementRow) -> [String] {
+            [Int128(row.debits), Int128(row.credits), row.net, Int128(row.due)]
+                .map { Money($0, currency: row.currency).number }
         }
-        let header = ["participant", "currency", "debits", "credits", "net", "due"]
-        let rows = settlement.rows.map { cells("\($0.participant)", $0) } + settlement.sums.map { cells("sum", $0) }
-        Terminal.out(Table(header, rows: rows, right: [0, 4]).text)
+        // One table for each currency.
+        let tables = settlement.sums.map { sum in
+            let header =
+                ["id", "name"] + ["debits", "credits", "net", "due"].map { "\($0) \(Money.letters(sum.currency))" }
+            let rows = settlement.rows.filter { $0.currency == sum.currency }
+                .map { ["\($0.participant)", names.name($0.participant)] + amounts($0) }
+            return Table(header, rows: rows + [["sum", ""] + amounts(sum)], right: [0, 2, 3, 4, 5], left: [1])
+                .shortening(column: 1).text
+        }
+        Terminal.out(tables.isEmpty ? "window \(id) has no payments" : tables.joined(separator: "\n"))
     }
 
     /// The message that 'suanpan settle --file' writes. It has the time when the central bank has booked the window.
@@ -173,7 +203,13 @@ struct WindowPositions: ParsableCommand {
 
 struct WindowCutOff: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cut-off", abstract: "End the open window now. Later payments are booked in the next one.")
+        commandName: "cut-off", abstract: "Cut off the open window now.",
+        discussion: """
+            Later payments are booked in the next window.
+
+            Example:
+              suanpan window cut-off
+            """)
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
@@ -194,7 +230,12 @@ struct WindowCutOff: ParsableCommand {
 
 struct WindowSchedule: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "schedule", abstract: "Cut off by the clock: 2h = at midnight, and then every two hours.")
+        commandName: "schedule", abstract: "Schedule cut-offs: at midnight, and then at an interval.",
+        discussion: """
+            Examples:
+              suanpan window schedule 2h
+              suanpan window schedule off
+            """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The time between two cut-offs, 1s to 24h, or 'off'.") var every: String
 

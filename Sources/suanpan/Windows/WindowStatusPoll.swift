@@ -4,7 +4,7 @@ import LocalCluster
 import Settlement
 import Wire
 
-/// Where the windows stand: what the directory has decided, and how far each shard is.
+/// The status of the windows: what the directory has decided, and how far each shard is.
 struct WindowStatusPoll {
     enum State: String {
         case open
@@ -16,13 +16,13 @@ struct WindowStatusPoll {
     }
 
     let directory: WindowReply
-    /// What each shard has said; `nil` = it does not answer.
-    private let standings: [(shard: ShardID, reply: ReportReply?)]
+    /// Each shard's reply; `nil` = there was none.
+    private let statuses: [(shard: ShardID, reply: ReportReply?)]
 
-    /// - Parameter known: what the directory has just said. Otherwise it is asked.
+    /// - Parameter known: the directory's latest reply. Otherwise it is queried.
     init(_ client: SuanpanClient, _ known: WindowReply? = nil) throws {
         directory = try known ?? client.windows()
-        standings = try client.windowStatuses()
+        statuses = try client.windowStatuses()
     }
 
     func state(of window: WindowID) -> State {
@@ -33,8 +33,8 @@ struct WindowStatusPoll {
 
     /// The shards that have not closed the window yet. Those without a leader come first, because others wait for them.
     func waits(for window: WindowID) -> [SettlementError.Wait] {
-        let silent = standings.filter { $0.reply == nil }
-        let late = standings.filter { standing in standing.reply.map { $0.closed < window } ?? false }
+        let silent = statuses.filter { $0.reply == nil }
+        let late = statuses.filter { status in status.reply.map { $0.closed < window } ?? false }
         return (silent + late).map { SettlementError.Wait(shard: $0.shard, waitsFor: $0.reply?.waitsFor) }
     }
 
