@@ -26,6 +26,7 @@ public struct ParticipantNames: Sendable {
                 "\(flag) '\(text)' is not a participant's id: write a member id with its clearing system, as in "
                     + "CNAPS:102100099996")
         }
+        guard number > 0 else { throw FlagError("\(flag) 0: participants are numbered from 1") }
         return ParticipantID(number)
     }
 

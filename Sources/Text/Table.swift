@@ -31,10 +31,10 @@ public struct Table: Sendable {
 
     private var widths: [Int] { isRight.indices.map { column in lines.map { $0[column].displayWidth }.max() ?? 0 } }
 
-    /// The same table, with the cells of one column shortened until it fits 80 columns. They keep at least 12.
+    /// The same table, with the cells of one column shortened until it fits 80 columns. They keep at least 8.
     public func shortening(column: Int) -> Table {
         let widths = widths
-        let room = max(80 - (widths.reduce(0, +) - widths[column] + 2 * (widths.count - 1)), 12)
+        let room = max(80 - (widths.reduce(0, +) - widths[column] + 2 * (widths.count - 1)), 8)
         var table = self
         for row in lines.indices { table.lines[row][column] = lines[row][column].shortened(to: room) }
         return table

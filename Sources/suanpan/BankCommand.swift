@@ -75,7 +75,8 @@ struct BankCommand: ParsableCommand {
 
     /// The participants that the user has chosen.
     private func banks(in directory: Workspace) throws -> [ParticipantID] {
-        let chosen = participants == "all" ? nil : try Self.participants(participants, flag: "participants", in: directory)
+        let chosen =
+            participants == "all" ? nil : try Self.participants(participants, flag: "participants", in: directory)
         let left = try except.map { try Self.participants($0, flag: "except", in: directory) } ?? []
         let client = try Access.asRegulator(directory)
         defer { client.close() }
@@ -110,7 +111,7 @@ struct BankResponseOptions: ParsableArguments {
             the option for more reasons (default: 0.04 in all, for several reasons).
             """)
     var decline: [String] = []
-    @Option(help: "FROM-TO, as in 10s-20s: an outage, in which requests get no response.") var silent: String?
+    @Option(help: "FROM-TO, as in 10s-20s: an outage, in which requests get no response.") var outage: String?
     @Option(help: "The share of responses that come after the timeout.") var late = 0.0
     @Option(help: "The share of requests that get a response, and then the opposite one.") var contradict = 0.0
     @Option(name: .customLong("repeat"), help: "The share of responses that are sent twice.") var repeated = 0.0
@@ -135,7 +136,7 @@ struct BankResponseOptions: ParsableArguments {
             let one = try Self.decline(text)
             if one.share != 0 { behaviour.declines.append(one) }
         }
-        if let silent { behaviour.silence = try Self.span(silent) }
+        if let outage { behaviour.outage = try Self.span(outage) }
         (behaviour.late, behaviour.contradicting, behaviour.repeated) = (late, contradict, repeated)
         let declineFlags = decline.count > 1 ? "all --decline together" : "--decline"
         let shares: [(String, Double)] = [
@@ -159,10 +160,10 @@ struct BankResponseOptions: ParsableArguments {
 
     private static func span(_ text: String) throws(FlagError) -> Range<Double> {
         let ends = text.split(separator: "-", omittingEmptySubsequences: false).map(String.init)
-        guard ends.count == 2 else { throw FlagError("--silent '\(text)': give FROM-TO, as in 10s-20s") }
-        let from = try seconds(ends[0], flag: "silent")
-        let to = try seconds(ends[1], flag: "silent")
-        guard from < to else { throw FlagError("--silent '\(text)': the end must come after the beginning") }
+        guard ends.count == 2 else { throw FlagError("--outage '\(text)': give FROM-TO, as in 10s-20s") }
+        let from = try seconds(ends[0], flag: "outage")
+        let to = try seconds(ends[1], flag: "outage")
+        guard from < to else { throw FlagError("--outage '\(text)': the end must come after the beginning") }
         return from..<to
     }
 

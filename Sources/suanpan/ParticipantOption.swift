@@ -10,6 +10,9 @@ struct ParticipantOption: ExpressibleByArgument {
 
     init(argument: String) { text = argument }
 
+    /// The first payment institution of a generated cluster.
+    static let first = ParticipantOption(argument: "1")
+
     var defaultValueDescription: String { text }
 
     /// A plain number is an id, and needs no cluster. Anything else is looked up in the directory.
@@ -27,7 +30,7 @@ extension ParticipantNames {
     /// The names of these participants, to show them. There are none if the directory does not reply soon: payments
     /// do not depend on it.
     init(of ids: [ParticipantID], in workspace: Workspace) {
-        let client = try? Access.asAnybody(workspace, timeoutSeconds: 2)
+        let client = ids.isEmpty ? nil : try? Access.asAnybody(workspace, timeoutSeconds: 2)
         defer { client?.close() }
         let ids = Set(ids)
         self.init((try? ids.count > 8 ? client?.profiles() : ids.compactMap { try client?.profile(of: $0) }) ?? [])

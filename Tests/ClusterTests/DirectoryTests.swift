@@ -48,7 +48,7 @@ extension RealProcesses {
 
         // A dead node does not make a change fail.
         try cluster.kill(.node(3))
-        try cluster.mustRun(["participants", "set", "17", "--answer-time", "2s"])
+        try cluster.mustRun(["participants", "set", "17", "--response-timeout", "2s"])
         try cluster.mustRun(["participants", "import", good])
         try cluster.mustRun(["calendar", "hold"])
         let rows = try cluster.mustRun(["participants", "list", "--csv"]).out.split(separator: "\n")
