@@ -5,8 +5,8 @@ import Text
 extension ReportPage {
     /// The first screen: the verdict, and how to repeat the run.
     static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
-        let answers = evaluation.verdict == .valid ? [conclusion(run)] : evaluation.reasons.map(sentence)
-        let lead: [Markup] = answers.map { "<p class='lead'>\($0)</p>\n" }
+        let conclusions = evaluation.verdict == .valid ? [conclusion(run)] : evaluation.reasons.map(sentence)
+        let lead: [Markup] = conclusions.map { "<p class='lead'>\($0)</p>\n" }
         let about: Markup = run.about.isEmpty ? "" : "<p class='soft'>\(run.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         return """
@@ -20,8 +20,8 @@ extension ReportPage {
     }
 
     private static func conclusion(_ run: RunRecord) -> String {
-        let answer = "No payment was lost or duplicated."
-        return run.lastingOutage == nil ? "\(answer) In the end, every shard accepted payments again." : answer
+        let text = "No payment was lost or duplicated."
+        return run.lastingOutage == nil ? "\(text) In the end, every shard accepted payments again." : text
     }
 
     private static func sentence(_ reason: String) -> String {

@@ -104,23 +104,23 @@ public enum ScenarioFile {
         return limits
     }
 
-    /// `random: {kinds: [kill, partition], every: 5s, atOnce: 2, budget: minority, for: 30s, seed: 7}`. Each key may be
-    /// left out. Without a seed, the same text always gives the same faults.
+    /// `random: {kinds: [kill, partition], every: 5s, atOnce: 2, profile: minority, for: 30s, seed: 7}`. Each key may
+    /// be left out. Without a seed, the same text always gives the same faults.
     private static func draw(
         _ value: YAMLValue, text: String, cluster: Scenario.Cluster?
     ) throws(ConfigurationError) -> FaultDraw {
-        let block = try value.block("'random'", keys: ["kinds", "every", "atOnce", "budget", "for", "seed"])
+        let block = try value.block("'random'", keys: ["kinds", "every", "atOnce", "profile", "for", "seed"])
         guard let cluster else {
             throw value.error(
                 "'random' chooses among nodes and cities, but the file has no 'cluster'",
                 "add for example 'cluster: {nodes: 3, shards: 6}'")
         }
         var profile = Scenario.Profile.minority
-        if let budget = block["budget"] {
-            let text = try budget.text("budget")
+        if let name = block["profile"] {
+            let text = try name.text("profile")
             guard let wanted = Scenario.Profile(rawValue: text) else {
                 let known = Scenario.Profile.allCases.map(\.rawValue)
-                throw budget.error("budget is '\(text)'", "known budgets: \(known.joined(separator: ", "))")
+                throw name.error("profile is '\(text)'", "known profiles: \(known.joined(separator: ", "))")
             }
             profile = wanted
         }
@@ -135,7 +135,7 @@ public enum ScenarioFile {
             guard !draw.kinds.contains(.wipe) || draw.mayWipe else {
                 throw value.error(
                     "payments would be lost if several disks were wiped at one time",
-                    "leave 'wipe' out, or choose the budget minority and 3 replicas")
+                    "leave 'wipe' out, or choose the profile minority and 3 replicas")
             }
         }
         if let value = block["every"] { draw.every = try value.seconds("every") }

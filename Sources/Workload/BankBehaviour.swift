@@ -20,7 +20,7 @@ public struct BankBehaviour: Hashable, Sendable {
     /// All other responses are approvals.
     public var declines: [Decline] = []
     /// In seconds from the start of the banks. A request that comes in this time gets no response.
-    public var silence: Range<Double>?
+    public var outage: Range<Double>?
     /// The share of responses that come after the time of their payment.
     public var late = 0.0
     /// The share of requests that get a response, and then the opposite one, as if two systems of a bank disagreed.
@@ -54,7 +54,7 @@ public struct BankBehaviour: Hashable, Sendable {
 
     /// - Parameter seconds: when the request came, in seconds from the start of the banks.
     public func responses(to request: Instruction, at seconds: Double) -> BankResponses {
-        if let silence, silence.contains(seconds) { return BankResponses() }
+        if let outage, outage.contains(seconds) { return BankResponses() }
         if isPlain { return BankResponses(first: BankResponse()) }
         let id = request.id
         let parties = UInt64(id.debtor.rawValue) << 32 | UInt64(id.instructing.rawValue)

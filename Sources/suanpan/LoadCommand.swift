@@ -69,7 +69,7 @@ struct LoadCommand: ParsableCommand {
         }
         guard !(max && rate != nil) else { throw FlagError("give --rate or --max, not both") }
         guard let plan = max ? .maximum(seconds: seconds) : LoadPlan(rate ?? "10000", seconds: seconds) else {
-            throw FlagError("--rate '\(rate ?? "")': give payments a second, or steps as in 20000:30s,80000:30s")
+            throw FlagError("--rate '\(rate ?? "")': give payments per second, or steps as in 20000:30s,80000:30s")
         }
         let chosenMix = mix.flatMap { LoadMix(rawValue: $0) }
         if let mix, chosenMix == nil { throw FlagError("--mix '\(mix)': give transfers or clearing") }

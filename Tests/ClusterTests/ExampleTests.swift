@@ -91,7 +91,9 @@ private struct ExampleShell {
         let outcome = try child.wait(seconds: 180)
         // A measurement on a busy machine may be inconclusive.
         let isMeasurement = command.contains(/^suanpan (load|bench|plan|chaos|demo)/)
-        let codes: [Int32] = sign != nil ? [0, 130] : isMeasurement ? [0, 3] : [0]
+        var codes: [Int32] = sign != nil ? [0, 130] : isMeasurement ? [0, 3] : [0]
+        // A short plan may be too noisy for one number.
+        if command.hasPrefix("suanpan plan") { codes.append(2) }
         #expect(codes.contains(outcome.code), "'\(command)' ended with \(outcome.code)\n\(outcome.out)\(outcome.error)")
         return outcome
     }

@@ -29,7 +29,7 @@ struct HelpTests {
     @Test func everyDurationTakesAUnit() throws {
         let duration = /(?i)how long|duration|\bseconds\b|time-?out|\b\d+(ms|s|m|h)\b/
         // These have a duration inside a value with several parts.
-        let composite = ["--rate", "--resume", "--silent", "--slo"]
+        let composite = ["--rate", "--resume", "--outage", "--slo"]
         var count = 0
         for command in root.all {
             for option in command.ownArguments where option.kind == .option && !composite.contains(option.name) {

@@ -177,9 +177,9 @@ struct ScenarioFileTests {
         ("name: a\nexpect: {▸kil: {outage: 1s}}\nfaults: []", "unknown key 'kil'", "'kill'"),
         ("name: a\nfaults: []\nrandom: ▸{every: 5s}", "cannot go with 'faults'", "keep one"),
         ("name: a\nrandom: ▸{every: 5s}", "has no 'cluster'", "cluster: {nodes: 3, shards: 6}"),
-        ("name: a\ncluster: {nodes: 3}\nrandom: {budget: ▸most}", "budget is 'most'", "minority, site, disk, all"),
+        ("name: a\ncluster: {nodes: 3}\nrandom: {profile: ▸most}", "profile is 'most'", "minority, site, disk, all"),
         ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: [kill, ▸partiton]}", "no fault 'partiton'", "'partition'"),
-        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: ▸[wipe], budget: all}", "payments would be lost", "minority"),
+        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: ▸[wipe], profile: all}", "payments would be lost", "minority"),
     ]
 
     @Test(arguments: wrongTops)
@@ -197,7 +197,7 @@ struct ScenarioFileTests {
 
     @Test func faultsThatAreDrawnFromTheText() throws {
         let text = "version: 1\nname: a\ncluster: {nodes: 3, shards: 6}\n"
-        let random = text + "random: {kinds: [kill, partition], every: 4s, atOnce: 1, budget: minority, for: 40s}\n"
+        let random = text + "random: {kinds: [kill, partition], every: 4s, atOnce: 1, profile: minority, for: 40s}\n"
         let scenario = try read(random)
         #expect(scenario.steps.count > 3 && scenario.plannedEnd < 46)
         #expect(scenario.steps.allSatisfy { [.kill, .partition].contains($0.fault.kind) })

@@ -60,9 +60,9 @@ struct BankTests {
     }
 
     @Test("a bank does not respond during its outage")
-    func silence() {
+    func outage() {
         var behaviour = BankBehaviour()
-        behaviour.silence = 10..<20
+        behaviour.outage = 10..<20
         let isSilent = [9.9, 10, 19.9, 20].map { behaviour.responses(to: request(1), at: $0) == BankResponses() }
         #expect(isSilent == [false, true, true, false])
     }

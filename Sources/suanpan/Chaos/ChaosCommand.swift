@@ -15,7 +15,7 @@ struct ChaosCommand: ParsableCommand {
             cluster/scenarios has scenarios. docs/operating/chaos.md explains faults, scenarios and reports.
 
             Example:
-              suanpan chaos run --seed 19 --duration 10s --rate 2000
+              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
             """,
         subcommands: [ChaosRunCommand.self, ChaosPreview.self, ChaosCheck.self, ChaosDoctor.self])
 }

@@ -20,7 +20,7 @@ struct ChaosRunCommand: ParsableCommand {
             machine was too busy to measure latency), 130 interrupted.
 
             Example:
-              suanpan chaos run --seed 19 --duration 10s --rate 2000
+              suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The scenario, a YAML file.", completion: .file(extensions: ["yaml"])) var file: String?
