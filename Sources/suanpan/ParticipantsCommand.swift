@@ -196,6 +196,8 @@ struct ParticipantsSet: ParsableCommand {
     var status: String?
     @Option(help: ArgumentHelp("Its largest net debit position, as in 1000.00.", valueName: "amount"))
     var netDebitCap: MoneyOption?
+    @Option(help: "The cap's ISO 4217 code, as in CNY (default: the participant's currency).")
+    var currency: CurrencyOption?
     @Option(
         help: ArgumentHelp(
             "How long it may take to respond to an authorisation request, as in 2s.", valueName: "duration"))
@@ -220,6 +222,7 @@ struct ParticipantsSet: ParsableCommand {
             throw LaunchError.failed(
                 "there is no participant \(id): 'suanpan participants import FILE\(directory.flag)' adds one")
         }
+        try currency?.require(changed.currency, of: "participant \(id)")
         changed.status = status ?? changed.status
         changed.responseTimeout = responseTimeout ?? changed.responseTimeout
         if let netDebitCap {
