@@ -63,13 +63,13 @@ public struct ChaosSummary: Sendable {
     private var faultTable: String {
         guard !kinds.isEmpty else { return "" }
         let headings = [
-            ["", "", "", "affected", "median", "95%", "longest"],
-            ["fault", "effective", "ineffective", "shards", "outage", "interval", "outage"],
+            ["", "with", "no", "affected", "median", "95%", "longest"],
+            ["fault", "effect", "effect", "shards", "outage", "interval", "outage"],
         ]
         let cells = kinds.map { kind, rows -> [String] in
             let outages = Evaluation.Outages(rows.map(\.figures.values))
             let interval = outages.medianInterval.map {
-                "\(Evaluation.Outages.text($0.lower, unit: "")) to \(Evaluation.Outages.text($0.upper))"
+                "\(Evaluation.Outages.text($0.lower, unit: ""))–\(Evaluation.Outages.text($0.upper))"
             }
             return [
                 kind.rawValue, rows.filter(\.isEffective).count.grouped, rows.filter(\.isIneffective).count.grouped,

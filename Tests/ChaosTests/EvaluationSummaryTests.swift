@@ -31,10 +31,10 @@ struct EvaluationSummaryTests {
             }
         }
         #expect(line("kill", of: summary(faults(5, shards: 1))) == "kill 5 0 5 30 ms - 50 ms")
-        #expect(line("kill", of: summary(faults(6, shards: 1))) == "kill 6 0 6 35 ms 10 to 60 ms 60 ms")
-        #expect(line("kill", of: summary(faults(6, shards: 4))) == "kill 6 0 24 35 ms 10 to 60 ms 60 ms")
+        #expect(line("kill", of: summary(faults(6, shards: 1))) == "kill 6 0 6 35 ms 10–60 ms 60 ms")
+        #expect(line("kill", of: summary(faults(6, shards: 4))) == "kill 6 0 24 35 ms 10–60 ms 60 ms")
         // The 10th value from below, and the 10th from above.
-        #expect(line("kill", of: summary(faults(30, shards: 1))) == "kill 30 0 30 155 ms 100 to 210 ms 300 ms")
+        #expect(line("kill", of: summary(faults(30, shards: 1))) == "kill 30 0 30 155 ms 100–210 ms 300 ms")
     }
 
     @Test("a p99 needs 300 faults")
