@@ -260,9 +260,8 @@ struct PaymentShow: ParsableCommand {
             Exit codes: 0 accepted, 1 rejected, voided or not found, 2 unknown or awaiting authorisation.
 
             Examples:
-              id=17-1-$(TZ=UTC-8 date +%Y%m%d)-1
-              suanpan pay --id $id --creditor 2 --amount 52.00 --currency CNY
-              suanpan payment $id
+              suanpan pay --id 17-1-$(TZ=UTC-8 date +%Y%m%d)-1 --creditor 2 --amount 52.00
+              suanpan payment 17-1-$(TZ=UTC-8 date +%Y%m%d)-1
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var id: String

@@ -24,7 +24,7 @@ struct SubscribeCommand: ParsableCommand {
 
             Examples:
               suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
-              suanpan payment subscribe 17 --from start | head -1
+              suanpan payment subscribe 17 --from start
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant: an id, name, BIC or member id; or 'all'.") var participant: String

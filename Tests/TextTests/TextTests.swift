@@ -8,7 +8,8 @@ struct JSONTests {
         let object = inner + ["none": String?.none, "yes": true, "in": inner, "list": ["a", "b"]]
         #expect(
             object.json
-                == #"{"z": 1, "a": [1.5, 2], "none": null, "yes": true, "in": {"z": 1, "a": [1.5, 2]}, "list": ["a", "b"]}"#
+                == #"{"z": 1, "a": [1.5, 2], "none": null, "yes": true, "#
+                + #""in": {"z": 1, "a": [1.5, 2]}, "list": ["a", "b"]}"#
         )
     }
 

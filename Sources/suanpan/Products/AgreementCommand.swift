@@ -104,8 +104,8 @@ struct AgreementChoice: ParsableArguments {
     static func examples(of command: String) -> String {
         """
         Examples:
-          n=$(suanpan agreement sign --debtor 17 | awk '/^agreement/ {print $2}')
-          suanpan agreement \(command) $n
+          suanpan agreement sign --debtor 17
+          suanpan agreement \(command) $(suanpan agreement show | awk 'END {print $1}')
         """
     }
 

@@ -7,21 +7,20 @@ import Text
 
 struct ExchangeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exchange", abstract: "Make and list cross-currency (FX) payments.", discussion: examples,
+        commandName: "exchange", abstract: "Make and list cross-currency (FX) payments.",
+        discussion: examples("suanpan exchange list"),
         subcommands: [ExchangePay.self, ExchangeList.self])
 
     /// A generated cluster has one currency, so every example begins by adding another one.
-    static let examples = """
+    static func examples(_ commands: String...) -> String {
+        """
         Examples:
           printf '%s\\n' id,kind,currency,netDebitCapDecimal 5003,bank,EUR,0.00 \\
             5001,fxProvider,CNY,0.00 5002,fxProvider,EUR,1000.00 > fx.csv
           suanpan participants import fx.csv
-          suanpan simulate fx-provider &
-          suanpan exchange pay --debtor 17 --source-amount 77.50 \\
-            --creditor 5003 --amount 10.00 --currency EUR
-          suanpan exchange list
-          kill $!
+          \(commands.joined(separator: "\n  "))
         """
+    }
 }
 
 struct ExchangeList: ParsableCommand {
@@ -43,7 +42,7 @@ struct ExchangeList: ParsableCommand {
 
             Exit codes: 0 nobody owes anything, 1 somebody does.
 
-            \(ExchangeCommand.examples)
+            \(ExchangeCommand.examples("suanpan exchange list"))
             """)
     private static let shown = 50
 

@@ -19,7 +19,9 @@ struct ExchangePay: ParsableCommand {
             Exit codes: 0 both legs are accepted, 1 the payee gets nothing, 2 unknown. After 2 or Ctrl-C, run the \
             command again with --id and the id that it has shown first. So nobody pays twice.
 
-            \(ExchangeCommand.examples)
+            \(ExchangeCommand.examples("timeout 10s suanpan simulate fx-provider &"))
+              suanpan exchange pay --debtor 17 --source-amount 77.50 \\
+                --source-currency CNY --creditor 5003 --amount 10.00 --currency EUR
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Who pays: an id, name, BIC or member id.") var debtor: ParticipantOption
@@ -103,8 +105,8 @@ struct ExchangePay: ParsableCommand {
         let (payer, payee) = (try participant(debtor), try participant(creditor))
         guard payer.currency != payee.currency else {
             throw LaunchError.failed(
-                "participants \(payer.id) and \(payee.id) have the same currency, \(Money.letters(payer.currency)): use "
-                    + "'suanpan pay\(directory.flag)'")
+                "participants \(payer.id) and \(payee.id) have the same currency, \(Money.letters(payer.currency)): "
+                    + "use 'suanpan pay\(directory.flag)'")
         }
         try sourceCurrency?.require(payer.currency, of: "debtor \(payer.id)", flag: "--source-currency")
         try currency?.require(payee.currency, of: "creditor \(payee.id)")

@@ -21,7 +21,7 @@ struct FXProviderCommand: ParsableCommand {
 
             Exit codes: 1 failed, 130 interrupted.
 
-            \(ExchangeCommand.examples)
+            \(ExchangeCommand.examples("suanpan simulate fx-provider"))
             """)
     @OptionGroup var location: WorkspaceOptions
 

@@ -25,8 +25,8 @@ struct QRRead: ParsableCommand {
             If the directory knows the merchant, the name comes from there.
 
             Examples:
-              code=$(suanpan qr make --merchant 5001 --json | cut -d'"' -f4)
-              suanpan qr read "$code"
+              suanpan qr make --merchant 5001 --json | cut -d'"' -f4 > code.txt
+              suanpan qr read "$(cat code.txt)"
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The QR code's text, in quotes.") var code: String

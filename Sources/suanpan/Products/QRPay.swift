@@ -18,8 +18,8 @@ struct QRPay: ParsableCommand {
             the command again with --id and the id that it has shown. So nobody pays twice.
 
             Examples:
-              code=$(suanpan qr make --merchant 5001 --json | cut -d'"' -f4)
-              suanpan qr pay "$code" --from 17:9001 --amount 19.99 --currency CNY
+              suanpan qr make --merchant 5001 --json | cut -d'"' -f4 > code.txt
+              suanpan qr pay "$(cat code.txt)" --from 17:9001 --amount 19.99
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The QR code's text, in quotes.") var code: String

@@ -19,9 +19,8 @@ struct RefundCommand: ParsableCommand {
             --id and the id that it has shown. So the money is refunded only once.
 
             Examples:
-              id=17-1-$(TZ=UTC-8 date +%Y%m%d)-2
-              suanpan pay --id $id --creditor 2 --amount 52.00 --currency CNY
-              suanpan payment refund $id --amount 10.00 --currency CNY
+              suanpan pay --id 17-1-$(TZ=UTC-8 date +%Y%m%d)-2 --creditor 2 --amount 52.00
+              suanpan payment refund 17-1-$(TZ=UTC-8 date +%Y%m%d)-2 --amount 10.00
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The payment: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var payment: String

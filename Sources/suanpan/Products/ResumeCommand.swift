@@ -19,9 +19,9 @@ struct ResumeCommand: ParsableCommand {
             Exit codes: 0 paid, now or before, 1 not paid, 2 unknown or awaiting authorisation.
 
             Examples:
-              id=17-1-$(TZ=UTC-8 date +%Y%m%d)-3
-              suanpan pay --id $id --creditor 2 --amount 900.00 || echo rejected
-              suanpan payment resume $id
+              suanpan pay --id 17-1-$(TZ=UTC-8 date +%Y%m%d)-3 --creditor 2 \\
+                --amount 900.00 || echo "it needs authorisation"
+              suanpan payment resume 17-1-$(TZ=UTC-8 date +%Y%m%d)-3
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "A failed payment: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE") var id: String
