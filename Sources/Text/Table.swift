@@ -13,8 +13,16 @@ public struct Table: Sendable {
         isRight = (lines.first ?? []).indices.map { column -> Bool in
             if right.contains(column) { return true }
             if rows.isEmpty || left.contains(column) { return false }
-            return rows.allSatisfy { $0[column].allSatisfy { $0.isNumber || "-,.".contains($0) } }
+            return rows.allSatisfy { Self.isNumber($0[column]) }
         }
+    }
+
+    /// As in `7`, `-5,200.00` or `-`. Ids, addresses and lists such as `1,2,3` are no numbers.
+    private static func isNumber(_ cell: String) -> Bool {
+        let parts = cell.dropFirst(cell.hasPrefix("-") ? 1 : 0).split(separator: ".")
+        let groups = parts.first?.split(separator: ",") ?? []
+        return parts.count <= 2 && groups.dropFirst().allSatisfy { $0.count == 3 }
+            && (groups + parts.dropFirst()).joined().allSatisfy(\.isNumber)
     }
 
     public var text: String {

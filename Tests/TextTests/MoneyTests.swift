@@ -28,6 +28,11 @@ struct MoneyTests {
         #expect(fields.json == #"{"amount": 5200, "net": -7}"#)
     }
 
+    @Test func amountsStandToTheRightAndIdsDoNot() {
+        let table = Table(rows: [["17-1-20261123-42", "1,2,3", "-5,200.00"], ["2-1-20261123-1", "1", "0.07"]])
+        #expect(table.text == "17-1-20261123-42  1,2,3  -5,200.00\n2-1-20261123-1    1           0.07\n")
+    }
+
     @Test func anUnknownCurrencyNamesItsUnit() {
         let money = Money(5_200, currency: 1)
         #expect("\(money)" == "5,200 minor units of currency 1")
