@@ -44,7 +44,7 @@ extension Microbenchmark {
         }
     }
 
-    /// The answers of an empty disk.
+    /// The completions of an empty disk.
     private static func answer(_ kind: DiskOperation.Kind) -> DiskCompletion.Result {
         switch kind {
         case .list: .names([])

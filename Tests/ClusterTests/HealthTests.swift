@@ -150,7 +150,7 @@ extension LocalCluster {
 
     private func logFile(of node: Int) -> String { "\(path)/node-\(node)/data/segment-0000000001.log" }
 
-    /// Where the group with this payment begins in the log of a stopped node (docs/reference/log.md).
+    /// Where the write batch with this payment begins in the log of a stopped node (docs/reference/log.md).
     func logOffset(of payment: Payment, on node: Int) throws -> Int {
         let file = open(logFile(of: node), O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { throw Failure("cannot open \(logFile(of: node)): \(String(cString: strerror(errno)))") }

@@ -34,7 +34,7 @@ extension RealProcesses {
         let format = try cluster.launch(node + ["--format", "--incarnation", "2"]).wait()
         #expect(format.code == 0, "\(format)")
         let process = try cluster.launch(node)
-        try eventually("the node says that nobody has taken it in") {
+        try eventually("the node says that no leader has added it") {
             (try? HTTP.get("/healthz", port: cluster.node(3).adminPort).body)?.contains(
                 "no leader has added it to the shard")
                 == true

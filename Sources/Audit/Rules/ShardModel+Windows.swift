@@ -43,7 +43,9 @@ extension ShardModel {
         {
             close(closedThrough.next)
         }
-        while settledThrough < min(closedThrough, windows.settled), let next = unsettledReports.first { applySettlement(next) }
+        while settledThrough < min(closedThrough, windows.settled), let next = unsettledReports.first {
+            applySettlement(next)
+        }
     }
 
     private func close(_ window: WindowID) {

@@ -5,7 +5,7 @@ import Raft
 import Simulation
 import Wire
 
-/// A record of a group that no engine wrote: docs/reference/log.md names the fields.
+/// A record of a write batch that no engine wrote: docs/reference/log.md names the fields.
 struct ForgedRecord {
     var kind: UInt8 = 1
     var detail: UInt8 = 1
