@@ -39,7 +39,7 @@ struct Payment {
 }
 
 extension LocalCluster {
-    /// Submits a payment; the answer as JSON is `json`.
+    /// Submits a payment; the reply as JSON is `json`.
     func submit(_ payment: Payment) throws -> Outcome { try run(["pay", "--json"] + payment.arguments) }
 
     /// Posted debits and credits of a participant, all windows.

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension RealProcesses {
-    @Test func payerAndPayeeHearOfAPayment() throws {
+    @Test func payerAndPayeeAreNotified() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 2)
         defer { cluster.end() }
         func pay(_ sequence: UInt64) throws -> String {
@@ -10,8 +10,8 @@ extension RealProcesses {
             try eventually("payment \(sequence) is accepted") { try cluster.submit(payment).code == 0 }
             return "\"id\": \"\(payment.id)\""
         }
-        func hears(_ child: Child, _ payment: String) throws {
-            try eventually("the subscriber hears of \(payment)") {
+        func receives(_ child: Child, _ payment: String) throws {
+            try eventually("the subscriber is notified of \(payment)") {
                 guard child.isRunning else { throw Failure("\(try child.wait())") }
                 return child.out.contains(payment)
             }
@@ -21,13 +21,13 @@ extension RealProcesses {
         let payee = try cluster.start("payment", "subscribe", "2", "--from", "start", "--json")
         let stranger = try cluster.start("payment", "subscribe", "18", "--from", "start", "--json")
         let regulator = try cluster.start("payment", "subscribe", "all", "--from", "start", "--json")
-        for subscriber in [payer, payee, regulator] { try hears(subscriber, first) }
+        for subscriber in [payer, payee, regulator] { try receives(subscriber, first) }
 
-        // Every node that tells them dies once.
+        // Every node that notifies them dies once.
         for node in 1...3 {
             try cluster.kill(.node(node))
             let next = try pay(UInt64(1 + node))
-            for subscriber in [payer, payee, regulator] { try hears(subscriber, next) }
+            for subscriber in [payer, payee, regulator] { try receives(subscriber, next) }
             try cluster.restart(.node(node))
         }
         payer.signal(SIGINT)
@@ -41,26 +41,26 @@ extension RealProcesses {
             #expect(refused.code == 64 && refused.error.contains("a number for each shard (2)"), "\(refused)")
         }
 
-        // The next run begins behind what this one has heard.
+        // The next run begins behind what this one has received.
         let last = try pay(9)
         let again = try cluster.start("payment", "subscribe", "17", "--from", String(cursor))
-        try hears(again, "\(Payment(sequence: 9).id)  CNY 52.00 to 2  accepted")
+        try receives(again, "\(Payment(sequence: 9).id)  CNY 52.00 to 2  accepted")
         #expect(again.out.split(separator: "\n").count == 1, "\(again.out)")
         stranger.signal(SIGINT)
         #expect(try stranger.wait().out.isEmpty)
 
-        // The audit compares what the regulator heard with the log.
-        try hears(regulator, last)
-        let heard = "\(cluster.root)/heard.json"
+        // The audit compares the regulator's notifications with the log.
+        try receives(regulator, last)
+        let file = "\(cluster.root)/notifications.json"
         func audit(_ lines: String) throws -> Outcome {
-            try Data(lines.utf8).write(to: URL(fileURLWithPath: heard))
-            return try cluster.run("audit", "--heard", heard, "--json")
+            try Data(lines.utf8).write(to: URL(fileURLWithPath: file))
+            return try cluster.run("audit", "--notifications", file, "--json")
         }
-        let told = regulator.out
-        let whole = try audit(told)
+        let notifications = regulator.out
+        let whole = try audit(notifications)
         #expect(whole.code == 0 && whole.json["notifications"] as? Int == 5, "\(whole)")
-        let end = try #require(told.dropLast().lastIndex(of: "\n"))
-        let part = try audit(String(told[...end]))
+        let end = try #require(notifications.dropLast().lastIndex(of: "\n"))
+        let part = try audit(String(notifications[...end]))
         #expect(part.code == 1 && part.json["missingNotifications"] as? Int == 1, "\(part)")
     }
 }
