@@ -8,7 +8,7 @@ import Testing
 @Suite(.serialized)
 struct ExampleTests {
     /// These commands start clusters of their own.
-    private static let experiments = ["demo", "chaos", "bench", "report"]
+    private static let experiments = ["demo", "chaos", "bench", "plan", "report"]
 
     private let root: CommandHelp
     private let shell: ExampleShell
