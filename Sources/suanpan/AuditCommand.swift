@@ -8,28 +8,38 @@ import LocalCluster
 struct AuditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit",
-        abstract: "Replay every shard's log with a decoder and a model of its own, and compare; changes nothing.",
-        discussion: "Works on a running or stopped cluster. Exit codes: 0 valid, 1 invalid, 2 unknown.")
+        abstract: "Verify every payment by replaying the shards' logs.",
+        discussion: """
+            The audit has its own decoder and its own model of the ledger. It changes nothing, and works on a running \
+            or stopped cluster.
+
+            Exit codes: 0 valid, 1 invalid, 2 unknown.
+
+            Example:
+              suanpan audit
+            """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "A journal of 'suanpan load': every decision in it must stand in the log.", completion: .file())
+    @Option(help: "A journal of 'suanpan load': every decision in it must be in the log.", completion: .file())
     var journal: String?
     @Option(
         help: "With --journal: a file for the ids of all decisions that are missing, one a line.", completion: .file())
     var lost: String?
     @Option(
-        help: "What 'suanpan payment subscribe all --from start --json' has printed: each payment must be there once.",
+        help: "The output of 'suanpan payment subscribe all --from start --json': each payment must be in it once.",
         completion: .file())
-    var heard: String?
+    var notifications: String?
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        if lost != nil, journal == nil { throw FlagError("--lost goes with --journal: it tells what was acknowledged") }
-        for (flag, file) in [("journal", journal), ("heard", heard)] {
+        if lost != nil, journal == nil { throw FlagError("--lost goes with --journal: it says what was acknowledged") }
+        for (flag, file) in [("journal", journal), ("notifications", notifications)] {
             guard let file, access(file, R_OK) != 0 else { continue }
             throw FlagError("--\(flag) \(file) cannot be read: \(String(cString: strerror(errno)))")
         }
         try LoadSetup.requireWritable(lost, flag: "lost")
-        let report = try AuditSetup.run(location.directory, journal: journal, heard: heard) { Terminal.note($0) }
+        let report = try AuditSetup.run(location.directory, journal: journal, notifications: notifications) {
+            Terminal.note($0)
+        }
         Terminal.out(json ? report.json : report.table)
         if let lost { try LoadSetup.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }
         if report.verdict != .valid { throw ExitCode(report.verdict.exitCode) }
@@ -38,7 +48,7 @@ struct AuditCommand: ParsableCommand {
 
 enum AuditSetup {
     static func run(
-        _ directory: Workspace, journal: String?, heard: String? = nil,
+        _ directory: Workspace, journal: String?, notifications: String? = nil,
         progress: @escaping @Sendable (String) -> Void
     ) throws -> AuditReport {
         let topology = try directory.topology()
@@ -51,6 +61,7 @@ enum AuditSetup {
         }
         return Auditor.run(
             AuditInput(
-                topology: topology, directories: directories, journal: journal, heard: heard, progress: progress))
+                topology: topology, directories: directories, journal: journal, heard: notifications, progress: progress
+            ))
     }
 }

@@ -71,13 +71,13 @@ struct CalendarShow: ParsableCommand {
             return Terminal.out(fields.json)
         }
         var rows = [
-            ["today", today.compactText], ["opens the day before at", opens], ["closes the day after at", closes],
+            ["today", today.compactText], ["next day opens at", opens], ["previous day closes at", closes],
             ["zone", Self.zone(calendar.zoneOffsetMinutes)],
         ]
         if let heldFrom { rows.append(["held open from", heldFrom]) }
         if let openedThrough { rows.append(["opened early", openedThrough]) }
         for (shard, days) in open {
-            rows.append(["shard \(shard) has open", days.isEmpty ? "none" : days.joined(separator: " ")])
+            rows.append(["open days, shard \(shard)", days.isEmpty ? "none" : days.joined(separator: " ")])
         }
         Terminal.out(Table(["calendar", ""], rows: rows).text)
     }
@@ -151,7 +151,7 @@ struct CalendarConfirm: ParsableCommand {
               suanpan calendar confirm --date $(TZ=UTC-8 date +%Y%m%d)
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "Today in the calendar's zone, as YYYYMMDD. Look at a calendar, not at these clocks.")
+    @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")
     var date: String
 
     func run() throws {

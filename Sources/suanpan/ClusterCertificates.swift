@@ -79,14 +79,14 @@ struct ClusterCertificates: ParsableCommand {
 
     private func show(_ entries: [Certificates.Entry]) {
         if json { return Terminal.out("[" + entries.map { Self.object($0).json }.joined(separator: ",\n ") + "]") }
-        let header = ["name", "issued (UTC)", "ends", "days left", "authority", "state"]
+        let header = ["name", "issued (UTC)", "expires", "days left", "authority", "state"]
         Terminal.out(Table(header, rows: entries.map { Self.row($0) }, right: [3], left: [4]).text)
     }
 
     private static func object(_ entry: Certificates.Entry) -> JSONObject {
         [
             "name": entry.name, "holders": entry.holders.map(\.description), "issued": issued(entry),
-            "ends": entry.stored.end.date, "daysLeft": daysLeft(entry), "authority": entry.stored.authority,
+            "expires": entry.stored.end.date, "daysLeft": daysLeft(entry), "authority": entry.stored.authority,
             "state": entry.stored.status.rawValue,
         ]
     }

@@ -22,7 +22,7 @@ struct ClusterStatusCommand: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
     @Flag(help: "List each shard's leader, term, indexes and directory version.") var shards = false
     @Flag(help: "Refresh every second until Ctrl-C.") var watch = false
-    @Option(help: "Wait until the cluster is healthy, but not longer than this, for example 60s.")
+    @Option(help: "How long to wait until the cluster is healthy, as in 60s.")
     var wait: DurationOption?
 
     /// Words that indicate a problem.
@@ -41,7 +41,7 @@ struct ClusterStatusCommand: ParsableCommand {
         var reported = ""
         while status.health.level != .healthy, !deadline.hasPassed {
             let reason = status.health.text(in: directory)
-            if reason != reported { Terminal.note("waiting, but at most \(deadline.seconds) s:\n\(reason)") }
+            if reason != reported { Terminal.note("waiting up to \(deadline.seconds) s:\n\(reason)") }
             reported = reason
             Deadline.pause(milliseconds: 200)
             status = try directory.status(topology)

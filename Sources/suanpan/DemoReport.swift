@@ -14,7 +14,9 @@ extension DemoLoad {
             killed.isEmpty
                 ? "\nAll nodes shut down cleanly. Auditing their logs against the load's journal …"
                 : "\nKilled, because they did not stop: \(killed.named). Auditing the logs …")
-        let report = try AuditSetup.run(cluster.directory, journal: cluster.journal, heard: cluster.notifications) {
+        let report = try AuditSetup.run(
+            cluster.directory, journal: cluster.journal, notifications: cluster.notifications
+        ) {
             _ in
         }
 

@@ -40,10 +40,10 @@ extension Launcher {
     func apply(_ changes: [DirectoryChange]) throws {
         let version = try DirectoryImport.send(changes, to: directory)
         if try directory.isElsewhere() {
-            return Terminal.out("changed; every shard uses it within a second (directory version \(version))")
+            return Terminal.out("changed; every shard applies it within a second (directory version \(version))")
         }
         guard let behind = try shards(behind: version) else {
-            return Terminal.out("changed; every shard uses it now (directory version \(version))")
+            return Terminal.out("changed, and applied by every shard (directory version \(version))")
         }
         Terminal.out("changed (directory version \(version))")
         Terminal.note(

@@ -13,7 +13,7 @@ struct StatisticsCommand: ParsableCommand {
         abstract: "Show how many failed purchases were recovered, by bank and reason.",
         discussion: """
             A purchase counts once, for the bank and the reason of its first failure. It is recovered if a later \
-            payment for it is accepted. Failures that nobody can repair do not count.
+            payment for it is accepted. Failures that cannot be resumed are left out.
 
             Example:
               suanpan payment statistics

@@ -23,7 +23,7 @@ struct CentralBankCommand: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "How long it takes to reply to 'suanpan settle', as in 2s; 0 = at once.") var delay: String?
     @Option(help: "The percentage of these replies that are lost after it has booked.") var loseReplies: Int?
-    @Option(help: "Participants that have no other money there, as in 17,18, or 'none'.") var short: String?
+    @Option(help: "Participants that cannot pay what is due, as in 17,18, or 'none'.") var short: String?
     @Flag(help: "Print JSON.") var json = false
 
     private var isChange: Bool { delay != nil || loseReplies != nil || short != nil }
@@ -87,9 +87,9 @@ struct CentralBankCommand: ParsableCommand {
         let short = behaviour.short.map(\.description).joined(separator: ", ")
         let facts = [
             ["last settled window", bank.bookings.last.map { "\($0.window)" } ?? "none"],
-            ["replies after", "\(behaviour.delayMilliseconds) ms"],
+            ["response time", "\(behaviour.delayMilliseconds) ms"],
             ["lost replies", "\(behaviour.lostReplies)%"],
-            ["without other money", short.isEmpty ? "nobody" : short],
+            ["short of funds", short.isEmpty ? "nobody" : short],
         ]
         var text = Table(rows: facts).text
         // Below hundreds of accounts, nobody would see what has changed.
