@@ -40,7 +40,7 @@ struct CertificatesTests {
 
     /// Another number is another participant, and no mistyped one.
     @Test(arguments: [
-        ("regulatr", "did you mean 'regulator'?"), ("nodes-2", "Did you mean 'node-2'?"),
+        ("regulatr", "did you mean 'regulator'?"), ("nodes-2", "did you mean 'node-2'?"),
         ("node-22", "'suanpan cluster certificates --dir "), ("3", "'suanpan cluster certificates --dir "),
     ])
     func aNameThatIsNotThere(name: String, advice: String) throws {

@@ -15,9 +15,9 @@ struct FXProviderCommand: ParsableCommand {
             payee cannot be paid, it declines. If the payee refunds everything later, so does the provider. This \
             provider accepts every rate.
 
-            This command simulates all participants of the kind fxProvider. It may end at any moment: the next one learns \
-            from the cluster what is left to do. For that, the nodes look through all kept payments. So start the next \
-            one before their business days expire.
+            This command simulates all participants of the kind fxProvider. It may end at any moment: the next one \
+            learns from the cluster what is left to do. For that, the nodes scan all retained payments. So start the \
+            next one before their business days expire.
 
             Exit codes: 1 failed, 130 interrupted.
 
