@@ -18,7 +18,7 @@ struct CommandReference {
     }
 
     var text: String {
-        let head = ["# Commands", "`make docs` generates this page from `suanpan --help`. Do not edit it."]
+        let head = ["# Commands", "`make docs` generates this page from the help. Each `--help` also has examples."]
         let options = ["## Common options", common.map(Self.item).joined(separator: "\n")]
         let blocks = head + body(commands[0]) + options + commands.dropFirst().flatMap(section)
         return blocks.joined(separator: "\n\n") + "\n"
@@ -31,13 +31,22 @@ struct CommandReference {
     private func body(_ command: CommandHelp) -> [String] {
         var blocks = [Self.wrapped(command.abstract ?? "")] + Self.paragraphs(command.parts.text)
         if let name = command.defaultSubcommand { blocks.append("The default subcommand is `\(name)`.") }
-        var items = command.ownArguments.filter { !common.contains($0) }.map(Self.item)
-        let shared = command.ownArguments.filter(common.contains).map { "`\($0.name)`" }
-        if !shared.isEmpty { items.append(Self.wrapped("- " + shared.joined(separator: ", "), indent: "  ")) }
-        if !items.isEmpty { blocks.append(items.joined(separator: "\n")) }
-        // The example of a parent repeats that of a subcommand.
-        guard command.children.isEmpty else { return blocks }
-        return blocks + [Self.code(command.parts.examples.map { String($0.dropFirst(2)) }, language: "sh")]
+        var rest = command.ownArguments.filter { !common.contains($0) }
+        var items: [String] = []
+        // Two commands may share a group of options. Then the second refers to the first.
+        for earlier in commands.prefix(while: { $0.path != command.path }) {
+            let same = rest.filter(earlier.ownArguments.contains)
+            guard same.count > 1 else { continue }
+            rest.removeAll(where: same.contains)
+            items.append(Self.list(same, after: "As for `\(earlier.path.joined(separator: " "))`: "))
+        }
+        let shared = command.ownArguments.filter(common.contains)
+        items = rest.map(Self.item) + items + (shared.isEmpty ? [] : [Self.list(shared)])
+        return blocks + (items.isEmpty ? [] : [items.joined(separator: "\n")])
+    }
+
+    private static func list(_ arguments: [CommandHelp.Argument], after prefix: String = "") -> String {
+        wrapped("- \(prefix)" + arguments.map { "`\($0.name)`" }.joined(separator: ", "), indent: "  ")
     }
 
     /// Indented lines keep their layout.
@@ -59,10 +68,6 @@ struct CommandReference {
         if argument.isRepeating { notes.append("repeatable") }
         let note = notes.isEmpty ? "" : " (\(notes.joined(separator: "; ")))"
         return wrapped("- `\(argument.name)`\(note): \(argument.abstract ?? "")", indent: "  ")
-    }
-
-    private static func code(_ lines: [String], language: String) -> String {
-        (["```\(language)"] + lines + ["```"]).joined(separator: "\n")
     }
 
     private static func wrapped(_ text: String, indent: String = "") -> String {

@@ -115,8 +115,8 @@ struct CommandTests {
         (["--amount", "5200", "--currency", "CNY"], "write 5200.00 for CNY 5,200.00, or 52.00 for 5200 minor units"),
         (["--amount", "0.00", "--currency", "CNY"], "--amount 0.00: out of range"),
         (["--amount", "-5"], "--amount -5: give a positive number"),
-        (["--creditor", "0"], "--creditor 0: participants are numbered"),
-        (["--creditor", "021000021"], "with its clearing system"),
+        (["--debtor", "17", "--amount", "1.00", "--creditor", "0"], "--creditor 0: participants are numbered"),
+        (["--debtor", "17", "--amount", "1.00", "--creditor", "021000021"], "with its clearing system"),
         (["--kind", "gift"], "choose one of agreementDebit, "),
         (["--currency", "156"], "The ISO 4217 code, as in CNY"),
         (["--authorise", "--authorise-creditor"], "not both"),
@@ -146,7 +146,7 @@ struct CommandTests {
     }
 
     @Test(arguments: [
-        (["agreement", "sign", "--debtor", "17"], "--instructing"),
+        (["agreement", "sign"], "--debtor"),
         (["agreement", "sign", "--debtor", "0", "--instructing", "1"], "--debtor 0: participants are numbered"),
         (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--until", "soon"], "--until 'soon': give"),
         (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--wait", "soon"], "--wait 'soon': give"),

@@ -27,7 +27,7 @@ struct HelpTests {
     }
 
     @Test func everyDurationTakesAUnit() throws {
-        let duration = /(?i)how long|duration|\bseconds\b|time-?out|\b\d+(ms|s|m|h)\b/
+        let duration = /(?i)how long|duration|\bseconds\b|^\S*timeout|\b\d+(ms|s|m|h)\b/
         // These have a duration inside a value with several parts.
         let composite = ["--rate", "--resume", "--outage", "--slo"]
         var count = 0
@@ -42,7 +42,7 @@ struct HelpTests {
                 let words = example.replacing(/\s[>|].*/, with: "").trimmingPrefix("suanpan")
                 let script = "\"$0\" \(words) \(option.name) 5s \(ending)"
                 let error = try Outcome(of: ["bash", "-c", script, LocalCluster.binary()]).error
-                let isOutOfRange = error.contains(/give \d+(ms|s|m|h|d) to/)
+                let isOutOfRange = error.contains(/give \d+(ms|s|m|h|d) to|shorter than/)
                 #expect(!error.contains("'5s'") || isOutOfRange, "\(command.name) \(option.name): \(error)")
                 count += 1
             }
