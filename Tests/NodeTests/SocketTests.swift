@@ -160,7 +160,7 @@ struct SocketTests {
             try loop.submit { world.value.accepted[0].abort(reset: true) }.wait()
             let events = atClient.wait { $0.filter { $0.hasPrefix("established") }.count == 2 }
             #expect(events.filter { $0.hasPrefix("closed") }.count == 1)
-            #expect(events.contains { $0.hasPrefix("closed") && $0.contains("goodbye") })
+            #expect(events.contains { $0.hasPrefix("closed") && $0.contains("close_notify") })
             _ = atServer.wait { $0.filter { $0.hasPrefix("established") }.count == 2 }
             try loop.submit {
                 world.value.connector?.unwant()
