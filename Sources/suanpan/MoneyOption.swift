@@ -74,7 +74,7 @@ extension Access {
             return try client.currency(of: debtor, in: workspace)
         } catch {
             // A usage error, because exit code 1 would say that an earlier try with the same id was rejected too.
-            throw FlagError("the currency of debtor \(debtor) is unknown (\(error)): give --currency")
+            throw FlagError("give --currency, because that of debtor \(debtor) cannot be read: \(error)")
         }
     }
 }

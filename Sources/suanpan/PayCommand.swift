@@ -66,8 +66,9 @@ struct PayCommand: ParsableCommand {
         if let currency { _ = try amount?.minorUnits(in: currency.number) }
         let authorisation = try authorisation()
         let maximumWait = try wait.map { try parseWait($0) } ?? 0
-        guard let debtor = try given?.debtor ?? self.debtor?.id(in: directory, flag: "--debtor"),
-            let creditor = try self.creditor?.id(in: directory, flag: "--creditor"), let amount = self.amount
+        let creditor = try creditor?.id(in: directory, flag: "--creditor")
+        guard let debtor = try given?.debtor ?? self.debtor?.id(in: directory, flag: "--debtor"), let creditor,
+            let amount
         else { throw FlagError("missing: \(missing.joined(separator: ", "))\n\(Self.example)\(directory.flag)") }
         let instructing =
             try given?.instructing ?? (self.instructing ?? .first).id(in: directory, flag: "--instructing")

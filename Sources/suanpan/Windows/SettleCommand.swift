@@ -120,7 +120,7 @@ struct SettleCommand: ParsableCommand {
             Terminal.out(
                 "window \(settlement.window) is settled: \(payments.counted("payment")) of "
                     + "\(settlement.rows.count.counted("participant")); "
-                    + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: " and "))"))
+                    + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: ", "))"))
         }
     }
 }

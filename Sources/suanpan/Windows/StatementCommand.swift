@@ -20,8 +20,8 @@ struct StatementOptions: ParsableArguments {
         let names = ParticipantNames(of: [participant], in: location.directory)
         Terminal.note(
             "window \(window), participant \(names.label(participant)): "
-                + "\(sums.debitCount.counted("debit")) of \(Money(sums.debits, currency: sums.currency)), "
-                + "\(sums.creditCount.counted("credit")) of \(Money(sums.credits, currency: sums.currency))")
+                + "\(sums.debitCount.counted("debit")) totalling \(Money(sums.debits, currency: sums.currency)), "
+                + "\(sums.creditCount.counted("credit")) totalling \(Money(sums.credits, currency: sums.currency))")
         return statement
     }
 }
