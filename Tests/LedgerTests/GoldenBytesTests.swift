@@ -14,13 +14,13 @@ struct GoldenBytesTests {
     }
 
     @Test("an entry with every section of a clearing shard")
-    func entry() { expect(EntryFormatTests.full(), 0xB140_5DF9) }
+    func entry() { expect(EntryFormatTests.full(), 0x38CD_64D2) }
 
     @Test("the state of a clearing shard")
     func shard() {
         var world = RandomWorld(seed: 11)
         for _ in 0..<400 { world.step() }
-        expect(world.driver.ledger.encodeState(), 0x54FA_6618)
+        expect(world.driver.ledger.encodeState(), 0x1443_2CCC)
     }
 
     @Test("the state of the directory, and a page of it")
@@ -30,14 +30,14 @@ struct GoldenBytesTests {
         let permission = Permission(
             instructing: ParticipantID(1), debtors: .one(ParticipantID(2)), kinds: .plain, maximumAmount: 5,
             dailyCap: 6)
-        let orders = CalendarOverrides(openedThrough: BusinessDay(1))
+        let overrides = CalendarOverrides(openedThrough: BusinessDay(1))
         let replies = driver.apply([
-            [.participant(bank(1)), .participant(bank(2))], [.permission(permission), .calendar(orders)],
+            [.participant(bank(1)), .participant(bank(2))], [.permission(permission), .calendar(overrides)],
         ])
         #expect(replies.allSatisfy { $0.failures.isEmpty })
         let reply = driver.apply(.schedule(seconds: 7_200))
         #expect(reply?.result == .done)
-        expect(driver.ledger.encodeState(), 0x5F9B_DBCF)
+        expect(driver.ledger.encodeState(), 0xCCFD_9C0D)
         let page = try #require(driver.ledger.update(after: .zero, maxBytes: 1_000))
         var writer = WireWriter()
         page.encode(into: &writer)

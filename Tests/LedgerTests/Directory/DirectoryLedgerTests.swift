@@ -130,7 +130,11 @@ struct DirectoryLedgerTests {
             #expect(driver.ledger.errors(in: [change]).map(\.error) == [error])
         }
         let reached = Set(bad.map(\.1))
-        let rest = Set(DirectoryError.allCases).subtracting(reached)
+        // `ProfileTests` reaches these.
+        let ofProfiles: [DirectoryError] = [
+            .invalidProfile, .unknownParticipant, .identifierTaken, .tooManyIdentifiers,
+        ]
+        let rest = Set(DirectoryError.allCases).subtracting(reached).subtracting(ofProfiles)
         #expect(rest == [.tooManyParticipants, .tooManyPermissions, .tooManyMerchants])
     }
 
