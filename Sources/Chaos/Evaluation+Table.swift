@@ -56,7 +56,7 @@ extension Evaluation.Row {
         }
         if neverRecoversAfterHealing, recoveryTime != nil { notes.append("no recovery after healing") }
         if let healing = recoveryTimeAfterHealing, healing > max(1, recoveryTime ?? 0) {
-            notes.append("recovered \(Fixed(healing, 1)) s after healing")
+            notes.append("steady \(Fixed(healing, 1)) s after healing")
         }
         return notes
     }

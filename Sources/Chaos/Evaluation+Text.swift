@@ -31,7 +31,7 @@ extension Evaluation {
         let spread = cities > 1 ? " in \(cities) cities" : ""
         let seconds = Int((run.tenths.last?.end ?? 0).rounded())
         var parts = [run.name]
-        if let seed = run.seed { parts.append("seed \(seed)") }
+        if let seed = run.seed, !run.name.hasPrefix("seed-\(seed)-") { parts.append("seed \(seed)") }
         parts.append("\(run.nodes.count.counted("node"))\(spread), \(run.shards.counted("shard"))")
         parts.append("\(run.rate.grouped) TPS for \(seconds) s")
         return parts.joined(separator: " · ")
@@ -75,10 +75,13 @@ extension Evaluation {
             + (run.generatorLimited ? " --rate \(max(1, run.rate / 2))" : "")
     }
 
-    /// Breaks a text into lines with at most so many characters. Words that are longer than a line are cut.
+    /// Breaks a text into lines with at most so many columns. Words that are longer than a line are cut.
     static func lines(_ text: String, width: Int) -> [String] {
         let words = text.split(whereSeparator: \.isWhitespace).flatMap { word -> [String] in
-            stride(from: 0, to: word.count, by: width).map { String(word.dropFirst($0).prefix(width)) }
+            word.reduce(into: [""]) { pieces, character in
+                if pieces[pieces.count - 1].width + String(character).width > width { pieces.append("") }
+                pieces[pieces.count - 1].append(character)
+            }
         }
         return words.wrapped(indent: "", columns: width + 1)
     }

@@ -36,7 +36,7 @@ struct DemoCommand: ParsableCommand {
         try ScratchCluster.removeEarlier(directory, maker: .demo)
         Interrupts.install()
         Terminal.out("Suanpan demo: \(Host.description)")
-        Terminal.out("Six nodes and the load generator share these cores.\n")
+        Terminal.out("Six nodes and the load generator share these cores.\n\n")
         let cluster = try ScratchCluster(
             directory, maker: .demo, TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2"), banksAuthorise: true
         )
@@ -46,8 +46,8 @@ struct DemoCommand: ParsableCommand {
             try cluster.launcher.awaitBanks()
             Terminal.out(try cluster.status().table(in: directory))
             Terminal.out(
-                "Every shard had a Raft leader after \(times.leaders) ms. Importing "
-                    + "\(ScratchCluster.participants.grouped) participants took \(times.directory) ms.\n")
+                "\nEvery shard had a Raft leader after \(times.leaders) ms. Importing "
+                    + "\(ScratchCluster.participants.grouped) participants took \(times.directory) ms.\n\n")
             let subscribers = try DemoSubscribers(cluster)
             try DemoPayment(cluster: cluster, subscribers: subscribers).run()
             let load = DemoLoad(cluster, subscribers, rate: rate, seconds: seconds)

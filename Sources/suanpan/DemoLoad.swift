@@ -167,8 +167,10 @@ final class DemoFailover {
                 }
             }
             if elections.allSatisfy({ $0.leader != nil }) {
-                let text = elections.map { "\(Self.name($0.shard)) on node \($0.leader!) (\(Int($0.milliseconds)) ms)" }
-                Terminal.out("    new leaders: \(text.joined(separator: ", "))".wrapped(columns: 80))
+                let text = elections.map {
+                    "\(Self.name($0.shard)): new leader node \($0.leader!) after \(Int($0.milliseconds)) ms"
+                }
+                for line in text { Terminal.out("    \(line)") }
             }
         } else if let restarted, let shards = try catchUp?.poll(cluster.directory) {
             catchUp = nil
@@ -210,6 +212,8 @@ final class DemoFailover {
 
     private static func name(_ shard: UInt16) -> String { shard == 0 ? "the directory" : "shard \(shard)" }
     private static func names(_ shards: [UInt16]) -> String {
-        shards.isEmpty ? "nothing" : shards.map(name).joined(separator: ", ")
+        let numbered = shards.filter { $0 != 0 }.map { ShardID($0) }
+        let parts = (shards.contains(0) ? [name(0)] : []) + (numbered.isEmpty ? [] : [numbered.named])
+        return parts.isEmpty ? "nothing" : parts.joined(separator: " and ")
     }
 }

@@ -41,7 +41,8 @@ struct DemoPayment {
         altered.amount += 1
         let results = try [payment, altered].map { describe(try client.submit([$0])[0].result) }
         Terminal.out("  idempotent  the same id again: \(results[0])")
-        Terminal.out("              with \(Money(altered.amount, currency: altered.currency)) instead: \(results[1])\n")
+        Terminal.out(
+            "              with \(Money(altered.amount, currency: altered.currency)) instead: \(results[1])\n\n")
     }
 
     /// Pays CNY 52.00 with this bank's authorisation. If the simulated bank declines, retries a few times with a new

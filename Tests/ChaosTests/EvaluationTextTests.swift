@@ -61,7 +61,7 @@ struct EvaluationTextTests {
         #expect(!text { _ in }.contains("its"))
         #expect(text { $0.faults[0].end = nil }.contains("never healed"))
         #expect(text { $0.faults[0].caughtUp = nil }.contains("its nodes did not catch up"))
-        #expect(text { EvaluationSample.disturb(&$0, 70..<85) }.contains("recovered 1.5 s after healing"))
+        #expect(text { EvaluationSample.disturb(&$0, 70..<85) }.contains("steady 1.5 s after healing"))
         #expect(!text { EvaluationSample.disturb(&$0, 70..<80) }.contains("after healing"))
         #expect(text { EvaluationSample.disturb(&$0, 70..<150) }.contains("no recovery after healing"))
         let silent = text { $0.faults = [EvaluationSample.fault(outages: [nil, 40, nil])] }

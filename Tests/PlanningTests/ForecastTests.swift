@@ -64,7 +64,8 @@ struct ForecastTests {
         let small = Self.answer({ _ in }, { $0.peak = 400_000 })
         #expect(small.code == 1)
         #expect(
-            small.text.contains("Six machines, as in the measurement, are not enough today, because of throughput."))
+            Self.joined(small.text).contains(
+                "Six machines, as in the measurement, are not enough today, because of throughput."))
         let tiny = Self.answer({ $0.searches[0].found.verdict = .never })
         #expect(tiny.code == 1 && tiny.text.hasPrefix("Not even 610,000 TPS meet p99 20 ms."))
     }
