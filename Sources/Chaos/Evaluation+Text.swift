@@ -79,7 +79,7 @@ extension Evaluation {
     static func lines(_ text: String, width: Int) -> [String] {
         let words = text.split(whereSeparator: \.isWhitespace).flatMap { word -> [String] in
             word.reduce(into: [""]) { pieces, character in
-                if pieces[pieces.count - 1].width + String(character).width > width { pieces.append("") }
+                if pieces[pieces.count - 1].displayWidth + String(character).displayWidth > width { pieces.append("") }
                 pieces[pieces.count - 1].append(character)
             }
         }

@@ -21,7 +21,7 @@ extension ReportPage {
         return """
             <h2>Faults</h2>
             <p class='soft'>A click on a fault shows the five seconds around it, and what the nodes logged.</p>
-            <div class='row head'><span></span><span>fault</span><span>effective</span><span>shards</span>\
+            <div class='row head'><span></span><span>fault</span><span>effect</span><span>shards</span>\
             <span>median outage</span><span>longest outage</span><span>recovery time</span>\
             <span>recovery after heal</span><span>late payments</span></div>
             \(rows)\(overlap)
