@@ -107,7 +107,7 @@ struct DirectoryFileTests {
             "7,paymentInstitution", "1001,paymentInstitution",
             "line 3, column 1 (id): participant 1001 is already in line 2"
         ),
-        ("currency", "curency", "line 1, column 1: column currency is missing"),
+        ("currency", "curency", "line 1, column 16: unknown column 'curency'"),
         ("status", "state", "line 1, column 9: unknown column 'state'"),
         ("responseTimeoutMs", "netDebitCapDecimal", "line 1, column 47: column 'netDebitCap' appears twice"),
     ])
