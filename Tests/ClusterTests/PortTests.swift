@@ -17,7 +17,7 @@ extension RealProcesses {
             #expect(lines.contains { $0.hasPrefix("1/1 ") && $0.hasSuffix(" \(cluster.directory)") }, "\(list)")
         }
         let json = try first.launch([LocalCluster.binary(), "cluster", "list", "--json"]).wait()
-        #expect(json.out.contains("{\"directory\": \"\(first.directory)\", \"running\": 1, "), "\(json)")
+        #expect(json.out.contains("{\"workspace\": \"\(first.directory)\", \"running\": 1, "), "\(json)")
     }
 
     @Test func aNewClusterWaitsForItsPorts() throws {
