@@ -6,7 +6,7 @@ import ClearingModel
 extension Outcome {
     /// Why the payment was rejected, its ISO 20022 reason code, and what to do. `nil` = this outcome is no rejection.
     ///
-    ///     unknown creditor 99999 (AC05): correct it, and use a new id
+    ///     unknown creditor 99999 (CNOR): correct it, and use a new id
     ///
     /// - Parameters:
     ///   - id: the rejected payment.

@@ -41,9 +41,9 @@ extension OutcomeTableTests {
             Row(
                 outcome: .creditorSuspended, isoReason: "AG11", disposition: .retryable,
                 record: payment(1, 3, 5, sequence: 1)),
-            Row(outcome: .debtorUnknown, isoReason: "AC04", disposition: .final, record: payment(9, 2, 5, sequence: 1)),
+            Row(outcome: .debtorUnknown, isoReason: "DNOR", disposition: .final, record: payment(9, 2, 5, sequence: 1)),
             Row(
-                outcome: .creditorUnknown, isoReason: "AC05", disposition: .final, record: payment(1, 9, 5, sequence: 1)
+                outcome: .creditorUnknown, isoReason: "CNOR", disposition: .final, record: payment(1, 9, 5, sequence: 1)
             ),
             Row(
                 outcome: .instructingUnknown, isoReason: "AG01", disposition: .final,
