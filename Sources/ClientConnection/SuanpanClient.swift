@@ -197,17 +197,19 @@ public final class SuanpanClient: Sendable {
 
     public func cluster(node: NodeID) throws -> ClusterReply { try call(ClusterRequest(), to: .node(node)) }
 
-    /// Sends changes to the directory, in order. Each failure has the position of its change in `changes`.
-    public func change(_ changes: [DirectoryChange]) throws -> DirectoryChangeReply {
-        var all = DirectoryChangeReply(version: .zero)
-        var start = 0
-        for request in DirectoryChangeRequest.requests(for: changes) {
-            defer { start += request.changes.count }
-            let reply: DirectoryChangeReply = try call(request, to: .leader(.directory))
-            all.version = reply.version
-            all.failures += reply.failures.map { .init(change: $0.change + start, error: $0.error) }
+    /// Sends changes to the directory, in order. Many changes need several requests, each of which is atomic. Nothing
+    /// is sent after a refused one.
+    ///
+    /// - Returns: the last reply, whose failures have their positions in `changes`; and how many changes were applied.
+    public func change(_ changes: [DirectoryChange]) throws -> (reply: DirectoryChangeReply, applied: Int) {
+        var reply = DirectoryChangeReply(version: .zero)
+        var applied = 0
+        for request in DirectoryChangeRequest.requests(for: changes) where reply.failures.isEmpty {
+            reply = try call(request, to: .leader(.directory))
+            reply.failures = reply.failures.map { .init(change: $0.change + applied, error: $0.error) }
+            if reply.failures.isEmpty { applied += request.changes.count }
         }
-        return all
+        return (reply, applied)
     }
 
     /// Returns all items of one subject.

@@ -206,6 +206,10 @@ struct RowReader {
     /// - Parameter bytes: the most that the text may have in UTF-8.
     private mutating func text(_ name: String, atMost bytes: Int) -> String? {
         guard let text = required(name) else { return nil }
+        if let reason = ParticipantProfile.inputError(inName: text) {
+            report(name, reason)
+            return nil
+        }
         if Merchant.isReadable(text, atMost: bytes) { return text }
         report(name, "'\(text)' has control characters, or more than \(bytes) bytes in UTF-8")
         return nil

@@ -37,8 +37,10 @@ public struct ParticipantNames: Sendable {
         // A BIC of 8 characters has the branch code XXX. A member id has a colon.
         let identifier = upper.count == 8 && !upper.contains(":") ? upper + "XXX" : upper
         let all = profiles.values.sorted { $0.participant < $1.participant }
+        // A name must not catch a BIC or member id that its owner has dropped.
+        let mayBeName = !Self.isIdentifier(text)
         let matches = all.filter { one in
-            one.name.lowercased() == lower || one.identifiers.contains(identifier)
+            mayBeName && one.name.lowercased() == lower || one.identifiers.contains(identifier)
         }
         guard matches.count < 2 else {
             throw FlagError("\(flag) '\(text)' is ambiguous: give the id of \(candidates(matches))")
@@ -52,6 +54,14 @@ public struct ParticipantNames: Sendable {
             similar.isEmpty
             ? "'suanpan participants list --profiles' shows all" : "did you mean \(candidates(similar))?"
         throw FlagError("\(flag) '\(text)': no participant has this name, BIC or member id: \(advice)")
+    }
+
+    /// Whether the text has the form of a BIC or of `SYSTEM:member id`, in capitals.
+    private static func isIdentifier(_ text: String) -> Bool {
+        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        var probe = ParticipantProfile(participant: .none, name: "-")
+        if parts.count == 2 { (probe.clearingSystem, probe.memberID) = (parts[0], parts[1]) } else { probe.bic = text }
+        return probe.error == nil
     }
 
     private func candidates(_ profiles: [ParticipantProfile]) -> String {
@@ -68,6 +78,7 @@ extension ParticipantProfile {
     /// Why a profile that somebody has typed is wrong. Beyond the directory's rules, it finds member ids that a
     /// spreadsheet has damaged.
     public var inputError: String? {
+        if let reason = Self.inputError(inName: name) { return reason }
         let digits = memberID.utf8.map { Int($0) - 48 }
         let isNumber = digits.allSatisfy { (0...9).contains($0) }
         let advice = "a spreadsheet keeps it only in a column of text"
@@ -82,5 +93,19 @@ extension ParticipantProfile {
             if sum % 10 != 0 { return "ABA routing number '\(memberID)' has a wrong check digit: check each digit" }
         }
         return error?.message
+    }
+
+    /// Why a name could pass for another name, for an id, or for a spreadsheet's formula; `nil` if it cannot.
+    static func inputError(inName name: String) -> String? {
+        guard let first = name.first, let last = name.last else { return nil }
+        // Persian and Indic scripts need the joiners U+200C and U+200D.
+        let invisible: [UInt32] = [0xAD, 0x200B, 0x200E, 0x200F, 0x2060, 0xFEFF]
+        if first.isWhitespace || last.isWhitespace || name.unicodeScalars.contains(where: { invisible.contains($0.value) }) {
+            return "'\(name)' has an invisible character, or a space at an end: remove it"
+        }
+        if name.count > 1, "=+-@".contains(first) {
+            return "'\(name)' would be a formula in a spreadsheet: begin it with another character"
+        }
+        return name.allSatisfy { $0.isASCII && $0.isNumber } ? "'\(name)' would be read as an id: add a word" : nil
     }
 }

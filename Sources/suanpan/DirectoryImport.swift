@@ -28,10 +28,14 @@ enum DirectoryImport {
     static func send(_ changes: [DirectoryChange], to directory: Workspace) throws -> DirectoryVersion {
         let client = try Access.asOperator(directory, timeoutSeconds: 20)
         defer { client.close() }
-        let reply = try client.change(changes)
+        let (reply, applied) = try client.change(changes)
         guard let failure = reply.failures.first else { return reply.version }
+        let effect =
+            applied == 0
+            ? "Nothing has changed"
+            : "The changes before \(DirectoryFile.key(changes[applied])) are applied, and none from there on: "
+                + "correct the file, and import it again"
         throw LaunchError.failed(
-            "the directory refused \(reply.failures.count) of \(changes.count.counted("change")), first "
-                + "\(DirectoryFile.key(changes[failure.change])): \(failure.error.message)")
+            "the directory refused \(DirectoryFile.key(changes[failure.change])): \(failure.error.message). \(effect)")
     }
 }

@@ -22,7 +22,14 @@ struct ParticipantOption: ExpressibleByArgument {
         if let id = try ParticipantNames.id(in: text, flag: flag) { return id }
         let client = try Access.asAnybody(workspace)
         defer { client.close() }
-        return try ParticipantNames(workspace.query { try client.profiles() }).participant(text, flag: flag)
+        let profiles: [ParticipantProfile]
+        do {
+            profiles = try client.profiles()
+        } catch {
+            // A usage error, because exit code 1 would say that an earlier try of the same payment was rejected too.
+            throw FlagError("\(flag) '\(text)' cannot be looked up in the directory (\(error)): give the id")
+        }
+        return try ParticipantNames(profiles).participant(text, flag: flag)
     }
 }
 

@@ -70,8 +70,9 @@ struct ParticipantsImport: ParsableCommand {
             An amount's column ends with its unit: netDebitCapMinorUnits has 5200, and netDebitCapDecimal has 52.00. \
             See docs/reference/files.md.
 
-            The command shows what it changes. If one row is wrong, it imports nothing. An empty status, daily cap, \
-            reserved cap or profile field keeps its present value, and no import ends a default.
+            The command checks all rows first, and shows what it changes. If the directory still refuses a row, the \
+            error says where the import stopped. An empty status, daily cap, reserved cap or profile field keeps its \
+            present value, and no import ends a default.
 
             Examples:
               suanpan participants list --merchants --csv > merchants.csv

@@ -83,7 +83,8 @@ struct PayCommand: ParsableCommand {
         payment.flags = authorisation.flags
         payment.timeoutOrReason = authorisation.timeout
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
-        if given == nil {
+        // A name may have moved since an earlier try, so a retry shows who it is.
+        if given == nil || self.creditor?.text != "\(creditor)" {
             let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: directory)
             Terminal.note("\(id)  submitting \(payment.money), \(names.label(debtor)) → \(names.label(creditor))")
         }

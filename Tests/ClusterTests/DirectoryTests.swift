@@ -94,6 +94,21 @@ extension RealProcesses {
         #expect(ambiguous.code == 64 && ambiguous.error.contains("31 (Twin) or 32 (Twin)"), "\(ambiguous)")
         let taken = try cluster.run("participants", "set", "32", "--bic", "ICBKCNBJ")
         #expect(taken.code == 1 && taken.error.contains("profile of 32"), "\(taken)")
+
+        // Only the directory knows the dropped BIC. No row after it is imported.
+        let many = (100..<700).map { "\($0),bank,CNY,0,Bank \($0),\($0 == 103 ? "ICBKCNBJ" : "")\n" }
+        let long = try cluster.file("many.csv", "id,kind,currency,netDebitCapMinorUnits,name,bic\n" + many.joined())
+        let before = try exported()
+        let stopped = try cluster.run("participants", "import", long)
+        #expect(stopped.code == 1 && stopped.error.contains("Nothing has changed"), "\(stopped)")
+        #expect(try exported() == before)
         try cluster.expectValidAudit()
+
+        // Exit code 1 would say that the payment is rejected, although an earlier try may be accepted.
+        try cluster.mustRun(["cluster", "pause", "1"])
+        let retry = try cluster.run(
+            "pay", "--id", "\(Payment(debtor: 17, sequence: 1).id)", "--creditor", "Twin", "--amount", "1.00")
+        #expect(retry.code == 64 && retry.error.contains("give the id"), "\(retry)")
+        try cluster.mustRun(["cluster", "unpause", "1"])
     }
 }

@@ -106,6 +106,20 @@ struct ProfileTests {
         #expect(error?.description.contains(expected) == true)
     }
 
+    @Test(arguments: ["EXAMCNB0", "EXAMCNB0XXX", "CNAPS:999100000017"])
+    func aNameCatchesNoIdentifier(text: String) {
+        let names = ParticipantNames([ParticipantProfile(participant: ParticipantID(3), name: text)])
+        #expect(throws: FlagError.self) { try names.participant(text, flag: "--creditor") }
+    }
+
+    @Test(arguments: [
+        (" ", "invisible"), ("Acme ", "invisible"), ("Ac\u{200B}me", "invisible"), ("=SUM(A1)", "formula"),
+        ("@Acme", "formula"), ("37", "read as an id"),
+    ])
+    func misleadingNamesAreRefused(name: String, reason: String) {
+        #expect(ParticipantProfile(participant: ParticipantID(3), name: name).inputError?.contains(reason) == true)
+    }
+
     @Test func aPlainNumberIsAnID() throws {
         #expect(try ParticipantNames.id(in: "17", flag: "--debtor") == ParticipantID(17))
         #expect(try ParticipantNames.id(in: "17 Bank", flag: "--debtor") == nil)

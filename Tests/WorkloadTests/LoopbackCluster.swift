@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import Synchronization
 import TLS
+import TestKit
 import Wire
 
 /// Nodes on the loopback interface that decide at once, behind real sockets and TLS. They also respond for the banks.
@@ -212,7 +213,8 @@ private final class Server: SecureConnectionDelegate {
             let request = (try? DirectoryChangeRequest.decode(body))!
             DirectoryChangeReply(
                 version: DirectoryVersion(UInt64(request.changes.count)),
-                failures: [.init(change: 1, error: .invalidID)]
+                failures: request.changes.first == .participant(bank(1_001, netDebitCap: 1))
+                    ? [.init(change: 1, error: .invalidID)] : []
             ).encode(request: header.request, into: &writer)
         case .goodbye: break
         default: preconditionFailure("unexpected \(header.type)")

@@ -32,7 +32,7 @@ struct SuanpanClientTests {
         #expect(operation == OperateReply(.started, message: "as requested"))
         let changes = (1...2_500).map { DirectoryChange.participant(bank(UInt32($0), netDebitCap: 1)) }
         let change = try client.change(changes)
-        #expect(change.version == DirectoryVersion(500) && change.failures.map(\.change) == [1, 1_001, 2_001])
+        #expect(change.applied == 1_000 && change.reply.failures.map(\.change) == [1_001], "nothing follows a refusal")
         do {
             _ = try client.position(of: ParticipantID(1))
             #expect(Bool(false))
