@@ -19,7 +19,7 @@ extension Outcome {
     public var repairedBy: Party? {
         switch self {
         case .accepted, .reserved, .noted, .notReserved, .notFailed: nil
-        case .dayNotOpen, .acceptByPassed, .confirmationRequired, .accountInsufficientFunds, .debtorAccountClosed,
+        case .dayNotOpen, .acceptByPassed, .authorisationRequired, .accountInsufficientFunds, .debtorAccountClosed,
             .agreementMissing, .agreementExpired, .payerNotVerified:
             .payer
         case .insufficientFunds, .debtorTimeout, .debtorOffline, .accountBlocked, .accountLimitExceeded, .debitDeclined,

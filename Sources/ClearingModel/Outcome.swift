@@ -27,7 +27,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
     case unsupported = 24
     case instructingSuspended = 25
     /// The permission does not allow this amount unless the debtor's bank authorises it.
-    case confirmationRequired = 26
+    case authorisationRequired = 26
     /// The payment's business day is over. It never opens again, and nothing was decided under this id.
     case dayClosed = 27
     /// An authorisation response to a payment that is not reserved, or of which the sender is no party. It changes
@@ -120,7 +120,7 @@ public enum Outcome: UInt8, Sendable, CaseIterable, Comparable {
         case .acceptByPassed: ("acceptByPassed", "AB06", .retryable, .wait)
         case .unsupported: ("unsupported", "AG03", .final, .none)
         case .instructingSuspended: ("instructingSuspended", "AG10", .retryable, .wait)
-        case .confirmationRequired: ("confirmationRequired", "DS0A", .resumable, .confirm)
+        case .authorisationRequired: ("authorisationRequired", "DS0A", .resumable, .confirm)
         case .dayClosed: ("dayClosed", "DT01", .final, .none)
         case .reserved: ("reserved", nil, .open, .none)
         case .noted: ("noted", nil, .final, .none)

@@ -69,7 +69,7 @@ public struct Permission: Hashable, Sendable {
     /// Largest single amount in minor units.
     public var maximumAmount: UInt64
     /// Largest single amount that may be debited without authorisation by the debtor's bank; 0 = it is always needed.
-    /// The outcome of a larger payment without it is `confirmationRequired`.
+    /// The outcome of a larger payment without it is `authorisationRequired`.
     public var floorLimit: UInt64
     /// Largest sum that is accepted for one debtor and business day, in minor units; 0 = no limit.
     public var dailyCap: UInt64

@@ -52,7 +52,7 @@ extension Outcome {
         case .dayClosed: ("business day \(id.day.compactText) is closed", "use an id of today")
         case .acceptByPassed: ("the payment's deadline has passed", "let the payer try again")
         case .unsupported: ("unsupported instruction", "correct the program of \(sender)")
-        case .confirmationRequired: ("the amount needs authorisation by \(bank)", "let the payer confirm it there")
+        case .authorisationRequired: ("the amount needs authorisation by \(bank)", "let the payer confirm it there")
         case .debtorTimeout: ("no authorisation response from \(bank) in time", "wait a moment")
         case .creditorTimeout: ("no authorisation response from \(creditor) in time", "wait a moment")
         case .debtorOffline: ("\(bank) is offline", "wait a moment, because \(offline)")

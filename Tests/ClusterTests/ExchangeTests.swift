@@ -34,7 +34,7 @@ extension RealProcesses {
 
         // A larger amount needs authorisation by the payer's bank. So the bank sends the payment itself.
         let large = try cluster.exchange(paying: 30_000)
-        #expect(large.code == 1 && large.out.contains("confirmationRequired"), "\(large)")
+        #expect(large.code == 1 && large.out.contains("authorisationRequired"), "\(large)")
         #expect(large.error.contains("participant 17 must send the payment itself, with --instructing 17"), "\(large)")
         let resumed = try cluster.run("payment", "resume", try #require(large.ids.first))
         #expect(resumed.code == 1 && resumed.error.contains("participant 17 must send it itself"), "\(resumed)")

@@ -206,7 +206,7 @@ struct RecordRule {
         if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
             let (permission, amount) = (model.permissions.base[row], record.amount)
             if amount > permission.maximum { return .permissionLimitExceeded }
-            if amount > permission.floorLimit, record.flags != 1 { return .confirmationRequired }
+            if amount > permission.floorLimit, record.flags != 1 { return .authorisationRequired }
             if permission.cap > 0 {
                 let key = ShardModel.CapKey(day: model.openDays[day].day, permission: row, debtor: debtor)
                 if UInt128(model.capSums[key] ?? 0) + UInt128(amount) > UInt128(permission.cap) {

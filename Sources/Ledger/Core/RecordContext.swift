@@ -100,7 +100,7 @@ struct RecordContext {
             let permission = payment.permission
             if amount > permissions[permission].maximumAmount { return .permissionLimitExceeded }
             if amount > permissions[permission].floorLimit, tail >> 56 != UInt64(Instruction.debtorAuthorises) {
-                return .confirmationRequired
+                return .authorisationRequired
             }
             let cap = permissions[permission].dailyCap
             if cap != 0 {

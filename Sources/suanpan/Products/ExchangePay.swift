@@ -63,7 +63,7 @@ struct ExchangePay: ParsableCommand {
                 payment, maximumWait: maximumWait,
                 hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(directory.flag)'")
         }
-        if case .decided(let decision) = result, decision.outcome == .confirmationRequired {
+        if case .decided(let decision) = result, decision.outcome == .authorisationRequired {
             // The usual advice is to confirm the payment. But the provider is its only authoriser.
             Terminal.note(
                 "nothing was paid: participant \(debtor) must send the payment itself, with --instructing \(debtor)")

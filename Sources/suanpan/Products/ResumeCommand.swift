@@ -53,7 +53,7 @@ struct ResumeCommand: ParsableCommand {
         let next = try client.newID(debtor: account?.bank ?? first.debtor, instructing: first.instructing)
         var payment = failed.payment.resumed(as: next, from: account?.number)
         if let agreement { payment.agreement = agreement }
-        if failed.decision.outcome == .confirmationRequired {
+        if failed.decision.outcome == .authorisationRequired {
             // Without its authorisation request, the payee's side could not decline the payment.
             guard payment.flags != Instruction.creditorAuthorises else {
                 throw LaunchError.failed(

@@ -31,10 +31,10 @@ struct AuthorisationResponseTests {
     func confirmation() {
         let debit = { (amount: UInt64, sequence: UInt64) in payment(1, 2, amount, sequence: sequence, instructing: 6) }
         #expect(driver.decide(debit(100, 1)).outcome == .accepted)
-        #expect(driver.decide(debit(101, 2)).outcome == .confirmationRequired)
+        #expect(driver.decide(debit(101, 2)).outcome == .authorisationRequired)
         #expect(
             driver.decide(debit(101, 3).withAuthorisation(Instruction.creditorAuthorises)).outcome
-                == .confirmationRequired)
+                == .authorisationRequired)
         #expect(driver.decide(debit(101, 4).withAuthorisation()).outcome == .reserved)
         #expect(driver.decide(payment(1, 2, 101, sequence: 5)).outcome == .accepted)
     }

@@ -179,7 +179,7 @@ struct ModelLedger {
         let permission = instructing.id == debtor.id ? nil : permission(for: record, debtor: debtor)
         if let permission {
             if record.amount > permission.maximumAmount { return .permissionLimitExceeded }
-            if record.amount > permission.floorLimit, record.authoriser != debtor.id { return .confirmationRequired }
+            if record.amount > permission.floorLimit, record.authoriser != debtor.id { return .authorisationRequired }
             if permission.dailyCap > 0 {
                 // Sums belong to the pair of instructing participant and debtors, not to one version of the permission.
                 var identity = Permission(

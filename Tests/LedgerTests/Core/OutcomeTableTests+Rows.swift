@@ -63,7 +63,7 @@ extension OutcomeTableTests {
                 outcome: .instructingSuspended, isoReason: "AG10", disposition: .retryable,
                 record: payment(1, 2, 5, sequence: 1, instructing: 3)),
             Row(
-                outcome: .confirmationRequired, isoReason: "DS0A", disposition: .resumable,
+                outcome: .authorisationRequired, isoReason: "DS0A", disposition: .resumable,
                 record: payment(1, 2, 401, sequence: 1, instructing: 6)),
         ]
     }

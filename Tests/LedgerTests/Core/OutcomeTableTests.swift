@@ -136,12 +136,12 @@ struct OutcomeTableTests {
     func withoutAuthorisation() {
         let driver = Self.driver()
         #expect(driver.decide(payment(1, 2, 400, sequence: 1, instructing: 6)).outcome == .accepted)
-        #expect(driver.decide(payment(1, 2, 401, sequence: 2, instructing: 6)).outcome == .confirmationRequired)
+        #expect(driver.decide(payment(1, 2, 401, sequence: 2, instructing: 6)).outcome == .authorisationRequired)
         #expect(driver.decide(payment(1, 2, 401, sequence: 3)).outcome == .accepted)
         let always = Permission(
             instructing: ParticipantID(6), debtors: .one(ParticipantID(1)), maximumAmount: 500, floorLimit: 0)
         driver.load([], [always])
-        #expect(driver.decide(payment(1, 2, 1, sequence: 4, instructing: 6)).outcome == .confirmationRequired)
+        #expect(driver.decide(payment(1, 2, 1, sequence: 4, instructing: 6)).outcome == .authorisationRequired)
     }
 
     @Test("an indirect participant is checked against its own net debit cap and its sponsor's")
