@@ -61,7 +61,7 @@ enum AuditSetup {
         }
         return Auditor.run(
             AuditInput(
-                topology: topology, directories: directories, journal: journal, heard: notifications, progress: progress
+                topology: topology, directories: directories, journal: journal, notifications: notifications, progress: progress
             ))
     }
 }

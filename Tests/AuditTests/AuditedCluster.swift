@@ -348,9 +348,9 @@ final class AuditedCluster {
         savedFiles = files
     }
 
-    /// - Parameter heard: what subscribers have heard, as lines of a journal.
+    /// - Parameter notifications: what subscribers have heard, as lines of a journal.
     func audit(
-        journal withJournal: Bool = true, heard: [String]? = nil, without missing: [Int] = [],
+        journal withJournal: Bool = true, notifications: [String]? = nil, without missing: [Int] = [],
         progress: @escaping @Sendable (String) -> Void = { _ in }
     ) -> AuditReport {
         settle()
@@ -367,7 +367,7 @@ final class AuditedCluster {
         return Auditor.run(
             AuditInput(
                 topology: topology, directories: directories, journal: withJournal ? write(journal, "journal") : nil,
-                heard: heard.map { write($0, "heard") }, progress: progress))
+                notifications: notifications.map { write($0, "heard") }, progress: progress))
     }
 
     /// Audits, and expects this verdict.

@@ -154,11 +154,11 @@ struct AuthorisationTests {
         let (cluster, _) = world(seed: 18, rounds: 15)
         let others = ["dayNotOpen", "notReserved", "reserved"]
         let results = cluster.journal.filter { line in !others.contains { line.contains("\"\($0)\"") } }
-        let right = cluster.audit(heard: results)
+        let right = cluster.audit(notifications: results)
         #expect(right.verdict == .valid && right.notifications == UInt64(results.count), "\(right.table)")
 
         let question = try #require(cluster.journal.first { $0.contains("\"reserved\"") })
-        let wrong = cluster.audit(heard: results + [question])
+        let wrong = cluster.audit(notifications: results + [question])
         #expect(wrong.wrongNotifications == 1 && wrong.missingNotifications == 0, "\(wrong.table)")
     }
 }

@@ -7,7 +7,7 @@ struct NotificationTests {
     private let cluster = AuditedCluster(seed: 5, rounds: 15)
 
     /// One subscriber received for all payers and institutions, and another one for all payees.
-    private var heard: [String] {
+    private var notifications: [String] {
         decided.flatMap { line -> [String] in
             let told = line.contains("\"accepted\"") ? [5, 2] : [4]
             return told.map { line.replacing("}", with: ",\"roles\":\($0)}") }
@@ -18,10 +18,10 @@ struct NotificationTests {
     private var decided: [String] { cluster.journal.filter { !$0.contains("\"dayNotOpen\"") } }
 
     private func expect(
-        _ heard: [String], wrong: UInt64 = 0, missingNotifications: UInt64 = 0, _ text: String,
+        _ notifications: [String], wrong: UInt64 = 0, missingNotifications: UInt64 = 0, _ text: String,
         sourceLocation: SourceLocation = #_sourceLocation
     ) {
-        let report = cluster.audit(heard: heard)
+        let report = cluster.audit(notifications: notifications)
         let isRight =
             report.verdict == .invalid && report.problemCount == Int(wrong + missingNotifications)
             && report.wrongNotifications == wrong
@@ -30,27 +30,27 @@ struct NotificationTests {
     }
 
     @Test func everybodyWasTold() {
-        let heard = heard
-        let report = cluster.audit(heard: heard)
+        let notifications = notifications
+        let report = cluster.audit(notifications: notifications)
         #expect(report.verdict == .valid, "\(report.table)")
         #expect(
-            report.notifications == UInt64(heard.count) && report.notifications > report.payments * 2
+            report.notifications == UInt64(notifications.count) && report.notifications > report.payments * 2
                 && report.missingNotifications == 0)
     }
 
     /// `suanpan payment subscribe` prints more about each payment.
     @Test func aRegulatorHearsForEverybody() {
         let more = ", \"isoReason\": null, \"kind\": \"payout\", \"amount\": 5}"
-        let heard = decided.map { $0.replacing("}", with: more) }
-        let report = cluster.audit(heard: heard)
-        #expect(report.verdict == .valid && report.notifications == UInt64(heard.count), "\(report.table)")
+        let notifications = decided.map { $0.replacing("}", with: more) }
+        let report = cluster.audit(notifications: notifications)
+        #expect(report.verdict == .valid && report.notifications == UInt64(notifications.count), "\(report.table)")
     }
 
     @Test func aPayeeWhomNobodyTold() throws {
-        var heard = heard
-        let at = try #require(heard.firstIndex { $0.contains("\"roles\":2}") })
-        heard.remove(at: at)
-        expect(heard, missingNotifications: 1, "is accepted, and nobody notified its payee")
+        var notifications = notifications
+        let at = try #require(notifications.firstIndex { $0.contains("\"roles\":2}") })
+        notifications.remove(at: at)
+        expect(notifications, missingNotifications: 1, "is accepted, and nobody notified its payee")
     }
 
     @Test func aSubscriberThatHeardNothing() {
@@ -58,27 +58,27 @@ struct NotificationTests {
     }
 
     @Test func aPaymentThatWasToldTwice() throws {
-        let again = try #require(heard.first { $0.contains("\"roles\":5}") })
-        expect(heard + [again], wrong: 1, "notified twice to its payer and institution")
+        let again = try #require(notifications.first { $0.contains("\"roles\":5}") })
+        expect(notifications + [again], wrong: 1, "notified twice to its payer and institution")
     }
 
     @Test func anotherOutcomeThanTheOneInTheLog() throws {
-        var heard = heard
-        let at = try #require(heard.firstIndex { $0.contains("\"roles\":2}") })
-        heard[at] = heard[at].replacing("accepted", with: "insufficientFunds")
-        expect(heard, wrong: 1, missingNotifications: 1, "which decided something else")
+        var notifications = notifications
+        let at = try #require(notifications.firstIndex { $0.contains("\"roles\":2}") })
+        notifications[at] = notifications[at].replacing("accepted", with: "insufficientFunds")
+        expect(notifications, wrong: 1, missingNotifications: 1, "which decided something else")
     }
 
     @Test func aRejectionThatThePayeeHeardOf() throws {
-        var heard = heard
-        let at = try #require(heard.firstIndex { $0.contains("\"roles\":4}") })
-        heard[at] = heard[at].replacing("\"roles\":4}", with: "\"roles\":6}")
-        expect(heard, wrong: 1, missingNotifications: 1, "a participant that it does not concern")
+        var notifications = notifications
+        let at = try #require(notifications.firstIndex { $0.contains("\"roles\":4}") })
+        notifications[at] = notifications[at].replacing("\"roles\":4}", with: "\"roles\":6}")
+        expect(notifications, wrong: 1, missingNotifications: 1, "a participant that it does not concern")
     }
 
     @Test func aPaymentThatIsNotInTheLog() throws {
-        let line = try #require(heard.first)
+        let line = try #require(notifications.first)
         let stranger = line.replacing("\"shard\":", with: "\"shard\":9")
-        expect(heard + [stranger], wrong: 1, "which decided something else")
+        expect(notifications + [stranger], wrong: 1, "which decided something else")
     }
 }

@@ -8,18 +8,18 @@ public struct AuditInput: Sendable {
     /// A journal that `suanpan load` has written.
     public var journal: String?
     /// A journal of notifications. Together the subscribers must have received every payment since the first one.
-    public var heard: String?
+    public var notifications: String?
     /// Called now and then with a description of the progress.
     public var progress: @Sendable (String) -> Void
 
     public init(
-        topology: ClusterTopology, directories: [NodeID: String], journal: String? = nil, heard: String? = nil,
+        topology: ClusterTopology, directories: [NodeID: String], journal: String? = nil, notifications: String? = nil,
         progress: @escaping @Sendable (String) -> Void = { _ in }
     ) {
         self.topology = topology
         self.directories = directories
         self.journal = journal
-        self.heard = heard
+        self.notifications = notifications
         self.progress = progress
     }
 }
@@ -48,7 +48,7 @@ public enum Auditor {
         let topology = input.topology
         // Open the journals before the logs are read (see `JournalFile`).
         let journal = JournalFile(input.journal, findings: findings)
-        let heard = JournalFile(input.heard, findings: findings)
+        let notifications = JournalFile(input.notifications, findings: findings)
 
         let readers = open(input, findings)
         let files = FileCache()
@@ -76,8 +76,8 @@ public enum Auditor {
             var check = JournalCheck(journal, replay: replay, findings: findings)
             check.run()
         }
-        if let heard {
-            var check = NotificationCheck(heard, replay: replay, findings: findings)
+        if let notifications {
+            var check = NotificationCheck(notifications, replay: replay, findings: findings)
             check.run()
         }
         ExchangeCheck(replay: replay, findings: findings).run()
