@@ -66,7 +66,7 @@ struct ScenarioTests {
         expectValid(story)
         #expect(checks("AcknowledgedOutcomes", story) > 500)
         // Of what callers wanted once only, the client asked for something twice: it was decided, and the answer lost.
-        let wishes = Dictionary(grouping: story.heard.filter { !$0.isQuery }, by: \.id)
+        let wishes = Dictionary(grouping: story.received.filter { !$0.isQuery }, by: \.id)
         let repeated = wishes.values.filter { $0.count == 1 && $0[0].decision?.status == .duplicate }
         #expect(repeated.count >= 5)
     }
@@ -86,7 +86,7 @@ struct ScenarioTests {
             #expect(!led.isEmpty && led.allSatisfy { shard in taken.contains { $0.shard == shard } })
             #expect(story.led(by: node, at: woken + 100_000).allSatisfy { !led.contains($0) })
             refusals += story.refused(by: node, before: woken + 2_000_000) - story.refused(by: node, before: at)
-            queries += story.heard.count {
+            queries += story.received.count {
                 $0.isQuery && (at..<woken).contains($0.sentAt) && led.contains(story.shard(of: $0))
             }
         }
@@ -194,7 +194,7 @@ struct ScenarioTests {
         // Shards that others lead all the time, while it is slow.
         let its = slow.lines("leader ", node: 2).compactMap(\.shard)
         func latencies(_ story: Story) -> [UInt64] {
-            story.heard.filter {
+            story.received.filter {
                 (begun..<begun + 18_000_000).contains($0.sentAt) && !its.contains(story.shard(of: $0))
                     && ($0.isQuery || $0.decision != nil)
             }.map(\.took).sorted()
@@ -206,7 +206,7 @@ struct ScenarioTests {
         #expect(with[with.count * 99 / 100] < 4 * without[without.count * 99 / 100])
         #expect(with.last ?? 0 < 300_000)
         // Whatever was wanted has ended, also of its own shards.
-        #expect(slow.heard.allSatisfy { $0.took < 6_000_000 || $0.isEarly })
+        #expect(slow.received.allSatisfy { $0.took < 6_000_000 || $0.isEarly })
     }
 
     /// That a process with the old incarnation is refused is shown with real ones: `aLostDiskComesBackAsANewReplica`.
@@ -238,7 +238,7 @@ struct ScenarioTests {
         #expect(led.allSatisfy { shard in taken.contains { $0.shard == shard } })
         #expect(story.led(by: node, at: begun + 8_000_000).isEmpty)
         // All tries, also those that nobody answered.
-        let waits = story.heard.filter { !$0.isEarly }.map(\.took)
+        let waits = story.received.filter { !$0.isEarly }.map(\.took)
         #expect(waits.allSatisfy { $0 < 2_000_000 })
     }
 
@@ -283,10 +283,10 @@ struct ScenarioTests {
         }
         expectValid(story)
         var voided: [TransactionID: UInt64] = [:]
-        for one in story.heard where one.isVoid && one.decision?.outcome == .voided {
+        for one in story.received where one.isVoid && one.decision?.outcome == .voided {
             voided[one.id] = voided[one.id] ?? one.at
         }
-        let late = story.heard.filter { one in
+        let late = story.received.filter { one in
             !one.isQuery && !one.isVoid && voided[one.id].map { one.sentAt < $0 && $0 < one.at } ?? false
         }
         #expect(late.count >= 5)

@@ -50,7 +50,7 @@ struct SettlementTests {
         let story = run(parameters)
         #expect(settlements(story).count >= 5 && !story.result.coverage.idle.contains("NetPositions"))
         var currencies: [Outcome: Set<UInt16>] = [:]
-        for case .submit(let payment, .decided(let decision)) in story.heard.map(\.answer) {
+        for case .submit(let payment, .decided(let decision)) in story.received.map(\.answer) {
             if let outcome = decision.outcome { currencies[outcome, default: []].insert(payment.currency) }
         }
         for outcome in [Outcome.accepted, .currencyNotAccepted] {

@@ -25,13 +25,13 @@ final class Story {
     }
 
     private(set) var lines: [Line] = []
-    private(set) var heard: [ObservedReply] = []
+    private(set) var received: [ObservedReply] = []
     let result: SimulationResult
     let topology: ClusterTopology
 
     init(_ world: World) {
         topology = world.topology
-        var (lines, heard): ([Line], [ObservedReply]) = ([], [])
+        var (lines, received): ([Line], [ObservedReply]) = ([], [])
         world.watch { [unowned world] text in
             // "12.345678 node 1 notice leader shard=2 term=3"
             let words = text.split(separator: " ", maxSplits: 4)
@@ -41,10 +41,10 @@ final class Story {
                 Line(
                     at: UInt64((seconds * 1e6).rounded()), node: node, text: String(words[4]), refused: refused))
         }
-        world.heard = { heard.append($0) }
+        world.received = { received.append($0) }
         result = world.run()
         self.lines = lines
-        self.heard = heard
+        self.received = received
     }
 
     /// Lines that begin so, of one node or of all.
@@ -63,9 +63,9 @@ final class Story {
     }
 
     /// Requests that clients waited for at a time.
-    func underWay(at time: UInt64) -> Int { heard.count { $0.sentAt <= time && $0.at > time } }
+    func underWay(at time: UInt64) -> Int { received.count { $0.sentAt <= time && $0.at > time } }
 
-    func shard(of heard: ObservedReply) -> Substring { "\(topology.slots.route(heard.id))" }
+    func shard(of received: ObservedReply) -> Substring { "\(topology.slots.route(received.id))" }
 
     /// Requests that a node's process had refused when it last said something before a time.
     func refused(by node: Int, before time: UInt64) -> UInt64 {

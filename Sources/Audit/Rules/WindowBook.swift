@@ -33,7 +33,7 @@ final class WindowBook {
     private var windows: [WindowID: Window] = [:]
     private(set) var uneven: [Uneven] = []
     /// The newest windows that a shard has used, and the position of that entry.
-    private var heard = (state: WindowState.first, place: "")
+    private var received = (state: WindowState.first, place: "")
     private let shardCount: Int
     private let key: SipKey
     private let findings: Findings
@@ -80,16 +80,16 @@ final class WindowBook {
 
     /// A shard uses these windows. Its leader must have them from the directory.
     func hear(_ new: WindowState, in shard: Int, index: UInt64) {
-        if new.open > heard.state.open || new.settled > heard.state.settled {
-            heard.state.raise(to: new)
-            heard.place = "shard \(shard), entry \(index)"
+        if new.open > received.state.open || new.settled > received.state.settled {
+            received.state.raise(to: new)
+            received.place = "shard \(shard), entry \(index)"
         }
     }
 
     /// Says which shard uses windows that the directory has not decided; `nil` if none does.
     var fault: String? {
-        guard heard.state.open > state.open || heard.state.settled > state.settled else { return nil }
-        return "\(heard.place): window \(heard.state.open) is open and window \(heard.state.settled) settled, but the "
+        guard received.state.open > state.open || received.state.settled > state.settled else { return nil }
+        return "\(received.place): window \(received.state.open) is open and window \(received.state.settled) settled, but the "
             + "directory has only decided \(state.open) and \(state.settled)"
     }
 

@@ -56,7 +56,7 @@ struct SimulatedBank {
     /// - Parameters:
     ///   - cursor: the position where this part begins.
     ///   - authority: whose authorisation requests it handles. It also sees reservations with other authorisers.
-    mutating func heard(_ part: FeedPart, from cursor: FeedCursor, as authority: Authority, at now: UInt64) {
+    mutating func received(_ part: FeedPart, from cursor: FeedCursor, as authority: Authority, at now: UInt64) {
         if planned.isEmpty, pending.isEmpty { self.cursor = cursor }
         for line in part.lines where line.decision.outcome == .reserved {
             if line.payment.authoriser.map(authority.mayInstruct) == true { asked(line.payment, now) }

@@ -82,7 +82,7 @@ extension SimulatedClient {
 
     func ended(_ completion: Completion, in world: World) {
         guard let intent = ended(completion.token), case .submit(let instruction) = intent.kind else { return }
-        world.heard?(ObservedReply(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
+        world.received?(ObservedReply(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
         // Every instruction must end with a reply, or with "unknown" at its deadline.
         if world.now > intent.at + intent.timeout + Self.grace {
             world.fail(
@@ -137,7 +137,7 @@ extension SimulatedClient {
         }
         guard let decision else { return world.fail("ReplyIsWellFormed", "a reply can be read", "query of \(id)") }
         let isFound = decision.status != .notFound
-        world.heard?(ObservedReply(answer: .query(id, isFound: isFound), sentAt: intent.at, at: world.now))
+        world.received?(ObservedReply(answer: .query(id, isFound: isFound), sentAt: intent.at, at: world.now))
         world.checker.queried(id, decision, sentAt: MonotonicTime(rawValue: intent.at * 1_000))
         if isFound, decision.outcome != .reserved { workload.settled(id) }
     }

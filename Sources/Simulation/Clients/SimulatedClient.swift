@@ -89,7 +89,7 @@ final class SimulatedClient {
             for action in taken.actions { carryOut(action, in: world) }
             for completion in taken.completions { ended(completion, in: world) }
             for call in taken.calls { ended(call, in: world) }
-            for (_, news) in taken.feeds { heard(news, in: world) }
+            for (_, feedEvent) in taken.feeds { received(feedEvent, in: world) }
         }
         var sent: [(Client.ConnectionID, [UInt8])] = []
         core.flush { sent.append(($0, $1)) }

@@ -81,16 +81,16 @@ extension SimulatedClient {
         subscribe(in: world)
     }
 
-    func heard(_ news: FeedEvent, in world: World) {
+    func received(_ feedEvent: FeedEvent, in world: World) {
         guard let listener else { return }
-        switch news {
+        switch feedEvent {
         case .refused(let refusal):
             world.fail("SubscriberIsWelcome", "no node refuses a correct subscriber for good", refusal.message)
         case .received(let part):
             world.checker.observed(
                 part.lines, of: part.shard, to: listener.interest, from: listener.cursor[part.shard], next: part.next,
                 isExpired: part.isExpired)
-            bank?.heard(part, from: listener.cursor, as: authority, at: world.now)
+            bank?.received(part, from: listener.cursor, as: authority, at: world.now)
             self.listener!.cursor.pass(part)
         }
     }
@@ -100,8 +100,8 @@ extension SimulatedClient {
         guard let listener else { return [] }
         return world.topology.placements.filter { !$0.shard.isDirectory }.compactMap { placement in
             let shard = placement.shard
-            let (heard, end) = (listener.cursor[shard], world.checker.replay.nextOrdinal(of: shard))
-            return heard < end ? "client \(number) has received \(heard) of \(end) payments in shard \(shard)" : nil
+            let (received, end) = (listener.cursor[shard], world.checker.replay.nextOrdinal(of: shard))
+            return received < end ? "client \(number) has received \(received) of \(end) payments in shard \(shard)" : nil
         }
     }
 }

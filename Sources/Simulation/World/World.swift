@@ -69,7 +69,7 @@ public final class World {
     var newWork: NewWork
     var found: Violation?
     /// Called with every reply to a client.
-    public var heard: ((ObservedReply) -> Void)?
+    public var received: ((ObservedReply) -> Void)?
 
     /// - Parameter omitted: numbers of the faults to leave out.
     public init(parameters: WorldParameters, omitting omitted: [Int] = []) {
