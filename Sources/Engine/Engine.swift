@@ -211,24 +211,24 @@ public final class Engine {
 
     private func observe(_ now: MonotonicTime, _ wall: WallTime) {
         advance(to: now)
-        let leaptBefore = clock.leapMicros != 0
+        let leaptBefore = clock.jumpMicros != 0
         self.wall = clock.read(now: self.now, wall: wall) { [all = groups.all] in
             all.map(\.lastLedgerTime).max() ?? .zero
         }
         wallReadAt = self.now
-        guard leaptBefore != (clock.leapMicros != 0) else { return }
+        guard leaptBefore != (clock.jumpMicros != 0) else { return }
         if leaptBefore { return emit(.clockRestored) }
         emit(
             .clockJump,
             [
-                "seconds": "\(clock.leapMicros / 1_000_000)",
+                "seconds": "\(clock.jumpMicros / 1_000_000)",
                 "action": "set the clock right; if it is right now, restart the nodes one after the other",
             ])
     }
 
     /// By how many seconds the wall clock is ahead of the time that this node uses. 0 while the node follows the wall
     /// clock.
-    public var clockLeapSeconds: Int { Int(clock.leapMicros / 1_000_000) }
+    public var clockJumpSeconds: Int { Int(clock.jumpMicros / 1_000_000) }
 
     public func takeCommitTimes() -> [MonotonicTime.Span] {
         defer { commitTimes.removeAll(keepingCapacity: true) }

@@ -19,7 +19,7 @@ struct SteadyClock {
     private var anchor: (now: MonotonicTime, wall: WallTime)
     /// By how many microseconds the wall clock is ahead of the steady clock. 0 while the steady clock follows the wall
     /// clock.
-    private(set) var leapMicros: Int64 = 0
+    private(set) var jumpMicros: Int64 = 0
     private let startedAt: MonotonicTime
 
     init(now: MonotonicTime, wall: WallTime) {
@@ -55,10 +55,10 @@ struct SteadyClock {
             ahead.magnitude <= Limits.largestClockCorrection || Self.followsLeaps
                 || ahead < 0 && isDaysAhead(of: newestEntry())
         else {
-            leapMicros = ahead
+            jumpMicros = ahead
             return expected
         }
-        leapMicros = 0
+        jumpMicros = 0
         anchor = (now, wall)
         return wall
     }

@@ -172,10 +172,10 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
             let same = reported.filter { $0.blocker.kind == kind }
             return same.first.map { Blocked(shards: same.map(\.shard), $0.blocker) }
         }
-        let jumped = reports.filter { $0.clockLeapSeconds != 0 }
+        let jumped = reports.filter { $0.clockJumpSeconds != 0 }
         if let first = jumped.first {
             let nodes = jumped.map { NodeID($0.node) }
-            let why = "the clock of \(nodes.named) has jumped by \(first.clockLeapSeconds) s, and the jump is ignored"
+            let why = "the clock of \(nodes.named) has jumped by \(first.clockJumpSeconds) s, and the jump is ignored"
             let advice =
                 "if the new time is wrong, set the clock; if it is right: suanpan cluster restart \(nodes.target)"
             found.append(Blocked(Blocker(.clockJumpIgnored, why, do: advice)))

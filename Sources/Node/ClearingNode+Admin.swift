@@ -51,7 +51,7 @@ extension ClearingNode {
         status.repairedEntries = engine.metrics.repairedEntries
         status.missingEntries = engine.missingEntries.map { .init(shard: $0.shard, entries: $0.entries) }
         status.backfilledEntries = engine.metrics.backfilledEntries
-        status.clockLeapSeconds = engine.clockLeapSeconds
+        status.clockJumpSeconds = engine.clockJumpSeconds
         status.accepted = engine.metrics.outcomes[Int(Outcome.accepted.rawValue)]
         status.freeBytes = engine.freeBytes
         status.speed = NodeStatus.Speed(

@@ -25,7 +25,7 @@ extension ClearingNode {
         case .residentBytes: text.add(ProcessClock.residentBytes)
         case .certificateExpiry: if let seconds = tls?.certificateSecondsLeft { text.add(seconds) }
         case .clockOffset: if let offset = engine.clockOffsetMicros { text.add(Double(offset) / 1e6) }
-        case .clockJump: text.add(engine.clockLeapSeconds)
+        case .clockJump: text.add(engine.clockJumpSeconds)
         case .activeFaults: for fault in faults.kinds { text.add(1, fault.kind, fault.peer) }
         case .loopBusy: text.add(Double(iterationTime.sum) / 1e9)
         case .loopIterations: text.add(iterationTime.count)

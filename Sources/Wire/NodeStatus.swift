@@ -187,7 +187,7 @@ public struct NodeStatus: Codable, Hashable, Sendable {
     public var missingEntries: [Missing] = []
     public var backfilledEntries: UInt64 = 0
     /// After the wall clock has jumped: by how many seconds it is ahead of the time that the node uses. Otherwise 0.
-    public var clockLeapSeconds = 0
+    public var clockJumpSeconds = 0
     /// Payments that this node has accepted since it started. A duplicate counts again. `nil` = an
     /// older program, which does not report it.
     public var accepted: UInt64?

@@ -29,11 +29,11 @@ struct ClockTests {
             cluster.machines.allSatisfy {
                 $0.has(.clockJump)
             })
-        #expect(cluster.machines.allSatisfy { $0.engine?.clockLeapSeconds == Int(days) * 86_400 })
+        #expect(cluster.machines.allSatisfy { $0.engine?.clockJumpSeconds == Int(days) * 86_400 })
         #expect(try scenario.pay(1...20).allSatisfy { $0.1.outcome == .accepted })
         for machine in cluster.machines { machine.daysAhead = 0 }
         cluster.run(milliseconds: 1_000)
-        #expect(cluster.machines.allSatisfy { $0.engine?.clockLeapSeconds == 0 })
+        #expect(cluster.machines.allSatisfy { $0.engine?.clockJumpSeconds == 0 })
         #expect(cluster.daysAre { $0 == today...today })
         #expect(try scenario.pay(21...40).allSatisfy { $0.1.outcome == .accepted })
     }
