@@ -9,7 +9,7 @@ struct PartitionedLinks {
     private(set) var isolated: Set<UInt32> = []
 
     init(_ faults: [ActiveFault], between nodes: [UInt32]) {
-        cut = faults.cutLinks
+        cut = faults.partitionedLinks
         guard !cut.isEmpty else { return }
         let lost = nodes.filter { node in nodes.allSatisfy { $0 == node || isPartitioned(node, $0) } }
         isolated = Set(lost)

@@ -29,7 +29,7 @@ extension ClusterStatus {
 extension [ActiveFault] {
     /// Nodes that cannot reach each other, because their links are partitioned or reset. Each pair is here in both
     /// orders.
-    public var cutLinks: Set<[UInt32]> {
+    public var partitionedLinks: Set<[UInt32]> {
         var cut: Set<[UInt32]> = []
         for part in flatMap(\.parts) {
             for link in part.faults.links where link.incoming.isLost || link.outgoing.isLost {
@@ -44,7 +44,7 @@ extension ActiveFault {
     /// Whether two nodes reach each other during this fault. A node that is down does not even reach itself.
     fileprivate var reaches: (UInt32, UInt32) -> Bool {
         let gone = Set(holds.map(\.node) + parts.filter(\.faults.disk.stalls).map(\.node))
-        let cut = [self].cutLinks
+        let cut = [self].partitionedLinks
         return { one, other in !gone.contains(one) && !gone.contains(other) && !cut.contains([one, other]) }
     }
 

@@ -117,7 +117,7 @@ final class SimulatedClient {
             attempts[index] += 1
             let node = Int(core.node(of: connection).id.rawValue) - 1
             let place = world.machines.count + number
-            let delay = world.network.isCut(place, node) ? 1_000_000 : 3 * world.latency(place, node)
+            let delay = world.network.isPartitioned(place, node) ? 1_000_000 : 3 * world.latency(place, node)
             world.queue.push(
                 .clientDial(client: number, connection: connection.rawValue, attempt: attempts[index]),
                 at: world.now + delay)
@@ -144,7 +144,7 @@ final class SimulatedClient {
         let node = Int(core.node(of: id).id.rawValue) - 1
         let machine = world.machines[node]
         let place = world.machines.count + number
-        if let engine = machine.engine, !world.network.isCut(place, node), world.now >= machine.pausedUntil {
+        if let engine = machine.engine, !world.network.isPartitioned(place, node), world.now >= machine.pausedUntil {
             let far = engine.opened(authority: authority, dialled: nil, now: world.monotonic(machine))
             wires[index] = world.addWire(.node(node, far), .client(number, connection: connection))
             core.connectionUp(id, now: monotonic(world), &out)

@@ -75,7 +75,7 @@ struct SimulatedNetwork {
 
     func isBlocked(_ from: Int, _ to: Int) -> Bool { blocks[from * ends + to] > 0 }
     /// Whether one direction is blocked, so that no connection can be opened.
-    func isCut(_ a: Int, _ b: Int) -> Bool { isBlocked(a, b) || isBlocked(b, a) }
+    func isPartitioned(_ a: Int, _ b: Int) -> Bool { isBlocked(a, b) || isBlocked(b, a) }
     func delay(_ from: Int, _ to: Int) -> UInt64 { delays[from * ends + to] }
     mutating func block(_ from: Int, _ to: Int, by count: Int) { blocks[from * ends + to] += count }
     mutating func slow(_ from: Int, _ to: Int, by microseconds: UInt64) { delays[from * ends + to] = microseconds }

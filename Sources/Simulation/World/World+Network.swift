@@ -39,7 +39,7 @@ extension World {
             return redial(index, after: 500_000)
         }
         links[index].attempt += 1
-        if network.isCut(link.first, link.second) {
+        if network.isPartitioned(link.first, link.second) {
             // Nobody answers, so the attempt times out.
             links[index].isWaiting = true
             return queue.push(.dial(link: index), at: now + 1_000_000)
@@ -53,7 +53,7 @@ extension World {
         let link = links[index]
         let (first, second) = (machines[link.first], machines[link.second])
         guard link.attempt == attempt, link.wire == nil, let caller = second.engine else { return }
-        guard let called = first.engine, now >= first.pausedUntil, !network.isCut(link.first, link.second) else {
+        guard let called = first.engine, now >= first.pausedUntil, !network.isPartitioned(link.first, link.second) else {
             return redialLater(index)
         }
         let atFirst = called.opened(
