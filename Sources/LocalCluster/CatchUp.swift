@@ -12,7 +12,7 @@ public struct CatchUp {
     /// Polls the node once. Returns the number of its shards if it has caught up with all of them, otherwise `nil`.
     public mutating func poll(_ directory: Workspace) throws(LaunchError) -> Int? {
         let state = try directory.state()
-        guard let entry = state.node(node), let report = NodeStatus.ask(entry) else { return nil }
+        guard let entry = state.node(node), let report = NodeStatus.fetch(entry) else { return nil }
         if goal.isEmpty {
             let status = ClusterStatus.take(state: state, topology: try directory.topology())
             for group in status.groups where group.replicas.contains(node.rawValue) { goal[group.id] = group.commit }

@@ -124,7 +124,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         var nodes = state.nodes.map { node -> Node in
             let process = node.process.flatMap { $0.isAlive ? $0 : nil }
             let isPaused = process?.isPaused ?? false
-            let report = process == nil || isPaused ? nil : NodeStatus.ask(node)
+            let report = process == nil || isPaused ? nil : NodeStatus.fetch(node)
             if let report { reports.append(report) }
             let nodeState: NodeState =
                 if isPaused {

@@ -153,7 +153,7 @@ extension Launcher {
         while true {
             waiting.removeAll { node in
                 guard let process = node.process, process.isAlive else { return true }
-                guard let status = NodeStatus.ask(node) else { return false }
+                guard let status = NodeStatus.fetch(node) else { return false }
                 guard let certificates = status.certificates else {
                     let command = "suanpan cluster restart \(node.id)\(directory.flag)"
                     errors.append("node \(node.id) runs an older program: '\(command)' gives it this one")

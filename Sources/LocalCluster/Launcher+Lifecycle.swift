@@ -86,7 +86,7 @@ extension Launcher {
             try requireNoStop(in: state)
             if let entry = state.node(node), let process = entry.process, process != dead {
                 guard process.isAlive else { throw ClusterProgram.node(node).death(process.pid, in: directory) }
-                if NodeStatus.ask(entry) != nil { return true }
+                if NodeStatus.fetch(entry) != nil { return true }
             }
             try keepWaiting(
                 deadline,

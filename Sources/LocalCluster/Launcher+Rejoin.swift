@@ -64,7 +64,7 @@ extension Launcher {
         if directory.isReturning(entry) { return true }
         let flag = directory.flag
         guard !entry.isRunning else {
-            let number = NodeStatus.ask(entry)?.incarnation ?? entry.incarnation
+            let number = NodeStatus.fetch(entry)?.incarnation ?? entry.incarnation
             throw .failed(
                 "node \(node) runs, as incarnation \(number). If its disk was formatted by hand, 'suanpan cluster "
                     + "rejoin \(node) --incarnation \(number)\(flag)' adds it to its shards. If its disk is lost "
@@ -131,7 +131,7 @@ extension Launcher {
     /// The highest known incarnation of a node. The other nodes may know a higher one than the launcher, if an operator
     /// prepared a disk by hand.
     private func newestIncarnation(of node: ClusterState.Node, in state: ClusterState) -> UInt32 {
-        let members = state.running.compactMap { NodeStatus.ask($0) }.flatMap(\.shards).flatMap(\.replicas)
+        let members = state.running.compactMap { NodeStatus.fetch($0) }.flatMap(\.shards).flatMap(\.replicas)
         return members.filter { $0.node == node.id }.map(\.incarnation).reduce(node.incarnation, max)
     }
 
@@ -159,7 +159,7 @@ extension Launcher {
         var catchUp = CatchUp(node: replica.node)
         while true {
             var waiting = shards
-            for report in try directory.state().running.compactMap({ NodeStatus.ask($0) }) {
+            for report in try directory.state().running.compactMap({ NodeStatus.fetch($0) }) {
                 for shard in report.shards where shard.isLeader && shard.holds(replica) {
                     waiting.removeAll { $0.rawValue == shard.id }
                 }

@@ -158,7 +158,7 @@ final class DemoFailover {
         let state = try cluster.directory.state()
         if elections.contains(where: { $0.leader == nil }) {
             for node in state.running where node.nodeID != victim {
-                guard let report = NodeStatus.ask(node) else { continue }
+                guard let report = NodeStatus.fetch(node) else { continue }
                 for index in elections.indices where elections[index].leader == nil {
                     let shard = report.shards.first { $0.id == elections[index].shard }
                     guard let shard, shard.isLeader, shard.term > elections[index].term else { continue }

@@ -40,7 +40,7 @@ extension Launcher {
     /// Whether a node runs, is not paused, and does not have its newest faults yet.
     private func isBehind(_ node: ClusterState.Node) -> Bool {
         guard let process = node.process, process.isAlive, !process.isPaused else { return false }
-        guard let report = NodeStatus.ask(node) else { return true }
+        guard let report = NodeStatus.fetch(node) else { return true }
         guard let faults = report.faults else { return false }
         return faults.revision != directory.faults(of: node.nodeID).revision
     }
@@ -84,7 +84,7 @@ extension Launcher {
             guard nodes.contains(node.id) else { return false }
             guard state.allowFaults else { return true }
             guard let process = node.process, process.isAlive, !process.isPaused else { return false }
-            return NodeStatus.ask(node).map { $0.faults == nil } ?? false
+            return NodeStatus.fetch(node).map { $0.faults == nil } ?? false
         }.map(\.nodeID)
         guard !closed.isEmpty else { return }
         let target = closed.count == state.nodes.count ? "all" : closed.target

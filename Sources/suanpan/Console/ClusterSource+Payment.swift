@@ -41,7 +41,7 @@ extension ClusterSource {
         guard let topology = try? topology(), let state = try? directory.state() else { return facts }
         let status = ClusterStatus.take(state: state, topology: topology)
         let leader = status.leader(of: decision.shard).flatMap { state.node($0) }
-        let shard = leader.flatMap { NodeStatus.ask($0) }?.shards.first { $0.id == decision.shard.rawValue }
+        let shard = leader.flatMap { NodeStatus.fetch($0) }?.shards.first { $0.id == decision.shard.rawValue }
         let replicas = (shard?.replicas ?? []).filter { $0.match >= decision.index }.map { NodeID($0.node) }
         if !replicas.isEmpty { facts.append(PaymentTrace.Fact("replicated on", replicas.sorted().named)) }
         return isAccepted ? facts + credit(of: id, decision, status, topology) : facts
