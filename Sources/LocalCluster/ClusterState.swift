@@ -57,7 +57,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
         /// The process that was started last; `nil` after the whole cluster was stopped.
         public var process: ProcessIdentity?
         /// How many participants it simulates. `nil` until the process has reported it.
-        public var answering: Int?
+        public var authorising: Int?
 
         public var isRunning: Bool { process?.isAlive ?? false }
     }

@@ -54,8 +54,8 @@ extension ClusterStatus {
 extension ClusterStatus.Banks {
     fileprivate func text(in directory: Workspace) -> String {
         if pid == nil { return "stopped: suanpan cluster restart banks\(directory.flag)" }
-        guard let answering else { return "starting" }
-        return answering == 0 ? "waiting for participants" : "authorising for \(answering) participants"
+        guard let authorising else { return "starting" }
+        return authorising == 0 ? "waiting for participants" : "authorising for \(authorising) participants"
     }
 }
 

@@ -86,7 +86,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         /// `nil` if it has ended.
         @OrNull public var pid: Int32?
         /// How many participants it authorises payments for: 0 if it has ended, and `nil` if it has just started.
-        @OrNull public var answering: Int?
+        @OrNull public var authorising: Int?
     }
 
     /// The CPU limit of each node (`cluster up --cpus`).
@@ -153,7 +153,7 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
         if let banks = state.banks, nodes.contains(where: { $0.state != .stopped }) {
             let process = banks.isRunning ? banks.process : nil
-            status.banks = Banks(pid: process?.pid, answering: process == nil ? 0 : banks.answering)
+            status.banks = Banks(pid: process?.pid, authorising: process == nil ? 0 : banks.authorising)
         }
         let stopped = reports.stoppedCredits
         if !stopped.isEmpty { status.stoppedCredits = stopped.map(\.text) }

@@ -75,7 +75,7 @@ extension Launcher {
             let state = try directory.state()
             guard let banks = state.banks else { return true }
             let isNew = banks.process != nil && banks.process != earlier
-            if isNew, let answering = banks.answering, answering >= state.participants { return true }
+            if isNew, let authorising = banks.authorising, authorising >= state.participants { return true }
             if deadline.hasPassed || (isNew && !banks.isRunning) { return false }
             if shouldStop() { throw .interrupted }
             Deadline.pause(milliseconds: 50)

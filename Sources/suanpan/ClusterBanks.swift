@@ -37,30 +37,30 @@ struct ClusterBanks {
         let client = try Access.asRegulator(directory, timeoutSeconds: 2)
         var version: DirectoryVersion?
         var shift: BankShift?
-        var answering: Int?
+        var authorising: Int?
         var timeout = Deadline(seconds: Self.secondsWithoutNodes)
         // If the cluster was removed, the workspace may already have another one.
         while !timeout.hasPassed, let state = try? directory.state(), state.cluster == cluster {
             if !state.running.isEmpty { timeout = Deadline(seconds: Self.secondsWithoutNodes) }
             if let participants = participants(client, changedSince: &version) {
                 // No participant is ever removed.
-                if participants.count > answering ?? 0 {
+                if participants.count > authorising ?? 0 {
                     let next = try begin(participants)
                     shift?.end()
                     shift = next
                 }
-                answering = participants.count
+                authorising = participants.count
             }
             if let error = shift?.error {
                 // For example, a shard was recovered without payments of which these banks were notified.
                 Terminal.note("new banks begin, because these have ended: \(error)")
-                (shift, answering, version) = (nil, nil, nil)
+                (shift, authorising, version) = (nil, nil, nil)
             }
-            if let answering, state.banks?.answering != answering {
-                try? directory.update { $0.banks?.answering = answering }
+            if let authorising, state.banks?.authorising != authorising {
+                try? directory.update { $0.banks?.authorising = authorising }
             }
             // A new cluster waits for the banks as soon as it has its participants.
-            let isAwaited = (answering ?? -1) < state.participants
+            let isAwaited = (authorising ?? -1) < state.participants
             Deadline.pause(milliseconds: isAwaited ? 100 : 1_000)
         }
     }

@@ -147,7 +147,7 @@ extension RealProcesses {
         let stopped = try cluster.run("cluster", "status", "--wait", "20s")
         #expect(stopped.code == 0 && stopped.out.contains(/\nbanks +stopped:/), "\(stopped)")
         try cluster.mustRun(["cluster", "restart", "banks"])
-        #expect(try cluster.status().banks?.answering == 30)
+        #expect(try cluster.status().banks?.authorising == 30)
     }
 
     @Test func theBanksComeAndGoWithTheCluster() throws {
@@ -156,7 +156,7 @@ extension RealProcesses {
         var last: pid_t?
         func expectNewBanks() throws {
             let banks = try #require(try cluster.status().banks)
-            #expect(banks.answering == 30 && banks.pid != nil && banks.pid != last)
+            #expect(banks.authorising == 30 && banks.pid != nil && banks.pid != last)
             last = banks.pid
         }
         try expectNewBanks()
@@ -178,18 +178,18 @@ extension RealProcesses {
         defer { cluster.end() }
         let flags = ["--nodes", "1", "--shards", "1", "--replicas", "1", "--participants", "0"]
         try cluster.mustRun(["cluster", "up", "--detach"] + flags)
-        #expect(try cluster.status().banks?.answering == 0)
+        #expect(try cluster.status().banks?.authorising == 0)
         func add(_ name: String, _ text: String) throws {
             try cluster.mustRun(["participants", "import", try cluster.file(name, text)])
         }
         try add(
             "first.csv",
             "id,kind,currency,netDebitCapMinorUnits\n1,paymentInstitution,CNY,500000000\n17,bank,CNY,500000000\n")
-        try eventually("two participants answer") { try cluster.status().banks?.answering == 2 }
+        try eventually("two participants answer") { try cluster.status().banks?.authorising == 2 }
         try add("second.csv", "id,kind,currency,netDebitCapMinorUnits\n18,bank,CNY,500000000\n")
         try add(
             "permissions.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,every bank,payments,500000000\n")
-        try eventually("three participants answer") { try cluster.status().banks?.answering == 3 }
+        try eventually("three participants answer") { try cluster.status().banks?.authorising == 3 }
         try cluster.mustRun(["participants", "set", "1", "--certificate"])
         let load = try cluster.run("load", "--rate", "200", "--duration", "2s", "--json")
         #expect(Load.ends.contains(load.code) && load.json["accepted"] as? Int ?? 0 > 200, "\(load)")

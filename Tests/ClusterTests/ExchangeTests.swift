@@ -11,7 +11,7 @@ extension RealProcesses {
         let strangers = try cluster.exchange()
         #expect(strangers.code == 1 && strangers.error.contains("there is no participant 33"), "\(strangers)")
         try cluster.importPeople()
-        try eventually("the banks play 33 too") { try cluster.status().banks?.answering == 31 }
+        try eventually("the banks play 33 too") { try cluster.status().banks?.authorising == 31 }
         let same = try cluster.exchange(to: 18)
         #expect(same.code == 1 && same.error.contains("have the same currency, CNY"), "\(same)")
 

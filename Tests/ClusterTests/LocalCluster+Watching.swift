@@ -41,7 +41,7 @@ struct ClusterStatus: Decodable {
 
     struct Banks: Decodable {
         var pid: pid_t?
-        var answering: Int?
+        var authorising: Int?
     }
 
     struct CPULimit: Decodable {

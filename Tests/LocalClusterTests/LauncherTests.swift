@@ -547,9 +547,9 @@ import Testing
         try launcher.create(try request(banksAuthorise: true))
         try launcher.start(foreground: true)
         var ended: Set<ClusterProgram> = []
-        try directory.update { $0.banks?.answering = 30 }
+        try directory.update { $0.banks?.authorising = 30 }
         #expect(try launcher.killBanks())
-        #expect(try directory.status(try directory.topology()).banks?.answering == 0)
+        #expect(try directory.status(try directory.topology()).banks?.authorising == 0)
         let news = try launcher.superviseOnce(ended: &ended)
         #expect(news.map(\.program) == [.banks])
         #expect(try directory.state().running.count == 3)
