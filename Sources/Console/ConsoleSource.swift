@@ -32,7 +32,7 @@ public protocol ConsoleSource: Sendable {
 public struct ClusterSnapshot: Sendable {
     /// In nanoseconds of `Deadline.now`.
     public var time: UInt64
-    public var directory: Workspace
+    public var workspace: Workspace
     public var status: ClusterStatus
     public var faults: [ActiveFault]
     /// Whether the nodes take faults of links, disks and clocks. Other faults are always possible.
@@ -40,11 +40,11 @@ public struct ClusterSnapshot: Sendable {
 
     /// - Parameter directory: the workspace. The commands on the page name it.
     public init(
-        time: UInt64, directory: Workspace = Workspace(), status: ClusterStatus, faults: [ActiveFault],
+        time: UInt64, workspace: Workspace = Workspace(), status: ClusterStatus, faults: [ActiveFault],
         allowsFaults: Bool
     ) {
         self.time = time
-        self.directory = directory
+        self.workspace = workspace
         self.status = status
         self.faults = faults
         self.allowsFaults = allowsFaults

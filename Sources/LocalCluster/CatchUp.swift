@@ -10,11 +10,11 @@ public struct CatchUp {
     public init(node: NodeID) { self.node = node }
 
     /// Polls the node once. Returns the number of its shards if it has caught up with all of them, otherwise `nil`.
-    public mutating func poll(_ directory: Workspace) throws(LaunchError) -> Int? {
-        let state = try directory.state()
+    public mutating func poll(_ workspace: Workspace) throws(LaunchError) -> Int? {
+        let state = try workspace.state()
         guard let entry = state.node(node), let report = NodeStatus.fetch(entry) else { return nil }
         if goal.isEmpty {
-            let status = ClusterStatus.take(state: state, topology: try directory.topology())
+            let status = ClusterStatus.take(state: state, topology: try workspace.topology())
             for group in status.groups where group.replicas.contains(node.rawValue) { goal[group.id] = group.commit }
             return nil
         }

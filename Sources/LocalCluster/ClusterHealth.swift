@@ -19,11 +19,11 @@ public struct ClusterHealth: Hashable, Sendable {
     public let reasons: [String]
 
     /// The level and its reasons, each with what to do. Lines fit 80 columns, unless a command alone is longer.
-    public func text(in directory: Workspace) -> String { lines(in: directory).map { "\($0)\n" }.joined() }
+    public func text(in workspace: Workspace) -> String { lines(in: workspace).map { "\($0)\n" }.joined() }
 
-    func lines(in directory: Workspace) -> [String] {
+    func lines(in workspace: Workspace) -> [String] {
         (["\(level): \(reasons[0])"] + reasons.dropFirst()).flatMap { reason in
-            directory.words(reason).wrapped(indent: "    ")
+            workspace.words(reason).wrapped(indent: "    ")
         }
     }
 }

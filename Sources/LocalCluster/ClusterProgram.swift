@@ -33,18 +33,18 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The file with everything that the process prints.
-    func log(in directory: Workspace) -> String {
+    func log(in workspace: Workspace) -> String {
         switch self {
-        case .node(let node): directory.logFile(node)
-        case .banks: directory.bankLog
+        case .node(let node): workspace.logFile(node)
+        case .banks: workspace.bankLog
         }
     }
 
     /// The words behind `suanpan`. No other process has the same ones.
-    private func arguments(in directory: Workspace) -> [String] {
+    private func arguments(in workspace: Workspace) -> [String] {
         switch self {
-        case .node(let node): ["node", "--config", directory.nodeFile(node)]
-        case .banks: ["simulate", "bank", "--attached", "--dir", directory.root]
+        case .node(let node): ["node", "--config", workspace.nodeFile(node)]
+        case .banks: ["simulate", "bank", "--attached", "--dir", workspace.root]
         }
     }
 
@@ -74,8 +74,8 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
 
     /// Finds a running process of this program that is missing in the cluster's state. This happens if the launcher is
     /// killed right after it has started the program.
-    func find(in directory: Workspace) -> ProcessIdentity? {
-        let arguments = arguments(in: directory)
+    func find(in workspace: Workspace) -> ProcessIdentity? {
+        let arguments = arguments(in: workspace)
         for (pid, words) in Self.commands {
             guard let first = words.firstIndex(of: arguments[0]), words[first...].starts(with: arguments),
                 let process = ProcessIdentity(pid: pid)
@@ -92,31 +92,31 @@ public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     ///     ends with the *thread* that started it, so call this on the launcher's main thread.
     ///   - group: the path of a cgroup that the process belongs to from its first moment.
     func spawn(
-        in directory: Workspace, binary: String, parent: Int32?, group: String?
+        in workspace: Workspace, binary: String, parent: Int32?, group: String?
     ) throws(LaunchError) -> ProcessIdentity {
-        var command = [binary] + arguments(in: directory)
+        var command = [binary] + arguments(in: workspace)
         if let parent { command += ["--parent", String(parent)] }
         if let group {
             // The shell enters the group, and then becomes the program.
             let script = #"echo 0 >"$0" && exec "$@""#
             command = ["/bin/sh", "-c", script, "\(group)/cgroup.procs"] + command
         }
-        let pid = try ChildProcess.start(command[0], Array(command.dropFirst()), log: log(in: directory))
-        guard let identity = ProcessIdentity(pid: pid) else { throw death(pid, in: directory) }
+        let pid = try ChildProcess.start(command[0], Array(command.dropFirst()), log: log(in: workspace))
+        guard let identity = ProcessIdentity(pid: pid) else { throw death(pid, in: workspace) }
         return identity
     }
 
     /// The error for a program whose process has ended. If a node's disk is not the reason, the end of the node's log
     /// says why it has ended.
-    func death(_ pid: Int32, in directory: Workspace) -> LaunchError {
+    func death(_ pid: Int32, in workspace: Workspace) -> LaunchError {
         let how = ChildProcess.reap(pid)?.description ?? "ended"
-        guard case .node(let node) = self else { return .failed("\(self) \(how): see \(log(in: directory))") }
-        if let entry = (try? directory.state())?.node(node), let error = directory.mustRejoin(entry) { return error }
-        if let refusal = directory.certificates.refusal(of: node) {
+        guard case .node(let node) = self else { return .failed("\(self) \(how): see \(log(in: workspace))") }
+        if let entry = (try? workspace.state())?.node(node), let error = workspace.mustRejoin(entry) { return error }
+        if let refusal = workspace.certificates.refusal(of: node) {
             return .configuration(
-                "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(directory.flag)' issues a "
+                "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(workspace.flag)' issues a "
                     + "new one. Then start the node again")
         }
-        return .nodeDied(node, how: how, log: directory.logFile(node), tail: directory.logTail(node))
+        return .nodeDied(node, how: how, log: workspace.logFile(node), tail: workspace.logTail(node))
     }
 }

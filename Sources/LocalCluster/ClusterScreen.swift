@@ -12,13 +12,13 @@ public struct ClusterScreen {
     public init() {}
 
     /// - Parameter time: when the status was taken, in nanoseconds of `Deadline.now`.
-    public mutating func text(_ status: ClusterStatus, at time: UInt64, in directory: Workspace) -> String {
+    public mutating func text(_ status: ClusterStatus, at time: UInt64, in workspace: Workspace) -> String {
         let nodes = Self.nodes(status, rates: rates.take(status, at: time))
-        let shards = Self.lines(status.states(in: directory))
+        let shards = Self.lines(status.states(in: workspace))
         let room = Self.rows - nodes.count - shards.count - 2
-        var health = status.health.lines(in: directory)
+        var health = status.health.lines(in: workspace)
         if Self.fitting(health, rows: room).count < health.count {
-            health = Self.fitting(health, rows: room - 1) + ["more: suanpan cluster status\(directory.flag)"]
+            health = Self.fitting(health, rows: room - 1) + ["more: suanpan cluster status\(workspace.flag)"]
         }
         return (health + [""] + nodes + [""] + shards).map { "\($0)\n" }.joined()
     }

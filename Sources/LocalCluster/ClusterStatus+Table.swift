@@ -5,7 +5,7 @@ extension ClusterStatus {
     ///
     /// - Parameter everyShard: whether each shard has a row. Otherwise one row names all shards in the same state, so
     ///   that the health does not scroll away.
-    public func table(in directory: Workspace, everyShard: Bool = false) -> String {
+    public func table(in workspace: Workspace, everyShard: Bool = false) -> String {
         let nodeRows = nodes.map { node -> [String] in
             [
                 String(node.id), node.city.cellText, node.dataCentre.cellText,
@@ -13,9 +13,9 @@ extension ClusterStatus {
                 node.state.rawValue, led(by: node),
             ]
         }
-        return health.text(in: directory) + "\n"
+        return health.text(in: workspace) + "\n"
             + Table(["node", "city", "data centre", "admin", "pid", "state", "leads"], rows: nodeRows).text + "\n"
-            + (everyShard ? shardRows.text : "") + states(in: directory, withShards: !everyShard).text
+            + (everyShard ? shardRows.text : "") + states(in: workspace, withShards: !everyShard).text
     }
 
     private var shardRows: Table {
@@ -30,8 +30,8 @@ extension ClusterStatus {
     }
 
     /// One row for all shards in the same state, one for the banks, and one for the CPU limit.
-    func states(in directory: Workspace, withShards: Bool = true) -> Table {
-        let banks = banks.map { [["banks", $0.text(in: directory)]] } ?? []
+    func states(in workspace: Workspace, withShards: Bool = true) -> Table {
+        let banks = banks.map { [["banks", $0.text(in: workspace)]] } ?? []
         let cpuLimit = cpuLimit.map { [["CPU limit", $0.text]] } ?? []
         return Table(rows: (withShards ? shardStates : []) + banks + cpuLimit)
     }
@@ -52,8 +52,8 @@ extension ClusterStatus {
 }
 
 extension ClusterStatus.Banks {
-    fileprivate func text(in directory: Workspace) -> String {
-        if pid == nil { return "stopped: suanpan cluster restart banks\(directory.flag)" }
+    fileprivate func text(in workspace: Workspace) -> String {
+        if pid == nil { return "stopped: suanpan cluster restart banks\(workspace.flag)" }
         guard let authorising else { return "starting" }
         return authorising == 0 ? "waiting for participants" : "authorising for \(authorising) participants"
     }

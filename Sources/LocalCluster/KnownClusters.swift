@@ -17,10 +17,10 @@ public enum KnownClusters {
         return state.map { "\($0)/suanpan/clusters" }
     }
 
-    static func add(_ directory: Workspace, _ cluster: ClusterID) {
-        guard let folder, FileStore.read("\(folder)/\(cluster)") != directory.root else { return }
+    static func add(_ workspace: Workspace, _ cluster: ClusterID) {
+        guard let folder, FileStore.read("\(folder)/\(cluster)") != workspace.root else { return }
         try? FileStore.makeDirectory(folder, mode: 0o700)
-        try? FileStore.replace("\(folder)/\(cluster)", with: directory.root)
+        try? FileStore.replace("\(folder)/\(cluster)", with: workspace.root)
     }
 
     /// Sorted by path.
@@ -38,8 +38,8 @@ public enum KnownClusters {
     /// The ports of all these clusters, whether they run or not.
     static var ports: Set<UInt16> {
         var ports: Set<UInt16> = []
-        for directory in all {
-            for node in (try? directory.state())?.nodes ?? [] { ports.formUnion([node.port, node.admin]) }
+        for workspace in all {
+            for node in (try? workspace.state())?.nodes ?? [] { ports.formUnion([node.port, node.admin]) }
         }
         return ports
     }

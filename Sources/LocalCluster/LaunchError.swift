@@ -4,11 +4,11 @@ import Glibc
 /// Why a command on a local cluster failed. The text says what the user can do next.
 public enum LaunchError: Error, Sendable, CustomStringConvertible {
     /// The workspace contains no cluster (exit code 69).
-    case noCluster(directory: String)
+    case noCluster(workspace: String)
     /// The command needs a running cluster, and the cluster does not run (exit code 69).
-    case notRunning(directory: String)
+    case notRunning(workspace: String)
     /// This command has created or started the cluster, but another command has stopped or claimed it since then.
-    case takenOver(directory: String)
+    case takenOver(workspace: String)
     /// A file is wrong, or the flags contradict the existing cluster (exit code 78).
     case configuration(String)
     /// A target or flag is not possible (exit code 64).
@@ -28,14 +28,14 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .noCluster(let directory):
-            "there is no cluster in \(directory): 'suanpan cluster up\(Self.flag(directory))' makes one. "
+        case .noCluster(let workspace):
+            "there is no cluster in \(workspace): 'suanpan cluster up\(Self.flag(workspace))' makes one. "
                 + "'suanpan cluster list' shows the clusters of this machine, and --dir names one"
-        case .notRunning(let directory):
-            "the cluster in \(directory) does not run: start it with 'suanpan cluster up\(Self.flag(directory))'"
-        case .takenOver(let directory):
-            "another command has stopped or started the cluster in \(directory), so this command leaves it alone: "
-                + "'suanpan cluster status\(Self.flag(directory))' shows it"
+        case .notRunning(let workspace):
+            "the cluster in \(workspace) does not run: start it with 'suanpan cluster up\(Self.flag(workspace))'"
+        case .takenOver(let workspace):
+            "another command has stopped or started the cluster in \(workspace), so this command leaves it alone: "
+                + "'suanpan cluster status\(Self.flag(workspace))' shows it"
         case .configuration(let text), .usage(let text), .failed(let text): text
         case .file(let path, let action, let code): "cannot \(action) \(path): \(String(cString: strerror(code)))"
         case .nodeDied(let node, let how, let log, let tail):
@@ -49,7 +49,7 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
         }
     }
 
-    private static func flag(_ directory: String) -> String { Workspace(path: directory).flag }
+    private static func flag(_ workspace: String) -> String { Workspace(path: workspace).flag }
 
     /// The exit code of a command that ends with this error.
     public var exitCode: Int32 {

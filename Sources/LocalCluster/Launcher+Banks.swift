@@ -10,7 +10,7 @@ extension Launcher {
     /// killed, do not come back by themselves.
     func startBanks() {
         do throws(LaunchError) {
-            let state = try directory.state()
+            let state = try workspace.state()
             guard let banks = state.banks, banks.process == nil, !state.running.isEmpty else { return }
             try bringUp(.banks)
         } catch {
@@ -20,19 +20,19 @@ extension Launcher {
 
     /// Kills the banks if no node runs any more. Nothing of them is needed later.
     func endBanksWithoutNodes() throws(LaunchError) {
-        let state = try directory.state()
+        let state = try workspace.state()
         guard state.running.isEmpty, let process = state.banks?.process else { return }
         _ = killBanks(process)
         // Meanwhile another command may have started the cluster with new banks. If a full disk cannot take this, the
         // next start does it.
-        try? directory.update { state in
+        try? workspace.update { state in
             if state.banks?.process == process { state.banks = ClusterState.Banks() }
         }
     }
 
     /// Kills the banks. Returns whether they were running.
     public func killBanks() throws(LaunchError) -> Bool {
-        guard let process = try directory.state().banks?.process else { return false }
+        guard let process = try workspace.state().banks?.process else { return false }
         return killBanks(process)
     }
 
@@ -44,12 +44,12 @@ extension Launcher {
 
     /// Starts the banks again, also if they run. If they are not ready in time, throws an error.
     public func restartBanks() throws(LaunchError) {
-        let state = try directory.state()
-        guard let banks = state.banks, try !directory.isElsewhere() else {
+        let state = try workspace.state()
+        guard let banks = state.banks, try !workspace.isElsewhere() else {
             throw .usage(
-                "this cluster has no banks of its own: 'suanpan simulate bank\(directory.flag)' simulates some")
+                "this cluster has no banks of its own: 'suanpan simulate bank\(workspace.flag)' simulates some")
         }
-        guard !state.running.isEmpty else { throw .notRunning(directory: directory.root) }
+        guard !state.running.isEmpty else { throw .notRunning(workspace: workspace.root) }
         try requireNoStop(in: state)
         if let process = banks.process { _ = killBanks(process) }
         try bringUp(.banks)
@@ -62,7 +62,7 @@ extension Launcher {
     }
 
     private var banksNotReady: String {
-        "the simulated banks are not ready yet: see 'suanpan cluster status\(directory.flag)' and \(directory.bankLog)"
+        "the simulated banks are not ready yet: see 'suanpan cluster status\(workspace.flag)' and \(workspace.bankLog)"
     }
 
     /// Waits until the banks are ready for all generated participants. Returns `false` if they do not in time, or if
@@ -72,7 +72,7 @@ extension Launcher {
     private func areBanksReady(after earlier: ProcessIdentity? = nil) throws(LaunchError) -> Bool {
         let deadline = Deadline(seconds: startSeconds)
         while true {
-            let state = try directory.state()
+            let state = try workspace.state()
             guard let banks = state.banks else { return true }
             let isNew = banks.process != nil && banks.process != earlier
             if isNew, let authorising = banks.authorising, authorising >= state.participants { return true }

@@ -12,7 +12,7 @@ extension Launcher {
     public func renewCertificates(_ names: [String]) throws(LaunchError) -> [String] {
         let lock = try lockCertificates()
         defer { close(lock) }
-        let (certificates, cluster) = (directory.certificates, try directory.topology().cluster)
+        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
         let entries =
             try names.isEmpty
             ? certificates.renewable(certificates.entries(cluster: cluster))
@@ -27,7 +27,7 @@ extension Launcher {
         let lock = try lockCertificates()
         defer { close(lock) }
         try requireLists()
-        let (certificates, cluster) = (directory.certificates, try directory.topology().cluster)
+        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
         let entries = try certificates.entries(names, cluster: cluster)
         try certificates.revoke(entries)
         let all = try certificates.entries(cluster: cluster)
@@ -45,17 +45,17 @@ extension Launcher {
     public func replaceAuthority() throws(LaunchError) {
         let lock = try lockCertificates()
         defer { close(lock) }
-        let (certificates, cluster) = (directory.certificates, try directory.topology().cluster)
-        var step = try directory.state().newAuthority ?? .add
+        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
+        var step = try workspace.state().newAuthority ?? .add
         while true {
-            try directory.update { $0.newAuthority = step }
+            try workspace.update { $0.newAuthority = step }
             progress(step.progress)
             try certificates.carryOut(step, cluster: cluster)
             let isElsewhere = try activate(files: step.files)
-            try directory.update { $0.newAuthority = step.next }
+            try workspace.update { $0.newAuthority = step.next }
             guard let next = step.next else { return }
             if isElsewhere {
-                return progress("then type 'suanpan cluster certificates --new-authority\(directory.flag)' again")
+                return progress("then type 'suanpan cluster certificates --new-authority\(workspace.flag)' again")
             }
             step = next
         }
@@ -63,34 +63,34 @@ extension Launcher {
 
     /// Says which command continues a replacement of the authority that is half done. `nil` = there is none.
     public func unfinishedReplacement() throws(LaunchError) -> String? {
-        guard let step = try directory.state().newAuthority else { return nil }
-        return "the authority is only half replaced: '\(directory.certificates.replacement)' continues with step "
+        guard let step = try workspace.state().newAuthority else { return nil }
+        return "the authority is only half replaced: '\(workspace.certificates.replacement)' continues with step "
             + step.progress
     }
 
     /// Only one command changes certificates at a time.
     private func lockCertificates() throws(LaunchError) -> Int32 {
-        guard directory.hasCluster else { throw .noCluster(directory: directory.root) }
-        return try directory.lock("\(directory.certificates.directory)/lock")
+        guard workspace.hasCluster else { throw .noCluster(workspace: workspace.root) }
+        return try workspace.lock("\(workspace.certificates.directory)/lock")
     }
 
     // MARK: - Revoked certificates
 
     /// Throws an error if nodes would not read the revocation list. An older program has made their files.
     private func requireLists() throws(LaunchError) {
-        let nodes = try directory.state().nodes.map(\.nodeID).filter { node in
-            guard let file = try? NodeFile(path: directory.nodeFile(node)) else { return false }
+        let nodes = try workspace.state().nodes.map(\.nodeID).filter { node in
+            guard let file = try? NodeFile(path: workspace.nodeFile(node)) else { return false }
             return file.revoked == nil
         }
         guard !nodes.isEmpty else { return }
         // With the new line in its file, a node does not start without the list.
-        let certificates = directory.certificates
+        let certificates = workspace.certificates
         if try certificates.lists() == nil { try certificates.writeLists(of: certificates.issuer()) }
         let advice =
-            try directory.isElsewhere()
+            try workspace.isElsewhere()
             ? "Copy \(certificates.revoked) to their machines. Add this line to node.yaml of each, here and there, and "
                 + "restart them"
-            : "Add this line to node.yaml of each, then type 'suanpan cluster restart \(nodes.target)\(directory.flag)'"
+            : "Add this line to node.yaml of each, then type 'suanpan cluster restart \(nodes.target)\(workspace.flag)'"
         throw .configuration(
             "\(nodes.named) would not read the revocation list. \(advice):\nrevoked: ../certificates/revoked.pem")
     }
@@ -103,7 +103,7 @@ extension Launcher {
     ) throws(LaunchError) {
         func remedy(_ entries: [Certificates.Entry]) -> String {
             let names = entries.map(\.name).joined(separator: " ")
-            return "'suanpan cluster certificates --renew \(names)\(directory.flag)' changes this"
+            return "'suanpan cluster certificates --renew \(names)\(workspace.flag)' changes this"
         }
         if revoked.contains(where: { !$0.nodes.isEmpty }) {
             // Some may have been revoked before. Only all of them together show whether a quorum is left.
@@ -112,7 +112,7 @@ extension Launcher {
             progress(
                 "\(nodes.named) \(nodes.count == 1 ? "is" : "are") cut off from the other nodes and from new clients. "
                     + "Clients that run already keep their connections. \(remedy(isolated))")
-            let status = try directory.status(directory.topology())
+            let status = try workspace.status(workspace.topology())
             if let warning = status.warning(without: nodes) { progress(warning) }
         }
         let operators = revoked.filter(\.isOperator)
@@ -129,9 +129,9 @@ extension Launcher {
     /// - Returns: whether the nodes run on other machines.
     @discardableResult
     private func activate(files: String) throws(LaunchError) -> Bool {
-        guard try !directory.isElsewhere() else {
+        guard try !workspace.isElsewhere() else {
             progress(
-                "copy \(files) from \(directory.certificates.directory) to the machines that use them, and have all "
+                "copy \(files) from \(workspace.certificates.directory) to the machines that use them, and have all "
                     + "nodes reload them: systemctl reload 'suanpan-node@*'")
             return true
         }
@@ -140,11 +140,11 @@ extension Launcher {
     }
 
     private func reloadNodes() throws(LaunchError) {
-        let state = try directory.state()
+        let state = try workspace.state()
         let stopped = state.nodes.filter { !$0.isRunning }.map(\.nodeID)
         if !stopped.isEmpty { progress("not running: \(stopped.named). Every node reads the files when it starts") }
         // They refuse to load such a certificate.
-        let refused = state.nodes.map(\.nodeID).filter { directory.certificates.refusal(of: $0) != nil }
+        let refused = state.nodes.map(\.nodeID).filter { workspace.certificates.refusal(of: $0) != nil }
         if !refused.isEmpty { progress("\(refused.named): nobody accepts the certificate, so the old files stay") }
         var waiting = state.running.filter { !refused.contains($0.nodeID) }
         var reloads: [NodeID: Int] = [:]
@@ -155,7 +155,7 @@ extension Launcher {
                 guard let process = node.process, process.isAlive else { return true }
                 guard let status = NodeStatus.fetch(node) else { return false }
                 guard let certificates = status.certificates else {
-                    let command = "suanpan cluster restart \(node.id)\(directory.flag)"
+                    let command = "suanpan cluster restart \(node.id)\(workspace.flag)"
                     errors.append("node \(node.id) runs an older program: '\(command)' gives it this one")
                     return true
                 }
@@ -175,7 +175,7 @@ extension Launcher {
                 orThrow: .timeout(
                     waitingFor: "the reload of the certificates on \(waiting.map(\.nodeID).named)",
                     seconds: startSeconds,
-                    state: "see 'suanpan cluster status\(directory.flag)', then type the same command again"))
+                    state: "see 'suanpan cluster status\(workspace.flag)', then type the same command again"))
         }
         guard errors.isEmpty else { throw .failed(errors.joined(separator: "\n")) }
     }

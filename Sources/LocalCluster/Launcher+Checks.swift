@@ -19,7 +19,7 @@ extension Launcher {
                 case 0: continue
                 case EADDRNOTAVAIL: elsewhere.append("\(listener.address) of node \(node.id)")
                 // The node runs already, but the launcher was killed before it could save the process id.
-                case EADDRINUSE where ClusterProgram.node(node.nodeID).find(in: directory) != nil: continue
+                case EADDRINUSE where ClusterProgram.node(node.nodeID).find(in: workspace) != nil: continue
                 case EADDRINUSE: taken.append(TakenPort(node: node.id, listener: listener))
                 case let code:
                     errors.append("node \(node.id) cannot listen on \(listener): \(String(cString: strerror(code)))")
@@ -68,22 +68,22 @@ extension Launcher {
     /// that has logs already can start on a full disk.
     func checkSpace(for nodes: [ClusterState.Node]) throws(LaunchError) {
         let nodes = nodes.map(\.nodeID)
-        guard !nodes.contains(where: directory.hasLog) else { return }
+        guard !nodes.contains(where: workspace.hasLog) else { return }
         var disks: [dev_t: [NodeID]] = [:]
         for node in nodes {
             var status = stat()
-            if stat(directory.dataDirectory(node), &status) == 0 { disks[status.st_dev, default: []].append(node) }
+            if stat(workspace.dataDirectory(node), &status) == 0 { disks[status.st_dev, default: []].append(node) }
         }
         var errors: [String] = []
         for nodes in disks.values {
             // Each log begins with one segment, and one in reserve.
             let needed = UInt64(Limits.diskReserveBytes + 2 * Limits.segmentBytes * nodes.count)
-            guard let free = FileStore.freeBytes(directory.dataDirectory(nodes[0])), free < needed else { continue }
+            guard let free = FileStore.freeBytes(workspace.dataDirectory(nodes[0])), free < needed else { continue }
             errors.append(
                 "the disk of \(nodes.named) is too small: \(free >> 20) MiB are free, \(needed >> 20) MiB are needed")
         }
         guard !errors.isEmpty else { return }
-        errors.append("free space, then start the cluster with 'suanpan cluster up\(directory.flag)'")
+        errors.append("free space, then start the cluster with 'suanpan cluster up\(workspace.flag)'")
         throw .configuration(errors.joined(separator: "\n"))
     }
 }

@@ -9,9 +9,9 @@ extension Launcher {
     public func startConsole(_ arguments: [String]) throws(LaunchError) -> ProcessIdentity? {
         var started: ProcessIdentity?
         do throws(LaunchError) {
-            try directory.update { state throws(LaunchError) in
+            try workspace.update { state throws(LaunchError) in
                 try requireOwnership(in: state)
-                started = ProcessIdentity(pid: try ChildProcess.start(binary, arguments, log: directory.consoleLog))
+                started = ProcessIdentity(pid: try ChildProcess.start(binary, arguments, log: workspace.consoleLog))
                 state.console = started
             }
         } catch {

@@ -19,7 +19,7 @@ extension Launcher {
     /// Sends SIGKILL, which ends the processes at once, like a crash. Waits until they have ended. The banks end with
     /// the last node.
     public func kill(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
-        try kill(processes: processes(of: nodes, in: directory.state()))
+        try kill(processes: processes(of: nodes, in: workspace.state()))
     }
 
     private func kill(processes nodes: [ClusterState.Node]) throws(LaunchError) -> [NodeID] {
@@ -31,30 +31,30 @@ extension Launcher {
 
     /// Sends SIGSTOP. The processes pause, and their connections stay open.
     public func pause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
-        signal(processes(of: nodes, in: try directory.state()), SIGSTOP)
+        signal(processes(of: nodes, in: try workspace.state()), SIGSTOP)
     }
 
     /// Sends SIGCONT. Paused processes continue. The signals that they have missed reach them now.
     public func unpause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
-        signal(processes(of: nodes, in: try directory.state()), SIGCONT)
+        signal(processes(of: nodes, in: try workspace.state()), SIGCONT)
     }
 
     /// Says in which state an interrupted command leaves the nodes, and which command continues. `nil` = there is
     /// nothing left to do.
     public func explainInterruption(_ groups: [(state: String, nodes: [NodeID])] = [], next: String?) {
         let states = groups.filter { !$0.nodes.isEmpty }.map { "\($0.state): \($0.nodes.named)" }
-        let command = next.map { ["to continue: suanpan cluster \($0)\(directory.flag)"] } ?? []
+        let command = next.map { ["to continue: suanpan cluster \($0)\(workspace.flag)"] } ?? []
         progress((states + command).joined(separator: "\n"))
     }
 
     /// Starts a program, and does not wait for it. If a launcher runs in the foreground, that launcher starts it.
     func bringUp(_ program: ClusterProgram) throws(LaunchError) {
-        let state = try directory.state()
+        let state = try workspace.state()
         let launcher = state.launcher
         if let launcher, launcher.isAlive, launcher != ProcessIdentity.current {
             // The launcher must start the process itself. Only then does the process end together with the launcher.
-            try FileStore.makeDirectory(directory.requestDirectory)
-            try FileStore.replace(directory.request(program), with: "\(stops ?? state.stops ?? 0)")
+            try FileStore.makeDirectory(workspace.requestDirectory)
+            try FileStore.replace(workspace.request(program), with: "\(stops ?? state.stops ?? 0)")
         } else {
             try launch(program, foreground: launcher != nil && launcher == ProcessIdentity.current)
         }
@@ -63,43 +63,43 @@ extension Launcher {
     /// The programs that the launcher in the foreground should start.
     private var requests: [ClusterProgram] {
         // A request that is still being written has a longer name.
-        (FileStore.names(directory.requestDirectory) ?? []).compactMap { ClusterProgram(name: $0.dropFirst(6)) }
+        (FileStore.names(workspace.requestDirectory) ?? []).compactMap { ClusterProgram(name: $0.dropFirst(6)) }
     }
 
     /// Waits until the launcher in the foreground has started what other commands have requested, at most a second.
     func awaitRequests() throws(LaunchError) {
-        let launcher = try directory.state().launcher
+        let launcher = try workspace.state().launcher
         guard launcher != ProcessIdentity.current, launcher?.isAlive == true else { return }
         _ = Deadline(seconds: 1).await(every: 5) { requests.isEmpty ? true : nil }
     }
 
     /// Starts one node and waits until it responds. Returns `false` if a fault stops the node.
     public func startOne(_ node: NodeID) throws(LaunchError) -> Bool {
-        let state = try directory.state()
+        let state = try workspace.state()
         // A fault that has just ended may have started the node already.
         let dead = state.node(node)?.process.flatMap { $0.isAlive ? nil : $0 }
         try requireUsableData(node, in: state)
         guard try bringUpUnlessStopped(node) else { return false }
         let deadline = Deadline(seconds: startSeconds)
         while true {
-            let state = try directory.state()
+            let state = try workspace.state()
             try requireNoStop(in: state)
             if let entry = state.node(node), let process = entry.process, process != dead {
-                guard process.isAlive else { throw ClusterProgram.node(node).death(process.pid, in: directory) }
+                guard process.isAlive else { throw ClusterProgram.node(node).death(process.pid, in: workspace) }
                 if NodeStatus.fetch(entry) != nil { return true }
             }
             try keepWaiting(
                 deadline,
                 orThrow: .timeout(
                     waitingFor: "a response from node \(node)", seconds: startSeconds,
-                    state: "see \(directory.logFile(node))"))
+                    state: "see \(workspace.logFile(node))"))
         }
     }
 
     /// Sends SIGTERM. The nodes hand over their leadership and end. If some nodes do not end in time, the error names
     /// them. If `hurry` returns true, the wait ends with `LaunchError.interrupted`.
     public func stop(_ nodes: [NodeID], hurry: () -> Bool = { false }) throws(LaunchError) {
-        let state = try directory.state()
+        let state = try workspace.state()
         try requireNoStop(in: state)
         let running = processes(of: nodes, in: state)
         terminate(running)
@@ -121,7 +121,7 @@ extension Launcher {
         if hurry() { throw .interrupted }
         let names = left.map { "node \($0.id) (pid \($0.process!.pid))" }.joined(separator: ", ")
         throw .failed(
-            "still there after \(seconds) s: \(names); 'suanpan cluster kill \(first.id)\(directory.flag)' ends it")
+            "still there after \(seconds) s: \(names); 'suanpan cluster kill \(first.id)\(workspace.flag)' ends it")
     }
 
     /// Waits until these processes have ended, the time is over, or `hurry` returns true.
@@ -135,7 +135,7 @@ extension Launcher {
     /// started them.
     private func findLostProcesses(_ state: inout ClusterState) {
         for program in state.programs where state[program]?.isAlive != true {
-            if let process = program.find(in: directory) { state[program] = process }
+            if let process = program.find(in: workspace) { state[program] = process }
         }
     }
 
@@ -145,11 +145,11 @@ extension Launcher {
     ///
     /// - Parameter onlyOwn: whether this process must be the cluster's owner.
     private func beginStop(onlyOwn: Bool) throws(LaunchError) -> ClusterState {
-        var stopped = try directory.state()
+        var stopped = try workspace.state()
         if onlyOwn { try requireOwnership(in: stopped) }
         try despiteFullDisk { () throws(LaunchError) in try forgetFaults(onlyOwn: onlyOwn) }
         try despiteFullDisk { () throws(LaunchError) in
-            try directory.update { state throws(LaunchError) in
+            try workspace.update { state throws(LaunchError) in
                 if onlyOwn { try requireOwnership(in: state) }
                 findLostProcesses(&state)
                 stopped = state
@@ -178,7 +178,7 @@ extension Launcher {
         endConsole(of: stopped)
         try endBanksWithoutNodes()
         // If a full disk cannot take this, the next start does it.
-        try? directory.update { state in
+        try? workspace.update { state in
             guard state.owner == nil || state.owner == stopped.owner else { return }
             state.removeCPULimits()
             for index in state.nodes.indices where !state.nodes[index].isRunning { state.nodes[index].process = nil }
@@ -202,7 +202,7 @@ extension Launcher {
     }
 
     private func explainDown() throws(LaunchError) {
-        let nodes = try directory.state().nodes
+        let nodes = try workspace.state().nodes
         let stopping = nodes.filter(\.isRunning).map(\.nodeID)
         let stopped = nodes.map(\.nodeID).filter { !stopping.contains($0) }
         explainInterruption([("stopped", stopped), ("still stopping", stopping)], next: "down")
@@ -235,42 +235,42 @@ extension Launcher {
         let wasUnfinished = try onlyOwn ? false : removeUnfinished()
         if !wasUnfinished { try removeFiles(onlyOwn: onlyOwn) }
         // This removes the workspace only if it is empty. Other files of the user stay, for example journals.
-        if !keepsDirectory { rmdir(directory.root) }
+        if !keepsDirectory { rmdir(workspace.root) }
     }
 
     private func removeFiles(onlyOwn: Bool) throws(LaunchError) {
-        guard directory.hasCluster else { throw .noCluster(directory: directory.root) }
+        guard workspace.hasCluster else { throw .noCluster(workspace: workspace.root) }
         // Nobody can start a node meanwhile. Nothing is written, because the disk may be full.
-        let lock = try directory.lock(directory.lockFile)
+        let lock = try workspace.lock(workspace.lockFile)
         defer { close(lock) }
-        var state = try directory.state()
+        var state = try workspace.state()
         if onlyOwn { try requireOwnership(in: state) }
         findLostProcesses(&state)
         let running = state.running
         guard running.isEmpty else {
             throw .failed(
-                "still running: \(running.map(\.nodeID).named). 'suanpan cluster down\(directory.flag)' stops them")
+                "still running: \(running.map(\.nodeID).named). 'suanpan cluster down\(workspace.flag)' stops them")
         }
         if let banks = state.banks?.process { _ = killBanks(banks) }
         endConsole(of: state)
         if state.cpus != nil { CPUCgroups.ofThisMachine?.remove(state.cluster) }
-        for node in state.nodes { try FileStore.removeAll(directory.nodeDirectory(node.nodeID)) }
+        for node in state.nodes { try FileStore.removeAll(workspace.nodeDirectory(node.nodeID)) }
         for path in [
-            directory.certificates.directory, directory.topologyFile, directory.requestDirectory, directory.bankLog,
-            directory.faultFile, directory.faultLock, directory.faultLog, directory.centralBankFile,
-            directory.consoleLog, directory.targetFile, directory.agreementFile, directory.codeDirectory,
-            directory.settlementRefusalFile,
+            workspace.certificates.directory, workspace.topologyFile, workspace.requestDirectory, workspace.bankLog,
+            workspace.faultFile, workspace.faultLock, workspace.faultLog, workspace.centralBankFile,
+            workspace.consoleLog, workspace.targetFile, workspace.agreementFile, workspace.codeDirectory,
+            workspace.settlementRefusalFile,
         ] {
             try FileStore.removeAll(path)
         }
         // What killed commands have half written.
         let temporary = #/((cluster|faults|central-bank|prometheus-targets)\.json|topology\.yaml)\.[0-9]+\.tmp/#
-        for name in FileStore.names(directory.root) ?? [] where name.wholeMatch(of: temporary) != nil {
-            try FileStore.removeAll("\(directory.root)/\(name)")
+        for name in FileStore.names(workspace.root) ?? [] where name.wholeMatch(of: temporary) != nil {
+            try FileStore.removeAll("\(workspace.root)/\(name)")
         }
         // Remove this file last. If the command is interrupted before this point, the user can repeat it.
-        try FileStore.removeAll(directory.stateFile)
-        try FileStore.removeAll(directory.lockFile)
+        try FileStore.removeAll(workspace.stateFile)
+        try FileStore.removeAll(workspace.lockFile)
     }
 
     // MARK: - In the foreground
@@ -285,7 +285,7 @@ extension Launcher {
         var events: [(program: ClusterProgram, how: String)] = []
         for program in requests {
             var launcher = self
-            launcher.stops = FileStore.read(directory.request(program)).flatMap { Int($0) }
+            launcher.stops = FileStore.read(workspace.request(program)).flatMap { Int($0) }
             do throws(LaunchError) {
                 try launcher.launch(program, foreground: true)
             } catch {
@@ -296,9 +296,9 @@ extension Launcher {
                 events.append((program, "was not started: \(error)"))
             }
             // Whoever sees no request finds the process in the cluster's state.
-            unlink(directory.request(program))
+            unlink(workspace.request(program))
         }
-        let state = try directory.state()
+        let state = try workspace.state()
         for program in state.programs {
             guard let process = state[program], !process.isAlive else {
                 if state[program] != nil { ended.remove(program) }

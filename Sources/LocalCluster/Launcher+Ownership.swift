@@ -7,7 +7,7 @@ extension Launcher {
     ///
     /// A claim counts as a stop. So older commands also end if the nodes were killed, and nobody has typed `down`.
     public func claim() throws(LaunchError) {
-        try directory.update { state throws(LaunchError) in
+        try workspace.update { state throws(LaunchError) in
             try requireNoNodes(in: state)
             state.owner = ProcessIdentity.current
             state.stops = (state.stops ?? 0) + 1
@@ -18,10 +18,10 @@ extension Launcher {
 
     /// Throws an error if a node runs.
     public func requireNoNodes(in state: ClusterState) throws(LaunchError) {
-        let (running, dir) = (state.running, directory.flag)
+        let (running, dir) = (state.running, workspace.flag)
         guard !running.isEmpty else { return }
         throw .failed(
-            "the cluster in \(directory.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
+            "the cluster in \(workspace.root) runs already (running nodes: \(running.count)): 'suanpan cluster "
                 + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down")
     }
 
@@ -30,19 +30,19 @@ extension Launcher {
     /// A stop can be interrupted. The nodes that are left still belong to their launcher in the foreground.
     public func requireOwnership(in state: ClusterState) throws(LaunchError) {
         guard state.owner ?? state.launcher == ProcessIdentity.current else {
-            throw .takenOver(directory: directory.root)
+            throw .takenOver(workspace: workspace.root)
         }
     }
 
     /// The same launcher, but it starts and stops no node any more after another command has stopped the whole cluster.
     public func untilStopped() throws(LaunchError) -> Launcher {
         var launcher = self
-        if stops == nil { launcher.stops = try directory.state().stops ?? 0 }
+        if stops == nil { launcher.stops = try workspace.state().stops ?? 0 }
         return launcher
     }
 
     /// Throws an error if the whole cluster was stopped since `untilStopped`.
     func requireNoStop(in state: ClusterState) throws(LaunchError) {
-        if let stops, stops != state.stops ?? 0 { throw .notRunning(directory: directory.root) }
+        if let stops, stops != state.stops ?? 0 { throw .notRunning(workspace: workspace.root) }
     }
 }

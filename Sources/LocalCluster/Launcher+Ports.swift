@@ -8,7 +8,7 @@ extension Launcher {
     ///
     /// - Parameter base: the value of `--ports`.
     public func changePorts(base: UInt16) throws(LaunchError) {
-        var topology = try directory.topology()
+        var topology = try workspace.topology()
         let block: PortBlock
         do {
             block = try PortBlock(flag: base, nodes: topology.nodes.count)
@@ -20,16 +20,16 @@ extension Launcher {
             topology.nodes[index].adminPort = block.adminPort(index)
         }
         try checkPorts(of: topology.nodes.map { ClusterState.Node($0) })
-        try FileStore.replace(directory.topologyFile, with: TopologyFile.text(topology))
+        try FileStore.replace(workspace.topologyFile, with: TopologyFile.text(topology))
     }
 
     /// Copies the addresses and ports of the stopped nodes from `topology.yaml` to `cluster.json`. They differ after
     /// `changePorts`, or if the user has changed the file.
     func readTopology() throws(LaunchError) {
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         // The workspace may have moved since the cluster was created.
-        KnownClusters.add(directory, topology.cluster)
-        try directory.update { state in
+        KnownClusters.add(workspace, topology.cluster)
+        try workspace.update { state in
             for node in topology.nodes where state.node(node.id)?.isRunning == false {
                 state.update(node.id) { entry in
                     entry.address = node.address
@@ -42,7 +42,7 @@ extension Launcher {
 
     /// Writes where the nodes serve their metrics, in the form that Prometheus reads with `file_sd_configs`.
     func writeTargets() throws(LaunchError) {
-        let nodes = try directory.topology().metricTargets(isHere: true)
-        try FileStore.replace(directory.targetFile, with: nodes.json + "\n")
+        let nodes = try workspace.topology().metricTargets(isHere: true)
+        try FileStore.replace(workspace.targetFile, with: nodes.json + "\n")
     }
 }

@@ -19,10 +19,10 @@ extension Launcher {
         let maximumWait = Deadline(seconds: min(10, deadline.seconds))
         progress(
             "checking that every shard has a quorum without node \(node); this takes up to \(maximumWait.seconds) s")
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         var since: [ShardID: (term: UInt64, at: UInt64)] = [:]
         while true {
-            let status = try directory.status(topology)
+            let status = try workspace.status(topology)
             let now = Deadline.now()
             var waiting: [ShardID] = []
             for group in status.groups where shards.contains(ShardID(group.id)) {
@@ -44,7 +44,7 @@ extension Launcher {
                     "no quorum for \(ShardList(waiting.map(\.rawValue)).named) without node \(node)"
                         + (down.isEmpty ? "" : " (\(down.joined(separator: ", ")))")
                         + ". Nothing was changed. Bring the other nodes back first. If their data is lost for good, "
-                        + "see 'suanpan cluster recover\(directory.flag)'")
+                        + "see 'suanpan cluster recover\(workspace.flag)'")
             }
             Deadline.pause(milliseconds: 50)
         }
@@ -56,13 +56,13 @@ extension Launcher {
     /// - Returns: whether an earlier attempt was interrupted after it had set the old data aside. Then this attempt
     ///   continues it.
     public func checkRejoin(_ node: NodeID, wipe: Bool) throws(LaunchError) -> Bool {
-        let state = try directory.state()
+        let state = try workspace.state()
         guard let entry = state.node(node) else {
             throw .usage("there is no node \(node): nodes are 1 to \(state.nodes.count)")
         }
-        let (hasData, hasIdentity) = (directory.hasData(node), directory.hasIdentity(node))
-        if directory.isReturning(entry) { return true }
-        let flag = directory.flag
+        let (hasData, hasIdentity) = (workspace.hasData(node), workspace.hasIdentity(node))
+        if workspace.isReturning(entry) { return true }
+        let flag = workspace.flag
         guard !entry.isRunning else {
             let number = NodeStatus.fetch(entry)?.incarnation ?? entry.incarnation
             throw .failed(
@@ -79,10 +79,10 @@ extension Launcher {
                 } else {
                     "the file 'identity' is lost, so the node cannot start with this data. Add --wipe to delete it"
                 }
-            throw .configuration("\(directory.dataDirectory(node)) holds data: \(remedy)")
+            throw .configuration("\(workspace.dataDirectory(node)) holds data: \(remedy)")
         }
         let others = state.nodes.filter { $0.nodeID != node }
-        guard others.contains(where: { $0.isRunning || directory.hasIdentity($0.nodeID) }) else {
+        guard others.contains(where: { $0.isRunning || workspace.hasIdentity($0.nodeID) }) else {
             throw .failed(
                 "no other node has data that could fill the new disk of node \(node). If no disk can be brought back, "
                     + "the payments are lost, and 'suanpan cluster purge\(flag)' removes the cluster")
@@ -93,24 +93,24 @@ extension Launcher {
     /// Gives a stopped node an empty disk and a new incarnation, or continues an interrupted earlier attempt.
     /// Afterwards the caller starts the node, replaces its replicas in every group, and calls `endRejoin`.
     public func beginRejoin(_ node: NodeID) throws(LaunchError) -> ReplicaID {
-        let state = try directory.state()
+        let state = try workspace.state()
         guard let entry = state.node(node) else {
-            throw .configuration("\(directory.stateFile) has no node \(node): restore it")
+            throw .configuration("\(workspace.stateFile) has no node \(node): restore it")
         }
         // The new disk would keep a changed topology for good.
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         for other in state.nodes where other.nodeID != node {
-            try OriginalTopology(in: directory.dataDirectory(other.nodeID))
-                .checkIfReadable(topology, from: directory.topologyFile)
+            try OriginalTopology(in: workspace.dataDirectory(other.nodeID))
+                .checkIfReadable(topology, from: workspace.topologyFile)
         }
-        let data = directory.dataDirectory(node)
-        if entry.rejoin == .formatted, directory.hasIdentity(node) {
+        let data = workspace.dataDirectory(node)
+        if entry.rejoin == .formatted, workspace.hasIdentity(node) {
             return ReplicaID(node: node, incarnation: Incarnation(entry.incarnation))
         }
         if entry.rejoin == .begun || entry.rejoin == .formatted {
             // An earlier attempt has moved the old data away. Without an identity no node can use what is here now.
             try FileStore.removeAll(data)
-        } else if directory.hasData(node) {
+        } else if workspace.hasData(node) {
             try setAside(node)
         }
         // Save the new incarnation before the disk is prepared, so that no incarnation is ever used twice.
@@ -123,7 +123,7 @@ extension Launcher {
 
     /// Moves the data of a node away. It is kept until the node is back.
     func setAside(_ node: NodeID) throws(LaunchError) {
-        let data = directory.dataDirectory(node)
+        let data = workspace.dataDirectory(node)
         try FileStore.removeAll(formerData(node))
         guard rename(data, formerData(node)) == 0 else { throw .file(path: data, action: "set aside", code: errno) }
     }
@@ -136,7 +136,7 @@ extension Launcher {
     }
 
     private func note(_ step: ClusterState.Node.Rejoin, of replica: ReplicaID) throws(LaunchError) {
-        try directory.update { state in
+        try workspace.update { state in
             state.update(replica.node) {
                 $0.incarnation = replica.incarnation.rawValue
                 $0.rejoin = step
@@ -147,11 +147,11 @@ extension Launcher {
     /// Removes the old data. Call this when the new replicas vote in every group.
     public func endRejoin(_ node: NodeID) throws(LaunchError) {
         try FileStore.removeAll(formerData(node))
-        try directory.update { state in state.update(node) { $0.rejoin = nil } }
+        try workspace.update { state in state.update(node) { $0.rejoin = nil } }
     }
 
     /// The directory that keeps the node's old data until the node is back.
-    private func formerData(_ node: NodeID) -> String { "\(directory.nodeDirectory(node))/former-data" }
+    private func formerData(_ node: NodeID) -> String { "\(workspace.nodeDirectory(node))/former-data" }
 
     /// Waits until the new replica votes in every group, no older replica of the same node is a member, and the new
     /// replica has caught up.
@@ -159,12 +159,12 @@ extension Launcher {
         var catchUp = CatchUp(node: replica.node)
         while true {
             var waiting = shards
-            for report in try directory.state().running.compactMap({ NodeStatus.fetch($0) }) {
+            for report in try workspace.state().running.compactMap({ NodeStatus.fetch($0) }) {
                 for shard in report.shards where shard.isLeader && shard.holds(replica) {
                     waiting.removeAll { $0.rawValue == shard.id }
                 }
             }
-            if waiting.isEmpty, try catchUp.poll(directory) != nil { return }
+            if waiting.isEmpty, try catchUp.poll(workspace) != nil { return }
             let missing = ShardList((waiting.isEmpty ? shards : waiting).map(\.rawValue)).named
             try keepWaiting(
                 milliseconds: 200, deadline,
@@ -180,8 +180,8 @@ extension Launcher {
     /// - Returns: the nodes as they were before, for `unmarkLost`.
     @discardableResult
     public func markLost(_ nodes: [NodeID]) throws(LaunchError) -> [ClusterState.Node] {
-        let before = try directory.state().nodes.filter { nodes.contains($0.nodeID) }
-        try directory.update { state in
+        let before = try workspace.state().nodes.filter { nodes.contains($0.nodeID) }
+        try workspace.update { state in
             for node in nodes { state.update(node) { $0.rejoin = .needed } }
         }
         return before
@@ -189,19 +189,19 @@ extension Launcher {
 
     /// Undoes `markLost`, if no shard has continued without these nodes.
     public func unmarkLost(_ nodes: [ClusterState.Node]) throws(LaunchError) {
-        try directory.update { state in
+        try workspace.update { state in
             for node in nodes { state.update(node.nodeID) { $0.rejoin = node.rejoin } }
         }
     }
 
     /// How to rejoin the nodes that are marked as lost: one sentence for each.
     public func rejoinAdvice() throws(LaunchError) -> [String] {
-        try directory.state().nodes.filter { $0.rejoin == .needed }.compactMap { directory.mustRejoin($0)?.description }
+        try workspace.state().nodes.filter { $0.rejoin == .needed }.compactMap { workspace.mustRejoin($0)?.description }
     }
 
     /// Nodes that do not run, and whose data their shards may still need.
     public func stoppedWithData() throws(LaunchError) -> [NodeID] {
-        try directory.state().nodes.filter { !$0.isRunning && $0.rejoin != .needed && directory.hasData($0.nodeID) }
+        try workspace.state().nodes.filter { !$0.isRunning && $0.rejoin != .needed && workspace.hasData($0.nodeID) }
             .map(\.nodeID)
     }
 }

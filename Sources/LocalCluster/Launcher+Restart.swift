@@ -18,14 +18,14 @@ extension Launcher {
         let launcher = try untilStopped()
         try endBanksWithoutNodes()
         defer { launcher.startBanks() }
-        let running = try directory.state().running.map(\.nodeID)
+        let running = try workspace.state().running.map(\.nodeID)
         var left = nodes.filter { !running.contains($0) } + nodes.filter { running.contains($0) }
         var started: [NodeID] = []
         var errors: [LaunchError] = []
-        defer { try? directory.update { if $0.restart?.process == ProcessIdentity.current { $0.restart = nil } } }
+        defer { try? workspace.update { if $0.restart?.process == ProcessIdentity.current { $0.restart = nil } } }
         do throws(LaunchError) {
             while let node = left.first {
-                if try directory.state().node(node)?.isRunning ?? false {
+                if try workspace.state().node(node)?.isRunning ?? false {
                     guard errors.isEmpty else { break }
                     try launcher.stopAfterCatchUp(node)
                 }
@@ -50,7 +50,7 @@ extension Launcher {
         if !left.isEmpty {
             progress(
                 "not restarted, because another node is missing: \(left.named). To restart anyway: "
-                    + "suanpan cluster restart \(left.target)\(directory.flag)")
+                    + "suanpan cluster restart \(left.target)\(workspace.flag)")
         }
         throw .several(errors)
     }
@@ -61,19 +61,19 @@ extension Launcher {
         if shouldStop() { throw .interrupted }
         // From now on `cluster status` says that the node is starting, even while it does not run.
         let restart = ProcessIdentity.current.map { ClusterState.Restart(process: $0, node: node.rawValue) }
-        try directory.update { state throws(LaunchError) in
+        try workspace.update { state throws(LaunchError) in
             try requireNoStop(in: state)
             state.restart = restart
         }
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         let deadline = Deadline(seconds: catchUpSeconds)
         var awaited: [NodeID] = []
         while true {
-            if try directory.fault(stopping: node) != nil { return }
-            let status = try directory.status(topology)
+            if try workspace.fault(stopping: node) != nil { return }
+            let status = try workspace.status(topology)
             let behind = status.nodes.filter { $0.state == .starting || status.isBehind($0) }.map { NodeID($0.id) }
                 .filter { $0 != node }
-            try requireNoStop(in: directory.state())
+            try requireNoStop(in: workspace.state())
             if behind.isEmpty { break }
             if behind != awaited { progress("node \(node): stops when the others have caught up: \(behind.named)") }
             awaited = behind
@@ -81,14 +81,14 @@ extension Launcher {
                 deadline,
                 orThrow: .timeout(
                     waitingFor: "the return of \(behind.named)", seconds: catchUpSeconds,
-                    state: "'suanpan cluster status\(directory.flag)' says why; node \(node) was not stopped"))
+                    state: "'suanpan cluster status\(workspace.flag)' says why; node \(node) was not stopped"))
         }
         progress("node \(node): stopping")
         try stop([node])
     }
 
     private func explainRestart(started: [NodeID], left: [NodeID]) throws(LaunchError) {
-        let state = try directory.state()
+        let state = try workspace.state()
         let running = left.filter { state.node($0)?.isRunning ?? false }
         let stopped = left.filter { !running.contains($0) }
         explainInterruption(

@@ -6,9 +6,9 @@ import Glibc
 public struct Launcher {
     /// Writes the topology, the node and its incarnation into an empty data directory. Without this identity a node
     /// does not start, so it never mistakes an erased disk for its own.
-    public typealias Format = (_ directory: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws -> Void
+    public typealias Format = (_ workspace: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws -> Void
 
-    public let directory: Workspace
+    public let workspace: Workspace
     public var binary = ChildProcess.ownBinary
     public var startSeconds = 30
     public var stopSeconds = 15
@@ -21,8 +21,8 @@ public struct Launcher {
     /// The cluster's `stops` when this command began; `nil` = the launcher may always start nodes.
     var stops: Int?
 
-    public init(directory: Workspace, format: @escaping Format, progress: @escaping (String) -> Void) {
-        self.directory = directory
+    public init(workspace: Workspace, format: @escaping Format, progress: @escaping (String) -> Void) {
+        self.workspace = workspace
         self.format = format
         self.progress = progress
     }
@@ -33,16 +33,16 @@ public struct Launcher {
     /// - Parameter isForHere: whether the nodes will run on this machine. Then nothing is created if they could not
     ///   listen on their ports.
     public func create(_ request: Request, isForHere: Bool = true) throws(LaunchError) {
-        guard !directory.hasCluster else {
+        guard !workspace.hasCluster else {
             throw .configuration(
-                "there is a cluster in \(directory.root) already: 'suanpan cluster purge\(directory.flag)' removes it")
+                "there is a cluster in \(workspace.root) already: 'suanpan cluster purge\(workspace.flag)' removes it")
         }
         try removeUnfinished()
-        let names = FileStore.names(directory.root) ?? []
+        let names = FileStore.names(workspace.root) ?? []
         let others = ["certificates", "topology.yaml", "central-bank.json", "agreements.csv", "codes"]
         if let rest = names.first(where: { $0.hasPrefix("node-") || others.contains($0) }) {
             throw .configuration(
-                "\(directory.root) has '\(rest)' but no cluster.json: restore that file, remove the workspace, "
+                "\(workspace.root) has '\(rest)' but no cluster.json: restore that file, remove the workspace, "
                     + "or name another with --dir")
         }
         do {
@@ -57,13 +57,13 @@ public struct Launcher {
     /// was one.
     @discardableResult
     func removeUnfinished() throws(LaunchError) -> Bool {
-        guard !directory.hasCluster, FileStore.exists(directory.unfinishedFile) else { return false }
-        for name in FileStore.names(directory.root) ?? []
+        guard !workspace.hasCluster, FileStore.exists(workspace.unfinishedFile) else { return false }
+        for name in FileStore.names(workspace.root) ?? []
         where name.hasPrefix("node-") || name.hasPrefix("topology.yaml") || name == "certificates" {
-            try FileStore.removeAll("\(directory.root)/\(name)")
+            try FileStore.removeAll("\(workspace.root)/\(name)")
         }
         // Remove this file last, so that an interrupted removal can be repeated.
-        try FileStore.removeAll(directory.unfinishedFile)
+        try FileStore.removeAll(workspace.unfinishedFile)
         return true
     }
 
@@ -76,36 +76,36 @@ public struct Launcher {
         let nodes = topology.nodes.map { ClusterState.Node($0) }
         if isForHere { try checkPorts(of: nodes) }
         if let warning = topology.warning { progress("warning: \(warning)") }
-        try FileStore.makeDirectory(directory.root)
+        try FileStore.makeDirectory(workspace.root)
         var state = ClusterState(
             cluster: topology.cluster.description, nodes: nodes, allowFaults: request.allowFaults,
             participants: request.population?.participants.count ?? 0)
         state.owner = ProcessIdentity.current
         if request.banksAuthorise { state.banks = ClusterState.Banks() }
-        try FileStore.replace(directory.unfinishedFile, with: state.encoded(), mode: 0o600)
+        try FileStore.replace(workspace.unfinishedFile, with: state.encoded(), mode: 0o600)
         let participants = request.population?.certified ?? []
         progress("issuing certificates for every node and \(participants.count) participants")
-        try directory.certificates.make(
+        try workspace.certificates.make(
             cluster: topology.cluster, nodes: topology.nodes.map(\.id), participants: participants)
-        try FileStore.replace(directory.topologyFile, with: TopologyFile.text(topology))
+        try FileStore.replace(workspace.topologyFile, with: TopologyFile.text(topology))
         for node in topology.nodes {
-            try FileStore.makeDirectory(directory.nodeDirectory(node.id))
+            try FileStore.makeDirectory(workspace.nodeDirectory(node.id))
             try FileStore.replace(
-                directory.nodeFile(node.id),
+                workspace.nodeFile(node.id),
                 with: NodeFile.text(
                     node.id, allowFaults: request.allowFaults, logLevel: request.logLevel, logFormat: request.logFormat,
                     metrics: isForHere ? nil : topology.metricsAddress(of: node)))
             try formatData(node.id, topology: topology, incarnation: Incarnation(1))
         }
         // Do this last. It marks the cluster as complete.
-        guard rename(directory.unfinishedFile, directory.stateFile) == 0 else {
-            throw .file(path: directory.stateFile, action: "create", code: errno)
+        guard rename(workspace.unfinishedFile, workspace.stateFile) == 0 else {
+            throw .file(path: workspace.stateFile, action: "create", code: errno)
         }
-        KnownClusters.add(directory, topology.cluster)
+        KnownClusters.add(workspace, topology.cluster)
     }
 
     func formatData(_ node: NodeID, topology: ClusterTopology, incarnation: Incarnation) throws(LaunchError) {
-        let path = directory.dataDirectory(node)
+        let path = workspace.dataDirectory(node)
         try FileStore.makeDirectory(path, mode: 0o700)
         do {
             try format(path, topology, ReplicaID(node: node, incarnation: incarnation))
@@ -123,21 +123,21 @@ public struct Launcher {
         try writeTargets()
         try forgetFaults(onlyOwn: true)
         try endBanksWithoutNodes()
-        let state = try directory.state()
+        let state = try workspace.state()
         // A console outlives nodes that were killed, and still has its port.
         endConsole(of: state)
         let stopped = state.nodes.filter { !$0.isRunning }
         try checkPorts(of: stopped)
         try checkSpace(for: stopped)
         let launcher = try untilStopped()
-        try directory.update { state throws(LaunchError) in
+        try workspace.update { state throws(LaunchError) in
             try requireOwnership(in: state)
             // These requests were meant for an earlier launcher.
-            try FileStore.removeAll(directory.requestDirectory)
+            try FileStore.removeAll(workspace.requestDirectory)
             state.launcher = foreground ? ProcessIdentity.current : nil
         }
         for node in stopped {
-            if node.rejoin == .needed, let error = directory.mustRejoin(node) {
+            if node.rejoin == .needed, let error = workspace.mustRejoin(node) {
                 progress(error.description)
             } else {
                 try launcher.startNode(node.nodeID, foreground: foreground)
@@ -148,7 +148,7 @@ public struct Launcher {
 
     /// Throws an error if the node's shards continued without it after `cluster recover`. Its data contradicts theirs.
     func requireUsableData(_ node: NodeID, in state: ClusterState) throws(LaunchError) {
-        guard let entry = state.node(node), entry.rejoin == .needed, let error = directory.mustRejoin(entry) else {
+        guard let entry = state.node(node), entry.rejoin == .needed, let error = workspace.mustRejoin(entry) else {
             return
         }
         throw error
@@ -164,8 +164,8 @@ public struct Launcher {
     func launch(_ program: ClusterProgram, foreground: Bool) throws(LaunchError) {
         var started: ProcessIdentity?
         do throws(LaunchError) {
-            try directory.update { state throws(LaunchError) in
-                if foreground, state.launcher != ProcessIdentity.current { throw .takenOver(directory: directory.root) }
+            try workspace.update { state throws(LaunchError) in
+                if foreground, state.launcher != ProcessIdentity.current { throw .takenOver(workspace: workspace.root) }
                 try requireNoStop(in: state)
                 // A launcher that has died has taken its nodes with it. This program does not belong to it.
                 if let launcher = state.launcher, !launcher.isAlive { state.launcher = nil }
@@ -176,16 +176,16 @@ public struct Launcher {
                     if old.isAlive { return }
                     _ = ChildProcess.reap(old.pid)
                 }
-                if let running = program.find(in: directory) {
+                if let running = program.find(in: workspace) {
                     state[program] = running
                     return
                 }
                 if case .node(let node) = program {
-                    let offset = directory.logSize(node)
+                    let offset = workspace.logSize(node)
                     state.update(node) { $0.logOffset = offset }
                 }
                 let process = try program.spawn(
-                    in: directory, binary: binary, parent: foreground ? getpid() : nil,
+                    in: workspace, binary: binary, parent: foreground ? getpid() : nil,
                     group: try program.cpuCgroup(in: state))
                 started = process
                 state[program] = process
@@ -222,9 +222,9 @@ public struct Launcher {
     /// Waits until every shard has applied a version of the directory, for 10 s at most. Nodes may be down meanwhile.
     /// Names the shards that have not, as in `shard 2`; `nil` = all have.
     public func shards(behind version: DirectoryVersion) throws(LaunchError) -> String? {
-        let (topology, deadline) = (try directory.topology(), Deadline(seconds: 10))
+        let (topology, deadline) = (try workspace.topology(), Deadline(seconds: 10))
         while true {
-            let groups = ClusterStatus.take(state: try directory.state(), topology: topology).groups
+            let groups = ClusterStatus.take(state: try workspace.state(), topology: topology).groups
             let behind = groups.filter { $0.leader == nil || $0.directoryVersion < version.rawValue }
             if behind.isEmpty { return nil }
             if deadline.hasPassed { return ShardList(behind.map(\.id)).named }
@@ -235,11 +235,11 @@ public struct Launcher {
     private func awaitStatus(
         _ what: String, _ condition: (ClusterStatus) -> Bool, report: (ClusterStatus) -> String
     ) throws(LaunchError) {
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         var deadline = Deadline(seconds: startSeconds)
         var hasDeaths = false
         while true {
-            let state = try directory.state()
+            let state = try workspace.state()
             let status = ClusterStatus.take(state: state, topology: topology)
             let dead = state.nodes.filter { $0.process != nil && !$0.isRunning }
             if dead.isEmpty {
@@ -262,7 +262,7 @@ public struct Launcher {
     private func death(of nodes: [ClusterState.Node]) -> LaunchError {
         .several(
             nodes.compactMap { node in
-                node.process.map { ClusterProgram.node(node.nodeID).death($0.pid, in: directory) }
+                node.process.map { ClusterProgram.node(node.nodeID).death($0.pid, in: workspace) }
             })
     }
 

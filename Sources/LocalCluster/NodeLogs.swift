@@ -9,8 +9,8 @@ public struct NodeLogs {
     private let width: Int
 
     /// - Parameter lines: how many of the last lines of each log the first text has.
-    public init(_ nodes: [NodeID], in directory: Workspace, lines: Int) {
-        logs = nodes.map { LogFile(node: $0, path: directory.logFile($0), lastLines: lines) }
+    public init(_ nodes: [NodeID], in workspace: Workspace, lines: Int) {
+        logs = nodes.map { LogFile(node: $0, path: workspace.logFile($0), lastLines: lines) }
         width = nodes.count > 1 ? nodes.map { "\($0)".count }.max() ?? 0 : 0
     }
 

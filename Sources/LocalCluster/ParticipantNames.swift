@@ -100,7 +100,9 @@ extension ParticipantProfile {
         guard let first = name.first, let last = name.last else { return nil }
         // Persian and Indic scripts need the joiners U+200C and U+200D.
         let invisible: [UInt32] = [0xAD, 0x200B, 0x200E, 0x200F, 0x2060, 0xFEFF]
-        if first.isWhitespace || last.isWhitespace || name.unicodeScalars.contains(where: { invisible.contains($0.value) }) {
+        if first.isWhitespace || last.isWhitespace
+            || name.unicodeScalars.contains(where: { invisible.contains($0.value) })
+        {
             return "'\(name)' has an invisible character, or a space at an end: remove it"
         }
         if name.count > 1, "=+-@".contains(first) {

@@ -48,7 +48,7 @@ extension Workspace {
     public func atCentralBank<SubmitStatus>(
         _ order: (inout CentralBank) throws(CentralBank.Refusal) -> SubmitStatus
     ) throws(LaunchError) -> SubmitStatus {
-        guard hasCluster else { throw .noCluster(directory: root) }
+        guard hasCluster else { throw .noCluster(workspace: root) }
         let lock = try lock(lockFile)
         defer { close(lock) }
         var state = try state()

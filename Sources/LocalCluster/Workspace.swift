@@ -62,14 +62,14 @@ public struct Workspace: Hashable, Sendable {
 
     public func state() throws(LaunchError) -> ClusterState {
         guard let text = FileStore.read(stateFile) else {
-            if errno == ENOENT || errno == ENOTDIR { throw .noCluster(directory: root) }
+            if errno == ENOENT || errno == ENOTDIR { throw .noCluster(workspace: root) }
             throw .file(path: stateFile, action: "read", code: errno)
         }
         return try ClusterState.decode(text, file: stateFile)
     }
 
     public func topology() throws(LaunchError) -> ClusterTopology {
-        guard hasCluster else { throw .noCluster(directory: root) }
+        guard hasCluster else { throw .noCluster(workspace: root) }
         do {
             return try TopologyFile.topology(path: topologyFile)
         } catch {
@@ -99,13 +99,13 @@ public struct Workspace: Hashable, Sendable {
 
     /// Throws an error if the cluster does not run.
     public func requireRunning() throws(LaunchError) {
-        if try state().running.isEmpty, try !isElsewhere() { throw .notRunning(directory: root) }
+        if try state().running.isEmpty, try !isElsewhere() { throw .notRunning(workspace: root) }
     }
 
     /// Reads, changes and writes the state in one step. Other commands on the same workspace wait until the step is
     /// complete.
     public func update(_ change: (inout ClusterState) throws(LaunchError) -> Void) throws(LaunchError) {
-        guard hasCluster else { throw .noCluster(directory: root) }
+        guard hasCluster else { throw .noCluster(workspace: root) }
         let lock = try lock(lockFile)
         defer { close(lock) }
         var state = try state()

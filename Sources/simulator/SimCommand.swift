@@ -58,8 +58,10 @@ struct SimCommand: ParsableCommand {
     var replicas: Int?
     @Option(help: "Payments, repetitions and queries a simulated second, instead of what the seed says.")
     var rate: Int?
-    @Option(help: "Simulated seconds with faults.")
-    var seconds: Int = 60
+    @Option(help: "Simulated time with faults, as in 20s or 5m.")
+    var duration = "60s"
+    /// 0 if `duration` is no duration.
+    var seconds: Int { Int(min(Double(seconds: duration) ?? 0, 1e9)) }
 
     @Option(help: "Numbers of planned faults to leave out, as in 3,7.")
     var without: String?
@@ -81,10 +83,10 @@ struct SimCommand: ParsableCommand {
         guard scenario == nil || !isShaped else {
             throw ValidationError(
                 "--scenario: the file decides on the cluster, the load and the time. Leave out --standard, --nodes, "
-                    + "--shards, --replicas, --rate and --seconds")
+                    + "--shards, --replicas, --rate and --duration")
         }
         guard (1...64).contains(workers) else { throw ValidationError("--workers: 1 to 64") }
-        guard seconds >= 1, seconds <= 86_400 else { throw ValidationError("--seconds: 1 to 86400") }
+        guard seconds >= 1, seconds <= 86_400 else { throw ValidationError("--duration: give 1s to 24h") }
         _ = try omitted
         #if SUANPAN_MUTATIONS
             guard mutation.map({ Mutation(rawValue: $0) != nil }) ?? true else {

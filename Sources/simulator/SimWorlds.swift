@@ -34,7 +34,7 @@ struct SimWorlds {
         if let shards = command.shards { words.append("--shards \(shards)") }
         if let replicas = command.replicas { words.append("--replicas \(replicas)") }
         if let rate = command.rate { words.append("--rate \(rate)") }
-        if command.seconds != 60 { words.append("--seconds \(command.seconds)") }
+        if command.seconds != 60 { words.append("--duration \(command.seconds)s") }
         #if SUANPAN_MUTATIONS
             if let mutation = command.mutation { words.append("--mutation \(mutation)") }
         #endif

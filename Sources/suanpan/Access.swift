@@ -9,59 +9,59 @@ import Wire
 /// Makes clients for the commands. Each command uses the certificate that its work needs, from the workspace.
 enum Access {
     /// For changes to the directory, and for operations on nodes.
-    static func asOperator(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
-        try client(directory, "operator", timeoutSeconds)
+    static func asOperator(_ workspace: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
+        try client(workspace, "operator", timeoutSeconds)
     }
 
     /// For reading the data of any participant.
-    static func asRegulator(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
-        try client(directory, "regulator", timeoutSeconds)
+    static func asRegulator(_ workspace: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
+        try client(workspace, "regulator", timeoutSeconds)
     }
 
     /// For what everybody may read. A participant's own workspace has only its own certificate.
-    static func asAnybody(_ directory: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
-        let certificates = directory.certificates
+    static func asAnybody(_ workspace: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
+        let certificates = workspace.certificates
         let names = ["regulator", "operator"] + certificates.participants.map { Certificates.name(of: $0) }
-        let usable = names.first { (try? identity($0, directory)) != nil }
-        return try client(directory, usable ?? names[0], timeoutSeconds)
+        let usable = names.first { (try? identity($0, workspace)) != nil }
+        return try client(workspace, usable ?? names[0], timeoutSeconds)
     }
 
     static func asParticipant(
-        _ participant: ParticipantID, _ directory: Workspace, timeoutSeconds: Double = 10
+        _ participant: ParticipantID, _ workspace: Workspace, timeoutSeconds: Double = 10
     ) throws -> SuanpanClient {
-        guard directory.hasCluster else { throw LaunchError.noCluster(directory: directory.root) }
-        let certificates = directory.certificates
+        guard workspace.hasCluster else { throw LaunchError.noCluster(workspace: workspace.root) }
+        let certificates = workspace.certificates
         guard certificates.participants.contains(participant) else {
             let known = certificates.participants.map(\.description).joined(separator: ", ")
             throw LaunchError.failed(
                 "there is no certificate of participant \(participant) in \(certificates.directory): "
                     + (known.isEmpty ? "no participant has one" : "those of \(known) are there")
-                    + ". 'suanpan participants set \(participant) --certificate\(directory.flag)' issues one")
+                    + ". 'suanpan participants set \(participant) --certificate\(workspace.flag)' issues one")
         }
-        return try client(directory, Certificates.name(of: participant), timeoutSeconds)
+        return try client(workspace, Certificates.name(of: participant), timeoutSeconds)
     }
 
     /// The participant that moves money between the others and the central bank.
     static func settlementAgent(
-        of participants: [Participant], in directory: Workspace
+        of participants: [Participant], in workspace: Workspace
     ) throws(LaunchError) -> ParticipantID {
         let agents = participants.filter { $0.kind == .settlementAgent && $0.status == .active }.map(\.id)
         guard let first = agents.first else {
             throw .failed(
-                "the cluster has no active settlement agent: 'suanpan participants import FILE\(directory.flag)' adds "
+                "the cluster has no active settlement agent: 'suanpan participants import FILE\(workspace.flag)' adds "
                     + "one, as a participant of the kind settlementAgent")
         }
-        return agents.first { directory.certificates.participants.contains($0) } ?? first
+        return agents.first { workspace.certificates.participants.contains($0) } ?? first
     }
 
     /// The certificates of these participants, as far as they are in the workspace and valid. For a
     /// load.
-    static func identities(_ participants: [ParticipantID], _ directory: Workspace) -> [ClientIdentity] {
+    static func identities(_ participants: [ParticipantID], _ workspace: Workspace) -> [ClientIdentity] {
         var identities: [ClientIdentity] = []
-        for participant in directory.certificates.participants where participants.contains(participant) {
+        for participant in workspace.certificates.participants where participants.contains(participant) {
             let name = Certificates.name(of: participant)
             do {
-                try identities.append(identity(name, directory, participants: [participant]))
+                try identities.append(identity(name, workspace, participants: [participant]))
             } catch {
                 Terminal.note("participant \(participant) sends no payments. \(error)")
             }
@@ -70,31 +70,31 @@ enum Access {
     }
 
     /// The same participants, but with one certificate for all of them.
-    static func bureau(_ directory: Workspace) throws -> [ClientIdentity] {
-        let participants = directory.certificates.participants
-        return participants.isEmpty ? [] : [try bureau(for: participants, directory)]
+    static func bureau(_ workspace: Workspace) throws -> [ClientIdentity] {
+        let participants = workspace.certificates.participants
+        return participants.isEmpty ? [] : [try bureau(for: participants, workspace)]
     }
 
     /// One certificate that names all these participants, like the certificate of a service bureau.
-    static func bureau(for participants: [ParticipantID], _ directory: Workspace) throws -> ClientIdentity {
-        let (certificates, cluster) = (directory.certificates, try directory.topology().cluster)
+    static func bureau(for participants: [ParticipantID], _ workspace: Workspace) throws -> ClientIdentity {
+        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
         let issue = { @Sendable in try certificates.bureau(participants, cluster: cluster) }
         return ClientIdentity(credentials: try issue(), participants: participants, renew: issue)
     }
 
     /// The certificates of a service bureau for any number of participants. A certificate has room for some 1,600.
-    static func bureaus(for participants: [ParticipantID], _ directory: Workspace) throws -> [ClientIdentity] {
+    static func bureaus(for participants: [ParticipantID], _ workspace: Workspace) throws -> [ClientIdentity] {
         let size = 1_500
         return try stride(from: 0, to: participants.count, by: size).map { first in
-            try bureau(for: Array(participants[first...].prefix(size)), directory)
+            try bureau(for: Array(participants[first...].prefix(size)), workspace)
         }
     }
 
     /// A certificate of the workspace. If it is replaced there, the client uses the new one.
     private static func identity(
-        _ name: String, _ directory: Workspace, participants: [ParticipantID] = []
+        _ name: String, _ workspace: Workspace, participants: [ParticipantID] = []
     ) throws -> ClientIdentity {
-        let certificates = directory.certificates
+        let certificates = workspace.certificates
         let load = { @Sendable in try certificates.credentials(name) }
         let credentials = try load()
         do {
@@ -103,24 +103,24 @@ enum Access {
         } catch {
             throw LaunchError.failed(
                 "\(certificates.certificate(name)): \(error). 'suanpan cluster certificates --renew "
-                    + "\(name)\(directory.flag)' makes a new one")
+                    + "\(name)\(workspace.flag)' makes a new one")
         }
         return ClientIdentity(credentials: credentials, participants: participants, renew: load)
     }
 
     private static func client(
-        _ directory: Workspace, _ name: String, _ timeoutSeconds: Double
+        _ workspace: Workspace, _ name: String, _ timeoutSeconds: Double
     ) throws -> SuanpanClient {
         guard timeoutSeconds > 0, timeoutSeconds <= 86_400 else {
             throw FlagError("--timeout is out of range: give 1ms to 24h")
         }
-        let topology = try directory.topology()
-        try directory.requireRunning()
+        let topology = try workspace.topology()
+        try workspace.requireRunning()
         // Writing to a closed connection raises SIGPIPE, which would end the command. When the signal is ignored, only
         // that connection fails.
         signal(SIGPIPE, SIG_IGN)
         return try SuanpanClient(
-            topology: topology, identities: [identity(name, directory)], timeoutSeconds: timeoutSeconds)
+            topology: topology, identities: [identity(name, workspace)], timeoutSeconds: timeoutSeconds)
     }
 }
 
@@ -139,7 +139,7 @@ extension Workspace {
 
 extension LaunchError {
     /// - Parameter reason: what the cluster lacks, as in `no leader in shard 1`.
-    static func unavailable(_ reason: String, in directory: Workspace) -> LaunchError {
-        .failed("the cluster is unavailable: \(reason): see 'suanpan cluster status\(directory.flag)'")
+    static func unavailable(_ reason: String, in workspace: Workspace) -> LaunchError {
+        .failed("the cluster is unavailable: \(reason): see 'suanpan cluster status\(workspace.flag)'")
     }
 }

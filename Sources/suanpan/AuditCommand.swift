@@ -37,7 +37,7 @@ struct AuditCommand: ParsableCommand {
             throw FlagError("--\(flag) \(file) cannot be read: \(String(cString: strerror(errno)))")
         }
         try LoadSetup.requireWritable(lost, flag: "lost")
-        let report = try AuditSetup.run(location.directory, journal: journal, notifications: notifications) {
+        let report = try AuditSetup.run(location.workspace, journal: journal, notifications: notifications) {
             Terminal.note($0)
         }
         Terminal.out(json ? report.json : report.table)
@@ -48,20 +48,21 @@ struct AuditCommand: ParsableCommand {
 
 enum AuditSetup {
     static func run(
-        _ directory: Workspace, journal: String?, notifications: String? = nil,
+        _ workspace: Workspace, journal: String?, notifications: String? = nil,
         progress: @escaping @Sendable (String) -> Void
     ) throws -> AuditReport {
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         var directories: [NodeID: String] = [:]
         for node in topology.nodes {
-            let data = directory.dataDirectory(node.id)
+            let data = workspace.dataDirectory(node.id)
             // Under another topology, a correct log would look invalid.
-            try OriginalTopology(in: data).checkIfReadable(topology, from: directory.topologyFile)
+            try OriginalTopology(in: data).checkIfReadable(topology, from: workspace.topologyFile)
             directories[node.id] = data
         }
         return Auditor.run(
             AuditInput(
-                topology: topology, directories: directories, journal: journal, notifications: notifications, progress: progress
+                topology: topology, directories: directories, journal: journal, notifications: notifications,
+                progress: progress
             ))
     }
 }

@@ -48,14 +48,14 @@ struct BankCommand: ParsableCommand {
 
     func run() throws {
         if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
-        let directory = location.directory
+        let workspace = location.workspace
         let behaviour = try responses.behaviour()
-        if attached { ClusterBanks(directory: directory, behaviour: behaviour).run() }
+        if attached { ClusterBanks(workspace: workspace, behaviour: behaviour).run() }
         let seconds = try duration.map { try BankResponseOptions.seconds($0, flag: "for") }
-        let banks = try banks(in: directory)
+        let banks = try banks(in: workspace)
         var configuration = BankConfiguration(
-            topology: try directory.topology(), identities: try Access.bureaus(for: banks, directory),
-            agreementFile: directory.agreementFile)
+            topology: try workspace.topology(), identities: try Access.bureaus(for: banks, workspace),
+            agreementFile: workspace.agreementFile)
         configuration.behaviour = behaviour
         configuration.subscribesToBookings = bookings
         configuration.isFromStart = fromStart
@@ -74,17 +74,17 @@ struct BankCommand: ParsableCommand {
     }
 
     /// The participants that the user has chosen.
-    private func banks(in directory: Workspace) throws -> [ParticipantID] {
+    private func banks(in workspace: Workspace) throws -> [ParticipantID] {
         let chosen =
-            participants == "all" ? nil : try Self.participants(participants, flag: "participants", in: directory)
-        let left = try except.map { try Self.participants($0, flag: "except", in: directory) } ?? []
-        let client = try Access.asRegulator(directory)
+            participants == "all" ? nil : try Self.participants(participants, flag: "participants", in: workspace)
+        let left = try except.map { try Self.participants($0, flag: "except", in: workspace) } ?? []
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
         let contents = try DirectoryContents(client)
         let known = Set(contents.participants.map(\.id))
         if let stranger = ((chosen ?? []) + left).first(where: { !known.contains($0) }) {
             throw LaunchError.failed(
-                "there is no participant \(stranger): 'suanpan participants list\(directory.flag)' shows all of them")
+                "there is no participant \(stranger): 'suanpan participants list\(workspace.flag)' shows all of them")
         }
         let banks = Set(chosen ?? contents.banks).subtracting(left).sorted()
         guard !banks.isEmpty else { throw LaunchError.failed("no participant is left to simulate: change --except") }
@@ -92,9 +92,9 @@ struct BankCommand: ParsableCommand {
     }
 
     /// Reads participants that are separated by commas.
-    static func participants(_ text: String, flag: String, in directory: Workspace) throws -> [ParticipantID] {
+    static func participants(_ text: String, flag: String, in workspace: Workspace) throws -> [ParticipantID] {
         try text.split(separator: ",", omittingEmptySubsequences: false).map {
-            try ParticipantOption(argument: String($0)).id(in: directory, flag: "--\(flag)")
+            try ParticipantOption(argument: String($0)).id(in: workspace, flag: "--\(flag)")
         }
     }
 }

@@ -57,7 +57,7 @@ struct HelperProcess {
         let log = cluster.bankLog
         self.name = name
         self.log = log
-        let arguments = command + ["--dir", cluster.directory.root, "--parent", "\(getpid())"]
+        let arguments = command + ["--dir", cluster.workspace.root, "--parent", "\(getpid())"]
         let pid = try ChildProcess.start(cluster.launcher.binary, arguments, log: log)
         guard let process = ProcessIdentity(pid: pid) else { throw Self.death(log) }
         self.process = process

@@ -121,10 +121,10 @@ struct BenchSuite {
         }
         fileSystem = found
         try found.check(root)
-        for one in BenchCase.all { try ScratchCluster.removeEarlier(directory(one), maker: .bench) }
+        for one in BenchCase.all { try ScratchCluster.removeEarlier(workspace(one), maker: .bench) }
     }
 
-    private func directory(_ one: BenchCase) -> Workspace { Workspace(path: "\(root)/\(one.name)") }
+    private func workspace(_ one: BenchCase) -> Workspace { Workspace(path: "\(root)/\(one.name)") }
 
     func manifest(commit: String) -> Manifest {
         Manifest(
@@ -140,11 +140,11 @@ struct BenchSuite {
         Terminal.note("\(one.name): \(one.summary)")
         // It has no banks of its own: `BenchRun` starts them, for the cases that need them.
         let cluster = try ScratchCluster(
-            directory(one), maker: .bench, TopologyPlan(nodes: Self.nodes, shards: plan.shards, replicas: 3))
+            workspace(one), maker: .bench, TopologyPlan(nodes: Self.nodes, shards: plan.shards, replicas: 3))
         do {
             let result = try BenchRun(case: one, cluster: cluster, plan: plan, seed: seed, verbose: verbose).run()
             if result.verdict == .failed || result.verdict == .unknown {
-                Terminal.note("  its files are kept in \(cluster.directory.root) until the next run")
+                Terminal.note("  its files are kept in \(cluster.workspace.root) until the next run")
             } else {
                 try cluster.remove()
             }

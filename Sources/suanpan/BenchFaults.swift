@@ -22,7 +22,7 @@ extension BenchRun {
         let victim = NodeID(busiest.id)
         let led = status.shards.filter { $0.leader == victim.rawValue }.map(\.id)
         let gone = LaunchError.failed("node \(victim) was gone before it could be killed")
-        guard let entry = try cluster.directory.state().node(victim), let process = try cluster.process(of: victim)
+        guard let entry = try cluster.workspace.state().node(victim), let process = try cluster.process(of: victim)
         else { throw gone }
         // Read the CPU time of the node now, because it is lost when the process ends.
         meter.end(Self.name(victim), try reading(entry))
@@ -55,7 +55,7 @@ extension BenchRun {
         try cluster.launcher.startNode(node, foreground: true)
         meter.begin(Self.name(node), ProcessUse())
         var catchUp = CatchUp(node: node)
-        let isBack = try wait(seconds: 60, every: 50, load) { try catchUp.poll(self.cluster.directory) != nil }
+        let isBack = try wait(seconds: 60, every: 50, load) { try catchUp.poll(self.cluster.workspace) != nil }
         guard isBack else { throw LaunchError.failed("node \(node) has not caught up within 60 s") }
     }
 
@@ -67,7 +67,7 @@ extension BenchRun {
             try wait(seconds: 3_600, load) {
                 self.shared.intervals.withLock { $0.reduce(0) { $0 + $1.accepted } } >= mark
             }
-            let resident = try cluster.directory.state().running.reduce(0) { try $0 + reading($1).residentBytes }
+            let resident = try cluster.workspace.state().running.reduce(0) { try $0 + reading($1).residentBytes }
             marks.append(LongMark(payments: mark, shared.intervals.withLock { $0 }, residentBytes: resident))
             Terminal.note("  \(mark / 1_000_000) million accepted, nodes \(resident >> 20) MB")
         }

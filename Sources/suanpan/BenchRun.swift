@@ -95,13 +95,13 @@ final class BenchRun {
             figures.long = LongFigures(marks: marks, nodes: BenchSuite.nodes, restartSeconds: try restart(&figures))
         }
         figures.notes += plan.shortcomings(of: one) + remarks(figures)
-        figures.audit = .init(try AuditSetup.run(cluster.directory, journal: cluster.journal) { _ in })
+        figures.audit = .init(try AuditSetup.run(cluster.workspace, journal: cluster.journal) { _ in })
         if Interrupts.count > 0 { throw LaunchError.interrupted }
         return figures
     }
 
     private func configuration() throws -> LoadConfiguration {
-        var configuration = try LoadSetup.configuration(cluster.directory, plan: .maximum(seconds: 1), asBureau: true)
+        var configuration = try LoadSetup.configuration(cluster.workspace, plan: .maximum(seconds: 1), asBureau: true)
         one.configure(&configuration, seconds: plan.seconds)
         configuration.seed = seed
         configuration.journalPath = cluster.journal
@@ -146,7 +146,7 @@ final class BenchRun {
         guard now >= nextPoll else { return }
         nextPoll = now + 250_000_000
         for helper in helpers { try helper.requireAlive() }
-        try cluster.directory.requireNodes(except: killed.map { [$0] } ?? [], during: "'\(one.name)'")
+        try cluster.workspace.requireNodes(except: killed.map { [$0] } ?? [], during: "'\(one.name)'")
     }
 
     static func name(_ node: NodeID) -> String { "node-\(node)" }
@@ -154,7 +154,7 @@ final class BenchRun {
     private func read(_ take: (String, ProcessUse) -> Void) throws {
         take("load", .own)
         for helper in helpers { take(helper.name, try helper.use()) }
-        for node in try cluster.directory.state().running { take(Self.name(node.nodeID), try reading(node)) }
+        for node in try cluster.workspace.state().running { take(Self.name(node.nodeID), try reading(node)) }
     }
 
     /// What a node's process has used since its start.

@@ -20,7 +20,7 @@ extension BenchRun {
             return [client]
         case .unread(let count):
             return try (0..<count).map { _ in
-                let client = try Access.asRegulator(cluster.directory)
+                let client = try Access.asRegulator(cluster.workspace)
                 client.subscribe(to: .none, from: cursor) { event in
                     guard case .received(let part) = event, !part.lines.isEmpty else { return }
                     // While this function works, the client reads nothing more.

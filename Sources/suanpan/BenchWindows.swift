@@ -7,7 +7,7 @@ import Wire
 extension BenchRun {
     /// From now on a window is cut off every second, and a process of its own settles it. Call it on the main thread.
     func startWindows() throws {
-        let client = try Access.asOperator(cluster.directory)
+        let client = try Access.asOperator(cluster.workspace)
         defer { client.close() }
         _ = try client.windows(.schedule(seconds: 1))
         helpers.append(try HelperProcess("settle", ["settle", "--follow"], cluster))
@@ -15,7 +15,7 @@ extension BenchRun {
 
     /// Notes how many windows were settled. There must be almost as many as seconds.
     func checkWindows(_ figures: inout CaseResult, seconds: Double) throws {
-        let client = try Access.asRegulator(cluster.directory)
+        let client = try Access.asRegulator(cluster.workspace)
         defer { client.close() }
         let windows = try client.windows().windows
         let text = "\(windows.settled) windows were settled in \(Int(seconds)) s, and window \(windows.open) is open"

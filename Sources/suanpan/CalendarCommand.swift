@@ -20,10 +20,10 @@ struct CalendarCommand: ParsableCommand {
 
     /// Changes the operator's overrides of business days.
     static func changeOverrides(
-        in directory: Workspace, mayClose: Bool = false,
+        in workspace: Workspace, mayClose: Bool = false,
         _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
     ) throws {
-        let client = try Access.asOperator(directory)
+        let client = try Access.asOperator(workspace)
         let calendar = try client.cluster().topology.calendar
         client.close()
         let now = Clocks.wall()
@@ -34,9 +34,9 @@ struct CalendarCommand: ParsableCommand {
             throw LaunchError.failed(
                 "that would close \(first.compactText), which is held open, for good: at most "
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
-                    + "'suanpan calendar hold --release\(directory.flag)' first")
+                    + "'suanpan calendar hold --release\(workspace.flag)' first")
         }
-        try Launcher.local(directory).apply([.calendar(changed.overrides)])
+        try Launcher.local(workspace).apply([.calendar(changed.overrides)])
     }
 }
 
@@ -51,7 +51,7 @@ struct CalendarShow: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let client = try Access.asRegulator(location.directory)
+        let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
         let calendar = try client.cluster().topology.calendar
         let today = calendar.day(at: Clocks.wall())
@@ -107,7 +107,7 @@ struct CalendarHold: ParsableCommand {
     @Flag(help: "Let days close at their usual hours again.") var release = false
 
     func run() throws {
-        try CalendarCommand.changeOverrides(in: location.directory, mayClose: release) { overrides, usual in
+        try CalendarCommand.changeOverrides(in: location.workspace, mayClose: release) { overrides, usual in
             // If days are already held open, they stay open.
             let held = overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
             overrides.heldFrom = release ? .none : held
@@ -115,7 +115,7 @@ struct CalendarHold: ParsableCommand {
         Terminal.out(
             release
                 ? "days close at their usual hours again"
-                : "days that are open stay open until 'suanpan calendar hold --release\(location.directory.flag)'")
+                : "days that are open stay open until 'suanpan calendar hold --release\(location.workspace.flag)'")
     }
 }
 
@@ -132,12 +132,12 @@ struct CalendarOpenNext: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
-        try CalendarCommand.changeOverrides(in: location.directory) { overrides, usual in
+        try CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
             overrides.openedThrough = usual.upperBound.next
         }
         Terminal.out(
             "every shard opens the next day with its next entry; "
-                + "'suanpan calendar\(location.directory.flag)' shows it")
+                + "'suanpan calendar\(location.workspace.flag)' shows it")
     }
 }
 
@@ -158,13 +158,13 @@ struct CalendarConfirm: ParsableCommand {
         guard let today = BusinessDay(compactText: date) else {
             throw FlagError("--date '\(date)': give a date, as in 20261123")
         }
-        let client = try Access.asOperator(location.directory)
+        let client = try Access.asOperator(location.workspace)
         defer { client.close() }
         let deadline = Deadline(seconds: 30)
         for shard in client.topology.placements.map(\.shard) {
             while try !confirm(today, to: shard, client) {
                 guard !deadline.hasPassed else {
-                    throw LaunchError.unavailable("\([shard].named) logs nothing", in: location.directory)
+                    throw LaunchError.unavailable("\([shard].named) logs nothing", in: location.workspace)
                 }
                 Deadline.pause(milliseconds: 20)
             }
@@ -175,7 +175,7 @@ struct CalendarConfirm: ParsableCommand {
     /// Returns whether the shard's log has reached the date.
     private func confirm(_ today: BusinessDay, to shard: ShardID, _ client: SuanpanClient) throws -> Bool {
         let operation = Operation.confirmDate(shard: shard, today: today)
-        let reply = try location.directory.query { try client.operate(operation, at: .leader(shard)) }
+        let reply = try location.workspace.query { try client.operate(operation, at: .leader(shard)) }
         guard reply.result == .done || reply.result == .started else {
             throw LaunchError.failed("\(reply.message): set the clocks, or name the right day with --date")
         }

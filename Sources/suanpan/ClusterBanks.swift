@@ -15,7 +15,7 @@ struct ClusterBanks {
     /// A restart of the only node takes less time than this.
     private static let secondsWithoutNodes = 20
 
-    let directory: Workspace
+    let workspace: Workspace
     let behaviour: BankBehaviour
 
     func run() -> Never {
@@ -33,14 +33,14 @@ struct ClusterBanks {
 
     /// Responds to authorisation requests as long as the cluster runs.
     private func serve() throws {
-        let cluster = try directory.state().cluster
-        let client = try Access.asRegulator(directory, timeoutSeconds: 2)
+        let cluster = try workspace.state().cluster
+        let client = try Access.asRegulator(workspace, timeoutSeconds: 2)
         var version: DirectoryVersion?
         var shift: BankShift?
         var authorising: Int?
         var timeout = Deadline(seconds: Self.secondsWithoutNodes)
         // If the cluster was removed, the workspace may already have another one.
-        while !timeout.hasPassed, let state = try? directory.state(), state.cluster == cluster {
+        while !timeout.hasPassed, let state = try? workspace.state(), state.cluster == cluster {
             if !state.running.isEmpty { timeout = Deadline(seconds: Self.secondsWithoutNodes) }
             if let participants = participants(client, changedSince: &version) {
                 // No participant is ever removed.
@@ -57,7 +57,7 @@ struct ClusterBanks {
                 (shift, authorising, version) = (nil, nil, nil)
             }
             if let authorising, state.banks?.authorising != authorising {
-                try? directory.update { $0.banks?.authorising = authorising }
+                try? workspace.update { $0.banks?.authorising = authorising }
             }
             // A new cluster waits for the banks as soon as it has its participants.
             let isAwaited = (authorising ?? -1) < state.participants
@@ -80,8 +80,8 @@ struct ClusterBanks {
     /// Starts banks, and waits until they are subscribed to all authorisation requests.
     private func begin(_ participants: [ParticipantID]) throws -> BankShift {
         var configuration = BankConfiguration(
-            topology: try directory.topology(), identities: try Access.bureaus(for: participants, directory),
-            agreementFile: directory.agreementFile)
+            topology: try workspace.topology(), identities: try Access.bureaus(for: participants, workspace),
+            agreementFile: workspace.agreementFile)
         configuration.behaviour = behaviour
         configuration.live = { Terminal.note($0) }
         let shift = BankShift(configuration)

@@ -36,9 +36,9 @@ struct ClusterCertificates: ParsableCommand {
 
     func run() throws {
         try checkFlags()
-        let directory = location.directory
-        let cluster = try directory.topology().cluster
-        let launcher = Launcher.interruptible(directory)
+        let workspace = location.workspace
+        let cluster = try workspace.topology().cluster
+        let launcher = Launcher.interruptible(workspace)
         let changed: [String]
         do {
             changed = try change(launcher)
@@ -48,7 +48,7 @@ struct ClusterCertificates: ParsableCommand {
             }
             throw error
         }
-        let entries = try directory.certificates.entries(cluster: cluster)
+        let entries = try workspace.certificates.entries(cluster: cluster)
         show(changed.isEmpty ? entries : entries.filter { changed.contains($0.name) })
         // After a step on other machines, the command has just said how to continue.
         if !newAuthority, let advice = try launcher.unfinishedReplacement() { Terminal.note(advice) }

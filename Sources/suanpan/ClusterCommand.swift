@@ -31,14 +31,14 @@ struct ClusterCommand: ParsableCommand {
 
 extension Launcher {
     /// A launcher that writes its progress to standard error.
-    static func local(_ directory: Workspace) -> Launcher {
-        Launcher(directory: directory, format: DataFormat.write) { Terminal.note($0) }
+    static func local(_ workspace: Workspace) -> Launcher {
+        Launcher(workspace: workspace, format: DataFormat.write) { Terminal.note($0) }
     }
 
     /// The same, but Ctrl-C only ends its waits. So the command can say what it leaves behind.
-    static func interruptible(_ directory: Workspace) -> Launcher {
+    static func interruptible(_ workspace: Workspace) -> Launcher {
         Interrupts.install()
-        var launcher = local(directory)
+        var launcher = local(workspace)
         launcher.shouldStop = { Interrupts.count > 0 }
         return launcher
     }
@@ -65,10 +65,10 @@ struct TargetOptions: ParsableArguments {
     func nodes() throws -> [NodeID] { try nodes(of: target) }
 
     func nodes(of target: String) throws -> [NodeID] {
-        let directory = location.directory
+        let workspace = location.workspace
         let wanted = try Target.read(target)
-        try directory.requireNodesHere(node: UInt32(target))
-        return try wanted.nodes(state: try directory.state(), topology: try directory.topology())
+        try workspace.requireNodesHere(node: UInt32(target))
+        return try wanted.nodes(state: try workspace.state(), topology: try workspace.topology())
     }
 
     /// Whether the process of the simulated banks is meant. Only `kill` and `restart` take it.
@@ -76,19 +76,19 @@ struct TargetOptions: ParsableArguments {
 
     /// Warns of the shards that lose their quorum without the target's nodes.
     func warnOfLostQuorums() throws {
-        let directory = location.directory
-        let warning = try directory.status(directory.topology()).warning(without: try nodes())
+        let workspace = location.workspace
+        let warning = try workspace.status(workspace.topology()).warning(without: try nodes())
         if let warning { Terminal.note(warning) }
     }
 
     /// Sends a signal to the target's nodes. Throws an error if none of them runs. From then on, active faults leave
     /// these nodes alone.
     func signal(_ verb: String, _ action: (Launcher, [NodeID]) throws -> [NodeID]) throws {
-        let launcher = Launcher.local(location.directory)
+        let launcher = Launcher.local(location.workspace)
         let affected = try action(launcher, try nodes())
         guard !affected.isEmpty else {
             throw LaunchError.failed(
-                "nothing \(verb): no node of '\(target)' runs (see 'suanpan cluster status\(location.directory.flag)')")
+                "nothing \(verb): no node of '\(target)' runs (see 'suanpan cluster status\(location.workspace.flag)')")
         }
         try launcher.takeFromFaults(affected)
         Terminal.out("\(verb): \(affected.named)")
@@ -113,14 +113,14 @@ struct ClusterKill: ParsableCommand {
     func run() throws {
         if options.isBanks { return try killBanks() }
         if let duration {
-            return try Fault.kill(.list(try options.nodes())).inject(for: duration, in: options.location.directory)
+            return try Fault.kill(.list(try options.nodes())).inject(for: duration, in: options.location.workspace)
         }
         try options.warnOfLostQuorums()
         try options.signal("killed") { try $0.kill($1) }
     }
 
     private func killBanks() throws {
-        let launcher = try Launcher.local(options.location.directory).untilStopped()
+        let launcher = try Launcher.local(options.location.workspace).untilStopped()
         Interrupts.install()
         guard try launcher.killBanks() else { throw LaunchError.failed("nothing killed: no simulated banks run") }
         Terminal.out("killed: the simulated banks")
@@ -147,7 +147,7 @@ struct ClusterPause: ParsableCommand {
 
     func run() throws {
         if let duration {
-            return try Fault.pause(.list(try options.nodes())).inject(for: duration, in: options.location.directory)
+            return try Fault.pause(.list(try options.nodes())).inject(for: duration, in: options.location.workspace)
         }
         try options.warnOfLostQuorums()
         try options.signal("paused") { try $0.pause($1) }
@@ -182,7 +182,7 @@ struct ClusterRestart: ParsableCommand {
     @Flag(help: .hidden) var asFault = false
 
     func run() throws {
-        let launcher = try Launcher.interruptible(options.location.directory).untilStopped()
+        let launcher = try Launcher.interruptible(options.location.workspace).untilStopped()
         if options.isBanks {
             try launcher.restartBanks()
             return Terminal.out("restarted: the simulated banks")
@@ -208,11 +208,11 @@ struct ClusterDown: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
-        let directory = location.directory
-        let ran = try Launcher.interruptible(directory).down()
-        if !ran { try directory.requireNodesHere() }
+        let workspace = location.workspace
+        let ran = try Launcher.interruptible(workspace).down()
+        if !ran { try workspace.requireNodesHere() }
         Terminal.out(
-            ran ? "all nodes stopped; 'suanpan cluster up\(directory.flag)' starts them again" : "no node was running")
+            ran ? "all nodes stopped; 'suanpan cluster up\(workspace.flag)' starts them again" : "no node was running")
     }
 }
 
@@ -227,8 +227,8 @@ struct ClusterPurge: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
-        let directory = location.directory
-        try Launcher.local(directory).purge()
-        Terminal.out("removed the cluster in \(directory.root)")
+        let workspace = location.workspace
+        try Launcher.local(workspace).purge()
+        Terminal.out("removed the cluster in \(workspace.root)")
     }
 }

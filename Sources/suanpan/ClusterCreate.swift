@@ -27,16 +27,16 @@ struct ClusterCreate: ParsableCommand {
             if let warning = topology.warning { Terminal.note("warning: \(warning)") }
             return
         }
-        let directory = location.directory
-        let launcher = Launcher.local(directory)
+        let workspace = location.workspace
+        let launcher = Launcher.local(workspace)
         let ports = try PortLock(launcher)
         defer { ports.release() }
         try launcher.create(request, isForHere: false)
         let next =
-            try directory.isElsewhere()
+            try workspace.isElsewhere()
             ? "docs/operating/deployment.md says what to copy to which machine"
-            : "'suanpan cluster up\(directory.flag)' starts it"
-        Terminal.out("the cluster's files are in \(directory.root). \(next)")
+            : "'suanpan cluster up\(workspace.flag)' starts it"
+        Terminal.out("the cluster's files are in \(workspace.root). \(next)")
     }
 }
 

@@ -22,21 +22,21 @@ struct ClusterList: ParsableCommand {
         Terminal.out(Table(["nodes", "ports", "admin ports", "workspace"], rows: clusters.map(Self.row)).text)
     }
 
-    private static func object(_ directory: Workspace) -> JSONObject {
-        let state = try? directory.state()
+    private static func object(_ workspace: Workspace) -> JSONObject {
+        let state = try? workspace.state()
         let running: Int? = state?.running.count
         let ports: [UInt16]? = state?.nodes.map(\.port)
         let adminPorts: [UInt16]? = state?.nodes.map(\.admin)
-        return ["workspace": directory.root, "running": running, "ports": ports, "adminPorts": adminPorts]
+        return ["workspace": workspace.root, "running": running, "ports": ports, "adminPorts": adminPorts]
     }
 
-    private static func row(_ directory: Workspace) -> [String] {
+    private static func row(_ workspace: Workspace) -> [String] {
         // The file of another user's cluster cannot be read.
-        guard let state = try? directory.state() else { return ["?", "?", "?", directory.root] }
-        let isElsewhere = (try? directory.isElsewhere()) ?? false
+        guard let state = try? workspace.state() else { return ["?", "?", "?", workspace.root] }
+        let isElsewhere = (try? workspace.isElsewhere()) ?? false
         return [
             isElsewhere ? "elsewhere" : "\(state.running.count)/\(state.nodes.count)", range(state.nodes.map(\.port)),
-            range(state.nodes.map(\.admin)), directory.root,
+            range(state.nodes.map(\.admin)), workspace.root,
         ]
     }
 

@@ -23,16 +23,16 @@ struct ClusterLogs: ParsableCommand {
 
     func run() throws {
         guard lines >= 0 else { throw FlagError("--lines \(lines): give 0 or more") }
-        let directory = location.directory
-        let nodes = try Target.read(target).nodes(state: try directory.state(), topology: try directory.topology())
-        var logs = NodeLogs(nodes, in: directory, lines: lines)
+        let workspace = location.workspace
+        let nodes = try Target.read(target).nodes(state: try workspace.state(), topology: try workspace.topology())
+        var logs = NodeLogs(nodes, in: workspace, lines: lines)
         if follow { Interrupts.install() }
         let text = logs.next()
         if !text.isEmpty {
             Terminal.out(text)
         } else if lines > 0 {
             Terminal.note(
-                "the nodes have written nothing to \(directory.root)/node-N/node.log. If they run on other machines, "
+                "the nodes have written nothing to \(workspace.root)/node-N/node.log. If they run on other machines, "
                     + "type there: journalctl -u suanpan-node@N")
         }
         guard follow else { return }

@@ -32,10 +32,10 @@ struct ClusterRecover: ParsableCommand {
     private static let outageSeconds = 6
 
     /// Follows every command that a message suggests, so that the command finds this cluster.
-    private var flag: String { location.directory.flag }
+    private var flag: String { location.workspace.flag }
 
     func run() throws {
-        let launcher = Launcher.interruptible(location.directory)
+        let launcher = Launcher.interruptible(location.workspace)
         do {
             try recover(launcher)
         } catch LaunchError.interrupted {
@@ -49,9 +49,9 @@ struct ClusterRecover: ParsableCommand {
 
     private func recover(_ launcher: Launcher) throws {
         let deadline = Deadline(seconds: timeout.wholeSeconds)
-        let client = try Access.asOperator(location.directory, timeoutSeconds: 3)
+        let client = try Access.asOperator(location.workspace, timeoutSeconds: 3)
         defer { client.close() }
-        let restarts = CreditRestarts(client: client, directory: location.directory, deadline: deadline)
+        let restarts = CreditRestarts(client: client, workspace: location.workspace, deadline: deadline)
         if credits { return try recoverCredits(restarts) }
         Terminal.note("looking for shards without a leader; this takes up to \(Self.outageSeconds) s")
         var poll = try observe(client)
@@ -94,7 +94,7 @@ struct ClusterRecover: ParsableCommand {
     /// The shards that may have lost payments. An earlier recovery may have been interrupted before it restarted their
     /// credits. The nodes that it has marked as lost are still marked.
     private func recovered(_ leaderless: [ShardID], _ topology: ClusterTopology) throws -> [ShardID] {
-        let lost = try location.directory.state().nodes.filter { $0.rejoin == .needed }.map(\.nodeID)
+        let lost = try location.workspace.state().nodes.filter { $0.rejoin == .needed }.map(\.nodeID)
         return topology.placements.filter { placement in
             leaderless.contains(placement.shard) || placement.nodes.contains { lost.contains($0) }
         }.map(\.shard)
@@ -102,15 +102,15 @@ struct ClusterRecover: ParsableCommand {
 
     /// Restarts the credits that have stopped. Without `--accept-loss`, only shows them.
     private func recoverCredits(_ restarts: CreditRestarts) throws {
-        let directory = location.directory
-        let stopped = try directory.stoppedCredits()
+        let workspace = location.workspace
+        let stopped = try workspace.stoppedCredits()
         if json {
             let rows = stopped.map { one -> JSONObject in
                 ["source": one.source, "destination": one.destination, "why": one.why]
             }
             Terminal.out(rows.json)
         }
-        let isElsewhere = try directory.isElsewhere()
+        let isElsewhere = try workspace.isElsewhere()
         if stopped.isEmpty, !isElsewhere { return report("no credits have stopped: there is nothing to restart") }
         for one in stopped { report(one.text) }
         if isElsewhere {
@@ -180,15 +180,15 @@ struct ClusterRecover: ParsableCommand {
     }
 
     private func nodes(of topology: ClusterTopology) throws -> [NodeID] {
-        let directory = location.directory
-        return try directory.isElsewhere() ? topology.nodes.map(\.id) : directory.state().running.map(\.nodeID)
+        let workspace = location.workspace
+        return try workspace.isElsewhere() ? topology.nodes.map(\.id) : workspace.state().running.map(\.nodeID)
     }
 
     /// Throws an error if a disk that may still have data cannot be read now. That disk may have payments that the
     /// others lack.
     private func requireEveryDisk(_ poll: StatusPoll, _ launcher: Launcher) throws {
-        let directory = location.directory
-        if try directory.isElsewhere() {
+        let workspace = location.workspace
+        if try workspace.isElsewhere() {
             let unnamed = poll.unresponsive.filter { !lost.contains($0.rawValue) }
             guard unnamed.isEmpty else {
                 throw LaunchError.failed(
@@ -208,7 +208,7 @@ struct ClusterRecover: ParsableCommand {
                 """
                 some shards have no leader, and stopped nodes still have their data. Start these nodes first:
                     suanpan cluster restart \(stopped.target)\(flag)
-                If a node cannot read its disk any more, move \(directory.root)/node-N/data away, and type this \
+                If a node cannot read its disk any more, move \(workspace.root)/node-N/data away, and type this \
                 command again. Nothing was changed.
                 """)
         }
@@ -227,7 +227,7 @@ struct ClusterRecover: ParsableCommand {
 
     /// The stopped nodes of this machine whose data is still there.
     private func stoppedWithData(_ launcher: Launcher) throws -> [NodeID] {
-        try launcher.directory.isElsewhere() ? [] : launcher.stoppedWithData()
+        try launcher.workspace.isElsewhere() ? [] : launcher.stoppedWithData()
     }
 
     private static func table(_ best: [(shard: ShardID, replica: StatusPoll.Replica)], _ poll: StatusPoll) -> String {

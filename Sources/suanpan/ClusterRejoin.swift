@@ -27,7 +27,7 @@ struct ClusterRejoin: ParsableCommand {
     @Flag(help: .hidden) var asFault = false
 
     func run() throws {
-        let launcher = try Launcher.interruptible(location.directory).untilStopped()
+        let launcher = try Launcher.interruptible(location.workspace).untilStopped()
         do {
             try rejoin(launcher)
         } catch LaunchError.interrupted {
@@ -38,13 +38,13 @@ struct ClusterRejoin: ParsableCommand {
     }
 
     private func rejoin(_ launcher: Launcher) throws {
-        let directory = launcher.directory
-        let topology = try directory.topology()
+        let workspace = launcher.workspace
+        let topology = try workspace.topology()
         let deadline = Deadline(seconds: timeout.wholeSeconds)
         let shards = topology.placements.filter { $0.nodes.contains(NodeID(node)) }.map(\.shard)
         let replica =
             try incarnation.map { try named($0, in: topology) } ?? startAnew(launcher, shards: shards, deadline)
-        let client = try Access.asOperator(directory, timeoutSeconds: 5)
+        let client = try Access.asOperator(workspace, timeoutSeconds: 5)
         defer { client.close() }
         // With `--incarnation` the node must already run. If the other nodes do not know it, the number is probably
         // wrong.
@@ -67,19 +67,19 @@ struct ClusterRejoin: ParsableCommand {
     /// Gives the node an empty disk and starts the node.
     private func startAnew(_ launcher: Launcher, shards: [ShardID], _ deadline: Deadline) throws -> ReplicaID {
         let id = NodeID(node)
-        if try launcher.directory.isElsewhere() {
+        if try launcher.workspace.isElsewhere() {
             throw LaunchError.usage(
                 "node \(node) runs on another machine: prepare its new disk there, start it, and give this command its "
                     + "--incarnation (docs/operating/deployment.md)")
         }
         let isResumed = try launcher.checkRejoin(id, wipe: wipe)
         if !asFault { try launcher.takeFromFaults([id]) }
-        let others = try launcher.directory.state().running.filter { $0.id != node }
-        guard !others.isEmpty else { throw LaunchError.notRunning(directory: launcher.directory.root) }
+        let others = try launcher.workspace.state().running.filter { $0.id != node }
+        guard !others.isEmpty else { throw LaunchError.notRunning(workspace: launcher.workspace.root) }
         if !isResumed { try launcher.awaitQuorum(without: id, in: shards, deadline) }
         let replica = try launcher.beginRejoin(id)
         Terminal.note("node \(node) has an empty disk, incarnation \(replica.incarnation)")
-        if try launcher.directory.state().node(id)?.isRunning != true, try !launcher.startOne(id) {
+        if try launcher.workspace.state().node(id)?.isRunning != true, try !launcher.startOne(id) {
             throw LaunchError.failed("node \(node) has to wait until that fault ends: then the same command continues")
         }
         return replica

@@ -32,21 +32,21 @@ struct ClusterStatusCommand: ParsableCommand {
 
     func run() throws {
         if watch, wait != nil { throw FlagError("give --watch or --wait, not both") }
-        let directory = location.directory
-        let topology = try directory.topology()
-        try directory.requireNodesHere()
+        let workspace = location.workspace
+        let topology = try workspace.topology()
+        try workspace.requireNodesHere()
         if watch { try showUntilInterrupted(topology) }
         let deadline = Deadline(seconds: wait?.wholeSeconds ?? 0)
-        var status = try directory.status(topology)
+        var status = try workspace.status(topology)
         var reported = ""
         while status.health.level != .healthy, !deadline.hasPassed {
-            let reason = status.health.text(in: directory)
+            let reason = status.health.text(in: workspace)
             if reason != reported { Terminal.note("waiting up to \(deadline.seconds) s:\n\(reason)") }
             reported = reason
             Deadline.pause(milliseconds: 200)
-            status = try directory.status(topology)
+            status = try workspace.status(topology)
         }
-        Terminal.out(json ? status.json : Self.coloured(status.table(in: directory, everyShard: shards)))
+        Terminal.out(json ? status.json : Self.coloured(status.table(in: workspace, everyShard: shards)))
         switch status.health.level {
         case .healthy: break
         case .degraded: throw ExitCode(ExitStatus.degraded)
@@ -58,11 +58,11 @@ struct ClusterStatusCommand: ParsableCommand {
         Interrupts.install()
         var screen = ClusterScreen()
         while Interrupts.count == 0 {
-            let status = try location.directory.status(topology)
+            let status = try location.workspace.status(topology)
             if json {
                 Terminal.out(status.json)
             } else {
-                Terminal.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.directory)))
+                Terminal.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.workspace)))
             }
             Deadline.pause(milliseconds: 1_000) { Interrupts.count > 0 }
         }

@@ -32,12 +32,12 @@ struct ClusterUp: ParsableCommand {
     func run() throws {
         try page.check()
         if let cpus { try CPULimits.check(cpus: cpus) }
-        let directory = location.directory
-        let launcher = Launcher.interruptible(directory)
+        let workspace = location.workspace
+        let launcher = Launcher.interruptible(workspace)
         // Ctrl-C also ends the reader of 'cluster up | tee FILE'. The nodes must stop gracefully all the same.
         if !detach { signal(SIGPIPE, SIG_IGN) }
-        let hadWorkspace = FileStore.names(directory.root) != nil
-        let isNew = !directory.hasCluster
+        let hadWorkspace = FileStore.names(workspace.root) != nil
+        let isNew = !workspace.hasCluster
         let request = isNew ? try cluster.request() : nil
         // A cluster that keeps its ports needs no port lock.
         let ports = isNew || cluster.ports != nil ? try PortLock(launcher) : nil
@@ -47,7 +47,7 @@ struct ClusterUp: ParsableCommand {
             defer { ports?.release() }
             try bringUp(launcher)
         } catch {
-            let state = try directory.state()
+            let state = try workspace.state()
             try launcher.requireOwnership(in: state)
             let running = state.running.map(\.nodeID)
             guard !isNew, !running.isEmpty, Interrupts.count == 0 else {
@@ -66,7 +66,7 @@ struct ClusterUp: ParsableCommand {
             }
             // An existing cluster may only need more time, or `cluster rejoin` for a node that lost its disk. So the
             // running nodes continue.
-            Terminal.note("running: \(running.named). 'suanpan cluster status\(directory.flag)' shows the cluster")
+            Terminal.note("running: \(running.named). 'suanpan cluster status\(workspace.flag)' shows the cluster")
             if detach { throw error }
             Terminal.note("suanpan: \(error)")
         }
@@ -79,12 +79,12 @@ struct ClusterUp: ParsableCommand {
     /// Changes a stopped cluster as the flags say, and claims it. Throws an error if it runs, or if a flag is only for
     /// new clusters.
     private func applyFlags(toExisting launcher: Launcher) throws {
-        let directory = launcher.directory
-        let dir = directory.flag
-        try launcher.requireNoNodes(in: directory.state())
+        let workspace = launcher.workspace
+        let dir = workspace.flag
+        try launcher.requireNoNodes(in: workspace.state())
         guard !cluster.isForNewOnly else {
             throw LaunchError.configuration(
-                "there is a cluster in \(directory.root) already: start it without these flags, or remove it with "
+                "there is a cluster in \(workspace.root) already: start it without these flags, or remove it with "
                     + "'suanpan cluster purge\(dir)' first")
         }
         if let base = cluster.ports { try launcher.changePorts(base: base) }
@@ -94,31 +94,31 @@ struct ClusterUp: ParsableCommand {
     }
 
     private func bringUp(_ launcher: Launcher) throws {
-        let directory = launcher.directory
+        let workspace = launcher.workspace
         if let cpus { try launcher.limitCPU(cpus: cpus, onlyOwn: true) }
         try launcher.start(foreground: !detach)
         try launcher.awaitLeaders()
-        try DirectoryImport.generated(in: directory, launcher: launcher, caps: .realistic)
+        try DirectoryImport.generated(in: workspace, launcher: launcher, caps: .realistic)
         // Before that, authorisation requests would time out.
         try launcher.awaitBanks()
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         // The last node may need a moment longer than the leaders.
         let healthy = try Deadline(seconds: 3).await { () -> ClusterStatus? in
-            let status = try directory.status(topology)
+            let status = try workspace.status(topology)
             return status.isOperational ? status : nil
         }
-        let status = try healthy ?? directory.status(topology)
-        Terminal.out(json ? status.json : status.table(in: directory))
+        let status = try healthy ?? workspace.status(topology)
+        Terminal.out(json ? status.json : status.table(in: workspace))
     }
 
     /// Ends with the command that submits a payment. Each line works as printed, also if the program is not in PATH.
     private func nextCommands() throws -> String {
-        let (program, dir) = (CommandLine.arguments[0].shellWord, location.directory.flag)
+        let (program, dir) = (CommandLine.arguments[0].shellWord, location.workspace.flag)
         func line(_ command: String) -> String { "  \(program) \(command)\(dir)" }
         let useful = (page.console ? [] : ["console"]) + ["cluster status", "cluster kill leader:1 --for 5s"]
         let place = detach ? "" : ", in another terminal"
         let last =
-            try location.directory.state().participants == 0
+            try location.workspace.state().participants == 0
             ? ["List the participants\(place) ('participants import' adds some):", line("participants list")]
             : [
                 "Send a payment\(place):",

@@ -12,7 +12,7 @@ struct CreditRestarts {
     }
 
     let client: SuanpanClient
-    let directory: Workspace
+    let workspace: Workspace
     let deadline: Deadline
 
     /// The streams from and to these shards.
@@ -26,7 +26,7 @@ struct CreditRestarts {
 
     /// The halted streams. Empty if the nodes run on other machines.
     func stopped() throws -> [Stream] {
-        let stopped = try directory.stoppedCredits().map {
+        let stopped = try workspace.stoppedCredits().map {
             Stream(source: ShardID($0.source), destination: ShardID($0.destination))
         }
         // Both shards may report the same stream.

@@ -31,20 +31,20 @@ struct DemoCommand: ParsableCommand {
         guard let seconds = LoadPlan.seconds(duration).map({ Int($0) }), (3...3_600).contains(seconds) else {
             throw FlagError("--duration '\(duration)': give 3s to 1h")
         }
-        let directory = Workspace(path: dir)
+        let workspace = Workspace(path: dir)
         let started = Deadline.now()
-        try ScratchCluster.removeEarlier(directory, maker: .demo)
+        try ScratchCluster.removeEarlier(workspace, maker: .demo)
         Interrupts.install()
         Terminal.out("Suanpan demo: \(Host.description)")
         Terminal.out("Six nodes and the load generator share these cores.\n\n")
         let cluster = try ScratchCluster(
-            directory, maker: .demo, TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2"), banksAuthorise: true
+            workspace, maker: .demo, TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2"), banksAuthorise: true
         )
         do {
             page.start(beside: cluster.launcher)
             let times = try cluster.start()
             try cluster.launcher.awaitBanks()
-            Terminal.out(try cluster.status().table(in: directory))
+            Terminal.out(try cluster.status().table(in: workspace))
             Terminal.out(
                 "\nEvery shard had a Raft leader after \(times.leaders) ms. Importing "
                     + "\(ScratchCluster.participants.grouped) participants took \(times.directory) ms.\n\n")
@@ -68,7 +68,7 @@ struct DemoCommand: ParsableCommand {
                 """
 
                 Next, on the same cluster\(goesOn ? ", in another terminal" : ""):
-                  export SUANPAN_DIR=\(directory.root)\(up)
+                  export SUANPAN_DIR=\(workspace.root)\(up)
                   \(program) load --rate 20000 --duration 10s
                   \(program) cluster kill site:Beijing      # a whole city
                   \(program) cluster status

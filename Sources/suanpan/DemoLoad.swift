@@ -38,7 +38,7 @@ final class DemoLoad {
 
     func run() throws {
         var configuration = try LoadSetup.configuration(
-            cluster.directory, plan: .rate(Double(rate), seconds: Double(seconds)))
+            cluster.workspace, plan: .rate(Double(rate), seconds: Double(seconds)))
         configuration.mix = .clearing
         configuration.journalPath = cluster.journal
         configuration.batch = 64
@@ -155,7 +155,7 @@ final class DemoFailover {
             Terminal.out("    notified: \(notified)")
         }
         guard let killed, isUrgent else { return }
-        let state = try cluster.directory.state()
+        let state = try cluster.workspace.state()
         if elections.contains(where: { $0.leader == nil }) {
             for node in state.running where node.nodeID != victim {
                 guard let report = NodeStatus.fetch(node) else { continue }
@@ -172,7 +172,7 @@ final class DemoFailover {
                 }
                 for line in text { Terminal.out("    \(line)") }
             }
-        } else if let restarted, let shards = try catchUp?.poll(cluster.directory) {
+        } else if let restarted, let shards = try catchUp?.poll(cluster.workspace) {
             catchUp = nil
             let milliseconds = (Deadline.now() - restarted) / 1_000_000
             Terminal.out(

@@ -17,7 +17,7 @@ struct DemoPayment {
 
     func run() throws {
         let topology = cluster.topology
-        let client = try Access.asParticipant(institution, cluster.directory)
+        let client = try Access.asParticipant(institution, cluster.workspace)
         defer { client.close() }
         let debtor = cluster.population.banks[0].participant
         let (payment, reservation, end) = try payWithAuthorisation(client, from: debtor)
@@ -69,7 +69,7 @@ struct DemoPayment {
     /// Pays from the largest bank of these shards to another institution. The amount is small, so it needs no
     /// authorisation.
     func pay(in shards: [ShardID]) throws -> Instruction {
-        let client = try Access.asParticipant(institution, cluster.directory)
+        let client = try Access.asParticipant(institution, cluster.workspace)
         defer { client.close() }
         let banks = cluster.population.banks.map(\.participant)
         let debtor = banks.first { shards.contains(cluster.topology.slots.home(of: $0)) } ?? banks[0]
@@ -102,7 +102,7 @@ struct DemoPayment {
         subscribers.follow(payment)
         let result = try client.submit([payment])[0].result
         guard case .decided(let decision) = result, decision.outcome == outcome else {
-            let text = PaymentText.text(payment.id, result, isRepeated: false, in: cluster.directory)
+            let text = PaymentText.text(payment.id, result, isRepeated: false, in: cluster.workspace)
             throw LaunchError.failed("the payment is not \(outcome.name): \(text)")
         }
         return decision
@@ -120,7 +120,7 @@ struct DemoPayment {
 
     /// Finds the payment's 128 bytes in a replica's log. A follower may write them a moment later than the leader.
     private func locate(_ payment: Instruction, _ node: NodeID) throws -> String {
-        let data = cluster.directory.dataDirectory(node)
+        let data = cluster.workspace.dataDirectory(node)
         let wanted = payment.withBytes { Array($0) }
         let found = Deadline(seconds: 3).await { () -> String? in
             for name in FileStore.names(data) ?? [] where name.hasPrefix("segment-") {

@@ -15,7 +15,7 @@ extension DemoLoad {
                 ? "\nAll nodes shut down cleanly. Auditing their logs against the load's journal …"
                 : "\nKilled, because they did not stop: \(killed.named). Auditing the logs …")
         let report = try AuditSetup.run(
-            cluster.directory, journal: cluster.journal, notifications: cluster.notifications
+            cluster.workspace, journal: cluster.journal, notifications: cluster.notifications
         ) {
             _ in
         }

@@ -12,7 +12,7 @@ struct DemoSettlement {
     let cluster: ScratchCluster
 
     func run() throws {
-        let operatorClient = try Access.asOperator(cluster.directory)
+        let operatorClient = try Access.asOperator(cluster.workspace)
         defer { operatorClient.close() }
         let began = Deadline.now()
         let window = try operatorClient.windows().windows.open
@@ -35,7 +35,7 @@ struct DemoSettlement {
     }
 
     private func settle() throws -> Settlement {
-        let settler = try Settler(cluster.directory)
+        let settler = try Settler(cluster.workspace)
         defer { settler.close() }
         let settled = try Deadline(seconds: 30).await(every: 5) { () -> Settlement? in
             if Interrupts.count > 0 { throw LaunchError.interrupted }
@@ -49,9 +49,9 @@ struct DemoSettlement {
     /// Waits until the ledger has the same money as the central bank, for the participants with the largest positions.
     /// Returns their number.
     private func compare(_ positions: [NetPosition]) throws -> Int {
-        let client = try Access.asRegulator(cluster.directory)
+        let client = try Access.asRegulator(cluster.workspace)
         defer { client.close() }
-        let accounts = try cluster.directory.centralBank().accounts
+        let accounts = try cluster.workspace.centralBank().accounts
         let largest = positions.sorted { $0.net.magnitude > $1.net.magnitude }.prefix(20)
         for position in largest {
             let money = accounts.first { $0.participant == position.participant.rawValue }?.money ?? 0

@@ -7,8 +7,8 @@ import Wire
 /// Sends changes to the directory.
 enum DirectoryImport {
     /// Imports the generated participants of a new cluster. Does nothing if they are already imported.
-    static func generated(in directory: Workspace, launcher: Launcher, caps: Population.Caps) throws {
-        let state = try directory.state()
+    static func generated(in workspace: Workspace, launcher: Launcher, caps: Population.Caps) throws {
+        let state = try workspace.state()
         guard state.participants > 0, state.importedVersion == nil else { return }
         let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil, caps: caps)
         Terminal.note(
@@ -17,16 +17,16 @@ enum DirectoryImport {
         changes += population.permissions.map { .permission($0) }
         changes += population.profiles.map { .profile($0) }
         changes += Population.merchants.map { .merchant($0) }
-        let version = try send(changes, to: directory)
+        let version = try send(changes, to: workspace)
         try launcher.awaitDirectory(version)
-        try directory.update { $0.importedVersion = version.rawValue }
+        try workspace.update { $0.importedVersion = version.rawValue }
     }
 
     /// Sends changes as an operator. If the directory refuses a change, throws an error that names the first refused
     /// change.
     @discardableResult
-    static func send(_ changes: [DirectoryChange], to directory: Workspace) throws -> DirectoryVersion {
-        let client = try Access.asOperator(directory, timeoutSeconds: 20)
+    static func send(_ changes: [DirectoryChange], to workspace: Workspace) throws -> DirectoryVersion {
+        let client = try Access.asOperator(workspace, timeoutSeconds: 20)
         defer { client.close() }
         let (reply, applied) = try client.change(changes)
         guard let failure = reply.failures.first else { return reply.version }

@@ -37,13 +37,13 @@ extension Launcher {
             // leaves the list. So this has to read the list before the requests.
             let wereHeld = areNodesHeld
             for (program, how) in try superviseOnce(ended: &ended) { Terminal.note("\(program) \(how)") }
-            let state = try directory.state()
+            let state = try workspace.state()
             try requireOwnership(in: state)
             if state.running.isEmpty, !state.isRestarting, !wereHeld, !areNodesHeld {
                 // Without an owner, the nodes have ended because another command has stopped them.
-                guard state.owner != nil else { throw .takenOver(directory: directory.root) }
+                guard state.owner != nil else { throw .takenOver(workspace: workspace.root) }
                 _ = try drain { true }
-                throw .failed("no node runs any more: 'suanpan cluster logs\(directory.flag)' shows why")
+                throw .failed("no node runs any more: 'suanpan cluster logs\(workspace.flag)' shows why")
             }
             if Interrupts.count > 0 { return }
             Deadline.pause(milliseconds: 100)
@@ -51,5 +51,5 @@ extension Launcher {
     }
 
     /// Whether a fault keeps nodes from running.
-    private var areNodesHeld: Bool { ((try? directory.activeFaults()) ?? []).contains(where: \.stopsNodes) }
+    private var areNodesHeld: Bool { ((try? workspace.activeFaults()) ?? []).contains(where: \.stopsNodes) }
 }

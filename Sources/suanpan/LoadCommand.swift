@@ -63,7 +63,7 @@ struct LoadCommand: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let directory = location.directory
+        let workspace = location.workspace
         guard let seconds = LoadPlan.seconds(duration) else {
             throw FlagError("--duration '\(duration)': give a time, as in 500ms, 30s, 5m or 1h")
         }
@@ -88,13 +88,13 @@ struct LoadCommand: ParsableCommand {
         try LoadSetup.requireWritable(series, flag: "series")
         let warmUpSeconds = try warmUpSeconds(of: plan)
         try checkNumbers()
-        var configuration = try LoadSetup.configuration(directory, plan: plan, asBureau: connections != nil)
+        var configuration = try LoadSetup.configuration(workspace, plan: plan, asBureau: connections != nil)
         let nodes = configuration.topology.nodes.count
         if let connections, connections < nodes {
             throw FlagError("--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
         }
         configuration.signing = signing
-        if signing == nil { configuration.mix = try chosenMix ?? LoadSetup.usualMix(directory) }
+        if signing == nil { configuration.mix = try chosenMix ?? LoadSetup.usualMix(workspace) }
         configuration.credits = credits
         configuration.authorisations = authorisations
         // New payers who went on after a failure would hide how many succeed at once.
@@ -116,7 +116,7 @@ struct LoadCommand: ParsableCommand {
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         Terminal.out(json ? result.json : result.table)
         if let undecided = result.undecided {
-            let reason = result.refusal ?? "'suanpan cluster status\(directory.flag)' shows what is wrong now"
+            let reason = result.refusal ?? "'suanpan cluster status\(workspace.flag)' shows what is wrong now"
             Terminal.note("\(undecided); \(reason)")
         }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
@@ -150,18 +150,18 @@ struct LoadCommand: ParsableCommand {
 
 enum LoadSetup {
     static func configuration(
-        _ directory: Workspace, plan: LoadPlan, asBureau: Bool = false
+        _ workspace: Workspace, plan: LoadPlan, asBureau: Bool = false
     ) throws -> LoadConfiguration {
-        let state = try directory.state()
-        try directory.requireRunning()
+        let state = try workspace.state()
+        try workspace.requireRunning()
         signal(SIGPIPE, SIG_IGN)
-        let population = try population(directory, state)
+        let population = try population(workspace, state)
         let institutions = population.instructing.map(\.participant)
         var configuration = LoadConfiguration(
-            topology: try directory.topology(),
-            identities: try asBureau ? Access.bureau(directory) : Access.identities(institutions, directory),
+            topology: try workspace.topology(),
+            identities: try asBureau ? Access.bureau(workspace) : Access.identities(institutions, workspace),
             population: population, plan: plan)
-        let client = try Access.asRegulator(directory)
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
         configuration.firstDay = try client.payableDay(of: ShardID(1))
         // The system may have given the number of a process that has ended to another one.
@@ -171,8 +171,8 @@ enum LoadSetup {
     }
 
     /// The mix that suits a cluster. Says which one it is, and why.
-    static func usualMix(_ directory: Workspace) throws -> LoadMix {
-        let state = try directory.state()
+    static func usualMix(_ workspace: Workspace) throws -> LoadMix {
+        let state = try workspace.state()
         // If the nodes are on other machines, nobody has started banks.
         guard let banks = state.banks, !state.running.isEmpty else {
             Terminal.note("mix: transfers, without authorisation, because this cluster has no simulated banks")
@@ -182,22 +182,22 @@ enum LoadSetup {
         if !banks.isRunning {
             Terminal.note(
                 "these banks are stopped. Unless you run 'suanpan simulate bank', start them: "
-                    + "suanpan cluster restart banks\(directory.flag)")
+                    + "suanpan cluster restart banks\(workspace.flag)")
         }
         return .clearing
     }
 
     /// The generated participants, or the participants in the directory if they came from a file. In the second case
     /// all banks send equally many payments, and so do all institutions with a certificate.
-    private static func population(_ directory: Workspace, _ state: ClusterState) throws -> Population {
+    private static func population(_ workspace: Workspace, _ state: ClusterState) throws -> Population {
         if state.participants > 0 { return Population.generate(count: state.participants) }
-        let client = try Access.asRegulator(directory)
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
         var population = Population.generate(count: Population.minimumCount)
         let contents = try DirectoryContents(client)
         population.participants = contents.participants.filter { $0.status == .active }
         population.permissions = contents.permissions.filter { $0.status == .active }
-        let certified = directory.certificates.participants
+        let certified = workspace.certificates.participants
         let institutions = population.participants.map(\.id).filter { id in
             certified.contains(id)
                 && population.permissions.contains { $0.instructing == id && $0.debtors == .every(.bank) }

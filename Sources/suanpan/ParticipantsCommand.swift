@@ -38,8 +38,8 @@ struct DirectoryContents {
 extension Launcher {
     /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
     func apply(_ changes: [DirectoryChange]) throws {
-        let version = try DirectoryImport.send(changes, to: directory)
-        if try directory.isElsewhere() {
+        let version = try DirectoryImport.send(changes, to: workspace)
+        if try workspace.isElsewhere() {
             return Terminal.out("changed; every shard applies it within a second (directory version \(version))")
         }
         guard let behind = try shards(behind: version) else {
@@ -48,7 +48,7 @@ extension Launcher {
         Terminal.out("changed (directory version \(version))")
         Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "
-                + "See 'suanpan cluster status\(directory.flag)'")
+                + "See 'suanpan cluster status\(workspace.flag)'")
     }
 }
 
@@ -84,8 +84,8 @@ struct ParticipantsImport: ParsableCommand {
 
     func run() throws {
         var contents = try DirectoryFile(path: file)
-        let directory = location.directory
-        let client = try Access.asOperator(directory)
+        let workspace = location.workspace
+        let client = try Access.asOperator(workspace)
         defer { client.close() }
         let existing = try DirectoryContents(client)
         let merchants = try contents.hasMerchants ? client.merchants() : []
@@ -97,13 +97,13 @@ struct ParticipantsImport: ParsableCommand {
         contents.keepUnnamedValues(of: present)
         let errors = contents.errors(
             existing: existing.participants, permissions: existing.permissions, merchants: Set(merchants.map(\.id)),
-            profiles: profiles, in: try directory.topology())
+            profiles: profiles, in: try workspace.topology())
         guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
         Terminal.out(contents.differences(from: present).joined(separator: "\n"))
         if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }
         // Merchants do not reach the shards.
-        guard contents.hasMerchants else { return try Launcher.local(directory).apply(contents.changes) }
-        try DirectoryImport.send(contents.changes, to: directory)
+        guard contents.hasMerchants else { return try Launcher.local(workspace).apply(contents.changes) }
+        try DirectoryImport.send(contents.changes, to: workspace)
         Terminal.out("imported \(contents.changes.count.counted("merchant"))")
     }
 }
@@ -132,7 +132,7 @@ struct ParticipantsList: ParsableCommand {
 
     func run() throws {
         if csv, json { throw FlagError("give --csv or --json, not both") }
-        let client = try Access.asRegulator(location.directory)
+        let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
         let profiles = try client.profiles()
         let tables = DirectoryTables(names: ParticipantNames(profiles))
@@ -215,13 +215,13 @@ struct ParticipantsSet: ParsableCommand {
         guard changesParticipant || changesProfile || endDefault || certificate else {
             throw FlagError("nothing to set: give an option such as --name, --status or --net-debit-cap")
         }
-        let directory = location.directory
-        let id = try participant.id(in: directory)
-        let client = try Access.asOperator(directory)
+        let workspace = location.workspace
+        let id = try participant.id(in: workspace)
+        let client = try Access.asOperator(workspace)
         defer { client.close() }
         guard var changed = try DirectoryContents(client).participants.first(where: { $0.id == id }) else {
             throw LaunchError.failed(
-                "there is no participant \(id): 'suanpan participants import FILE\(directory.flag)' adds one")
+                "there is no participant \(id): 'suanpan participants import FILE\(workspace.flag)' adds one")
         }
         try currency?.require(changed.currency, of: "participant \(id)")
         changed.status = status ?? changed.status
@@ -234,13 +234,13 @@ struct ParticipantsSet: ParsableCommand {
         if changesProfile { changes.append(.profile(try profile(of: id, was: client.profile(of: id)))) }
         if endDefault { changes.append(.defaulted(id, false)) }
         if certificate {
-            try directory.certificates.issue(participant: id, cluster: try directory.topology().cluster)
-            Terminal.out("issued \(directory.certificates.certificate(Certificates.name(of: id)))")
+            try workspace.certificates.issue(participant: id, cluster: try workspace.topology().cluster)
+            Terminal.out("issued \(workspace.certificates.certificate(Certificates.name(of: id)))")
             if changes.isEmpty { return }
         }
-        try Launcher.local(directory).apply(changes)
+        try Launcher.local(workspace).apply(changes)
         if changed.isInDefault, !endDefault {
-            Terminal.note("participant \(id) stays in default until \(id.release(in: directory))")
+            Terminal.note("participant \(id) stays in default until \(id.release(in: workspace))")
         }
     }
 

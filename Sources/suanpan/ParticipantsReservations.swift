@@ -29,8 +29,8 @@ struct ParticipantsReservations: ParsableCommand {
 
     func run() throws {
         let wanted = try id.map { try parseID($0) }
-        let debtor = try participant.id(in: location.directory)
-        let instructing = try instructing?.id(in: location.directory, flag: "--instructing")
+        let debtor = try participant.id(in: location.workspace)
+        let instructing = try instructing?.id(in: location.workspace, flag: "--instructing")
         let (reservations, currency) = try openReservations(of: debtor)
         let open = reservations.filter {
             let id = $0.payment.id
@@ -38,7 +38,7 @@ struct ParticipantsReservations: ParsableCommand {
         }
         guard cancel else { return show(open, as: "reserved", in: currency) }
         let records = open.filter { $0.payment.flags == Instruction.creditorAuthorises }.map(\.payment.cancelling)
-        let client = try Access.asOperator(location.directory)
+        let client = try Access.asOperator(location.workspace)
         defer { client.close() }
         var ended: [FeedLine] = []
         for (record, completion) in zip(records, try client.submit(records)) {
@@ -58,16 +58,16 @@ struct ParticipantsReservations: ParsableCommand {
 
     /// In log order. Of the past, a subscription delivers only the reservations that are still open.
     private func openReservations(of debtor: ParticipantID) throws -> (lines: [FeedLine], currency: UInt16) {
-        let directory = location.directory
-        let reader = try Access.asRegulator(directory)
+        let workspace = location.workspace
+        let reader = try Access.asRegulator(workspace)
         defer { reader.close() }
-        let position = try directory.query { try reader.position(of: debtor) }
+        let position = try workspace.query { try reader.position(of: debtor) }
         guard position.status != nil else {
             throw LaunchError.failed(
-                "there is no participant \(debtor): 'suanpan participants list\(directory.flag)' shows all of them")
+                "there is no participant \(debtor): 'suanpan participants list\(workspace.flag)' shows all of them")
         }
         let open = try PastPayments.read(
-            of: debtor, [.reservations, .debits], from: [position.shard], in: directory,
+            of: debtor, [.reservations, .debits], from: [position.shard], in: workspace,
             into: [TransactionID: FeedLine]()
         ) { open, lines in
             for line in lines { open[line.payment.id] = line.decision.outcome == .reserved ? line : nil }

@@ -53,7 +53,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
 
     private let state: Mutex<State>
     private let shards: [ShardID]
-    private let directory: Workspace
+    private let workspace: Workspace
     private let collect: @Sendable (inout Collected, [FeedLine]) -> Void
 
     /// Keeps receiving payments until the client is closed.
@@ -62,13 +62,13 @@ final class PastPayments<Collected: Sendable>: Sendable {
     ///   - participant: whose payments to receive; `none` = all that the certificate may see.
     ///   - collect: adds payments to what was collected. It is called on the client's event loop.
     init(
-        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in directory: Workspace,
+        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in workspace: Workspace,
         _ client: SuanpanClient, into start: Collected,
         _ collect: @escaping @Sendable (inout Collected, [FeedLine]) -> Void
     ) {
         state = Mutex(State(collected: start))
         self.shards = shards
-        self.directory = directory
+        self.workspace = workspace
         self.collect = collect
         let now = FeedCursor(client.topology, from: Subscribe.now)
         var past = now
@@ -83,7 +83,7 @@ final class PastPayments<Collected: Sendable>: Sendable {
     /// - Parameter isComplete: whether nothing more is wanted; `nil` = everything is wanted.
     /// - Returns: `isExpired` says that payments may be missing, because the cluster no longer keeps their day.
     static func read(
-        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in directory: Workspace,
+        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in workspace: Workspace,
         into start: Collected, until isComplete: (@Sendable (Collected) -> Bool)? = nil,
         _ collect: @escaping @Sendable (inout Collected, [FeedLine]) -> Void
     ) throws -> (collected: Collected, isExpired: Bool) {
@@ -91,10 +91,10 @@ final class PastPayments<Collected: Sendable>: Sendable {
         while true {
             do {
                 // Its subscriptions end only when the client is closed.
-                let client = try Access.asRegulator(directory)
+                let client = try Access.asRegulator(workspace)
                 defer { client.close() }
                 let reader = PastPayments(
-                    of: participant, filter, from: shards, in: directory, client, into: start, collect)
+                    of: participant, filter, from: shards, in: workspace, client, into: start, collect)
                 try reader.catchUp(until: isComplete)
                 return reader.take()
             } catch ClientError.refused(let why) where why.code == .tooManySubscriptions && !timeout.hasPassed {
@@ -135,12 +135,12 @@ final class PastPayments<Collected: Sendable>: Sendable {
     private func requireLeaders() throws {
         let silent = state.withLock { $0.takeSilent(of: shards) }
         guard !silent.isEmpty else { return }
-        let client = try Access.asRegulator(directory)
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
         let leaderless = try client.windowStatuses().filter { $0.reply == nil && silent.contains($0.shard) }.map(
             \.shard)
         guard leaderless.isEmpty else {
-            throw LaunchError.unavailable("no leader in \(leaderless.named)", in: directory)
+            throw LaunchError.unavailable("no leader in \(leaderless.named)", in: workspace)
         }
     }
 
@@ -189,10 +189,10 @@ final class PastPayments<Collected: Sendable>: Sendable {
 }
 
 /// Finds the last record of a payment or note in the log of its shard. A query returns only the outcome.
-func findRecord(of id: TransactionID, in directory: Workspace) throws -> FeedLine {
-    let shard = try directory.topology().slots.route(id)
+func findRecord(of id: TransactionID, in workspace: Workspace) throws -> FeedLine {
+    let shard = try workspace.topology().slots.route(id)
     let found = try PastPayments.read(
-        of: id.instructing, .instructed, from: [shard], in: directory, into: FeedLine?.none, until: { $0 != nil }
+        of: id.instructing, .instructed, from: [shard], in: workspace, into: FeedLine?.none, until: { $0 != nil }
     ) { found, lines in
         if let line = lines.last(where: { $0.payment.id == id }) { found = line }
     }.collected

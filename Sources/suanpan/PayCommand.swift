@@ -60,21 +60,21 @@ struct PayCommand: ParsableCommand {
     private static let kinds = InstructionKind.allCases.filter(\.isPlain).map { "\($0)" }
 
     func run() throws {
-        let directory = location.directory
+        let workspace = location.workspace
         let given = try givenID()
         let kind = try checkedKind()
         if let currency { _ = try amount?.minorUnits(in: currency.number) }
         let authorisation = try authorisation()
         let maximumWait = try wait.map { try parseWait($0) } ?? 0
-        let creditor = try creditor?.id(in: directory, flag: "--creditor")
-        guard let debtor = try given?.debtor ?? self.debtor?.id(in: directory, flag: "--debtor"), let creditor,
+        let creditor = try creditor?.id(in: workspace, flag: "--creditor")
+        guard let debtor = try given?.debtor ?? self.debtor?.id(in: workspace, flag: "--debtor"), let creditor,
             let amount
-        else { throw FlagError("missing: \(missing.joined(separator: ", "))\n\(Self.example)\(directory.flag)") }
+        else { throw FlagError("missing: \(missing.joined(separator: ", "))\n\(Self.example)\(workspace.flag)") }
         let instructing =
-            try given?.instructing ?? (self.instructing ?? .first).id(in: directory, flag: "--instructing")
-        let client = try Access.asParticipant(instructing, directory, timeoutSeconds: timeout.seconds)
+            try given?.instructing ?? (self.instructing ?? .first).id(in: workspace, flag: "--instructing")
+        let client = try Access.asParticipant(instructing, workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
-        let currency = try currency?.number ?? Access.currency(of: debtor, directory, timeoutSeconds: timeout.seconds)
+        let currency = try currency?.number ?? Access.currency(of: debtor, workspace, timeoutSeconds: timeout.seconds)
         let minorUnits = try amount.minorUnits(in: currency)
         let id = try given ?? client.newID(debtor: debtor, instructing: instructing)
         var payment = Instruction(
@@ -85,11 +85,11 @@ struct PayCommand: ParsableCommand {
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
         // A name may have moved since an earlier try, so a retry shows who it is.
         if given == nil || self.creditor?.text != "\(creditor)" {
-            let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: directory)
+            let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: workspace)
             Terminal.note("\(id)  submitting \(payment.money), \(names.label(debtor)) → \(names.label(creditor))")
         }
         let result = try client.pay(payment, maximumWait: maximumWait)
-        try PaymentText.report(id, result, to: payment.creditor, isRepeated: given != nil, json: json, in: directory)
+        try PaymentText.report(id, result, to: payment.creditor, isRepeated: given != nil, json: json, in: workspace)
     }
 
     /// The id from the command line, or `nil` if the user gives the debtor and the instructing participant instead.
@@ -237,7 +237,7 @@ extension SuanpanClient {
 ///   - plan: what the payment does, as in `submitting CNY 52.00, 17 → 2`.
 ///   - conflict: what to say if another payment has this id.
 func payOnce(
-    _ id: TransactionID, _ plan: String, in directory: Workspace,
+    _ id: TransactionID, _ plan: String, in workspace: Workspace,
     conflict: String = "the first payment with this id was different", _ send: () throws -> RecordResult
 ) throws -> RecordResult {
     // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
@@ -245,7 +245,7 @@ func payOnce(
     let result = try send()
     switch result {
     case .conflict:
-        throw LaunchError.failed("\(conflict): 'suanpan payment \(id)\(directory.flag)' shows its outcome")
+        throw LaunchError.failed("\(conflict): 'suanpan payment \(id)\(workspace.flag)' shows its outcome")
     case .unknown:
         Terminal.note("no reply in time: run the command again with --id \(id), and nobody is paid twice")
     default: break
@@ -273,26 +273,26 @@ struct PaymentShow: ParsableCommand {
 
     func run() throws {
         let id = try parseID(id)
-        let directory = location.directory
+        let workspace = location.workspace
         let client =
             try void
-            ? Access.asParticipant(id.instructing, directory, timeoutSeconds: timeout.seconds)
-            : Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
+            ? Access.asParticipant(id.instructing, workspace, timeoutSeconds: timeout.seconds)
+            : Access.asRegulator(workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let result = try void ? client.submit([.queryOrVoid(id)])[0].result : client.result(of: id)
         if !json, case .decided = result {
-            let names = ParticipantNames(of: [id.debtor, id.instructing], in: directory)
+            let names = ParticipantNames(of: [id.debtor, id.instructing], in: workspace)
             Terminal.note("debtor \(names.label(id.debtor)), instructed by \(names.label(id.instructing))")
         }
         // The outcome is known. So no error may hide it.
         if case .decided(let decision) = result, decision.outcome?.repairedBy != nil,
-            let other = try? client.payment(insteadOf: id, in: directory)
+            let other = try? client.payment(insteadOf: id, in: workspace)
         {
-            let fields = PaymentText.object(id, result, isRepeated: true, in: directory) + ["paidBy": "\(other)"]
+            let fields = PaymentText.object(id, result, isRepeated: true, in: workspace) + ["paidBy": "\(other)"]
             Terminal.out(json ? fields.json : "\(id)  \(PaymentText.describe(decision))\npaid instead by \(other)")
             throw ExitCode(ExitStatus.failed)
         }
-        try PaymentText.report(id, result, isRepeated: true, json: json, in: directory)
+        try PaymentText.report(id, result, isRepeated: true, json: json, in: workspace)
         // The outcome is known. So no error may follow it.
         guard !json, case .decided(let decision) = result, let windows = try? client.windows().windows else { return }
         // Not every payment has money: a signing may only make an agreement. So this is about the window.

@@ -13,7 +13,7 @@ import Text
 enum PaymentText {
     /// The fields of a journal line, and also the status, the ISO reason code, and the failure guidance.
     static func object(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
+        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in workspace: Workspace
     ) -> JSONObject {
         let fields: JSONObject =
             switch result {
@@ -23,7 +23,7 @@ enum PaymentText {
                     "outcome": name(decision), "status": status(decision), "isoReason": decision.outcome?.isoReason,
                     "guidance": decision.outcome?.row.guidance.rawValue,
                     "repairedBy": decision.outcome?.repairedBy?.rawValue,
-                    "resumableUntil": decision.outcome.flatMap { resumable(id, $0, in: directory)?.rawValue },
+                    "resumableUntil": decision.outcome.flatMap { resumable(id, $0, in: workspace)?.rawValue },
                     "shard": decision.shard.rawValue, "index": decision.index, "slot": decision.slot,
                     "window": decision.window.rawValue, "ledgerTime": decision.ledgerTime.rawValue,
                 ]
@@ -41,21 +41,21 @@ enum PaymentText {
     ///   - directory: the workspace, for the commands that the text suggests.
     static func text(
         _ id: TransactionID, _ result: RecordResult, to creditor: ParticipantID? = nil, isRepeated: Bool,
-        in directory: Workspace
+        in workspace: Workspace
     ) -> String {
-        let line = "\(id)  \(describe(id, result, isRepeated: isRepeated, in: directory))"
-        return ([line] + advice(id, result, to: creditor, isRepeated: isRepeated, in: directory)).joined(
+        let line = "\(id)  \(describe(id, result, isRepeated: isRepeated, in: workspace))"
+        return ([line] + advice(id, result, to: creditor, isRepeated: isRepeated, in: workspace)).joined(
             separator: "\n")
     }
 
     static func describe(
-        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in directory: Workspace
+        _ id: TransactionID, _ result: RecordResult, isRepeated: Bool, in workspace: Workspace
     ) -> String {
         switch result {
         case .decided(let decision): describe(decision)
         case .conflict(let decision):
             "refused: the first payment with this id was different (AM05); its outcome: \(describe(decision))"
-        case .refused(let code): "\(isRepeated ? "unknown" : "not decided"): \(reason(code, id, in: directory))"
+        case .refused(let code): "\(isRepeated ? "unknown" : "not decided"): \(reason(code, id, in: workspace))"
         case .unknown: "unknown: no reply in time"
         case .expired: "expired: the cluster no longer keeps the payments of this day"
         }
@@ -64,20 +64,20 @@ enum PaymentText {
     /// What to know or do next. Empty if nothing is left to do.
     static func advice(
         _ id: TransactionID, _ result: RecordResult, to creditor: ParticipantID? = nil, isRepeated: Bool,
-        in directory: Workspace
+        in workspace: Workspace
     ) -> [String] {
         let command = "suanpan payment \(id)"
-        let lookUp = "look up the outcome with '\(command)\(directory.flag)'"
+        let lookUp = "look up the outcome with '\(command)\(workspace.flag)'"
         let doNotPay = "\(lookUp), and do not pay in another way until there is one"
         switch result {
         case .decided(let decision) where decision.status == .notFound:
-            return ["this is not final: '\(command) --void\(directory.flag)' voids the id for ever"]
+            return ["this is not final: '\(command) --void\(workspace.flag)' voids the id for ever"]
         case .decided(let decision) where decision.outcome == .reserved:
             return ["no authorisation response yet: \(lookUp)"]
         case .decided(let decision) where isRepeated && decision.outcome == .dayNotOpen:
             return ["an earlier try may still be accepted when this day opens: then \(doNotPay)"]
         case .decided(let decision) where !isRepeated || !isOpenStill(decision):
-            return decision.outcome.flatMap { guidance(id, $0, to: creditor, in: directory) }.map { [$0] } ?? []
+            return decision.outcome.flatMap { guidance(id, $0, to: creditor, in: workspace) }.map { [$0] } ?? []
         case .conflict:
             return [
                 "to send the first payment again, repeat its --creditor, --amount, --currency and --kind, and also "
@@ -91,9 +91,9 @@ enum PaymentText {
     }
 
     /// Why a payment was refused. If the cause is in the cluster, also where to look.
-    private static func reason(_ code: RefusalCode, _ id: TransactionID, in directory: Workspace) -> String {
-        guard code.isTransient, let slots = try? directory.topology().slots else { return code.reason }
-        return "\(code.reason) in shard \(slots.route(id)), see 'suanpan cluster status\(directory.flag)'"
+    private static func reason(_ code: RefusalCode, _ id: TransactionID, in workspace: Workspace) -> String {
+        guard code.isTransient, let slots = try? workspace.topology().slots else { return code.reason }
+        return "\(code.reason) in shard \(slots.route(id)), see 'suanpan cluster status\(workspace.flag)'"
     }
 
     /// Whether an earlier try with the same id may still be accepted after this reply.
@@ -103,21 +103,21 @@ enum PaymentText {
 
     /// Why a payment was rejected, and what to do next.
     private static func guidance(
-        _ id: TransactionID, _ outcome: Outcome, to creditor: ParticipantID?, in directory: Workspace
+        _ id: TransactionID, _ outcome: Outcome, to creditor: ParticipantID?, in workspace: Workspace
     ) -> String? {
         // A new agreement has a number of its own.
         let agreement = outcome.row.guidance == .sign ? " --agreement NUMBER" : ""
         return outcome.advice(
-            on: id, to: creditor, resuming: "suanpan payment resume \(id)\(agreement)\(directory.flag)",
-            until: resumable(id, outcome, in: directory))
+            on: id, to: creditor, resuming: "suanpan payment resume \(id)\(agreement)\(workspace.flag)",
+            until: resumable(id, outcome, in: workspace))
     }
 
     /// Until when a failed payment can be resumed. `nil` = it cannot.
     private static func resumable(
-        _ id: TransactionID, _ outcome: Outcome, in directory: Workspace
+        _ id: TransactionID, _ outcome: Outcome, in workspace: Workspace
     ) -> WallTime? {
         guard outcome.canBeResumed,
-            let end = (try? directory.topology())?.calendar.closingTime(of: id.day), Clocks.wall() < end
+            let end = (try? workspace.topology())?.calendar.closingTime(of: id.day), Clocks.wall() < end
         else { return nil }
         return end
     }
@@ -144,12 +144,12 @@ enum PaymentText {
     /// Prints the result, and ends the command with the right exit code.
     static func report(
         _ id: TransactionID, _ result: RecordResult, to creditor: ParticipantID? = nil, isRepeated: Bool, json: Bool,
-        in directory: Workspace
+        in workspace: Workspace
     ) throws {
         Terminal.out(
             json
-                ? object(id, result, isRepeated: isRepeated, in: directory).json
-                : text(id, result, to: creditor, isRepeated: isRepeated, in: directory))
+                ? object(id, result, isRepeated: isRepeated, in: workspace).json
+                : text(id, result, to: creditor, isRepeated: isRepeated, in: workspace))
         let status = exitStatus(result, isRepeated: isRepeated)
         if status != ExitStatus.ok { throw ExitCode(status) }
     }

@@ -22,12 +22,12 @@ struct PositionCommand: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let participant = try participant.id(in: location.directory)
-        let client = try Access.asRegulator(location.directory, timeoutSeconds: timeout.seconds)
+        let participant = try participant.id(in: location.workspace)
+        let client = try Access.asRegulator(location.workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let reply = try client.position(of: participant)
         guard let status = reply.status else {
-            throw LaunchError.unknownParticipant(participant, in: location.directory)
+            throw LaunchError.unknownParticipant(participant, in: location.workspace)
         }
         if json {
             let windows = reply.rows.map { row -> JSONObject in
@@ -44,7 +44,7 @@ struct PositionCommand: ParsableCommand {
             return
         }
         func money(_ minorUnits: some BinaryInteger) -> String { "\(Money(minorUnits, currency: reply.currency))" }
-        let names = ParticipantNames(of: [participant], in: location.directory)
+        let names = ParticipantNames(of: [participant], in: location.workspace)
         var rows = [
             ["participant", names.label(participant)], ["shard", "\(reply.shard)"],
             ["status", "\(status)" + (reply.isInDefault ? ", in default" : "")],

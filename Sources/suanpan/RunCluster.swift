@@ -8,7 +8,7 @@ import Workload
 /// The cluster of a run that injects faults: a new one that belongs to the run, or one that is there already. It runs
 /// and is healthy.
 struct RunCluster {
-    let directory: Workspace
+    let workspace: Workspace
     let topology: ClusterTopology
     /// Ctrl-C ends the run cleanly, for which this launcher is needed. So only the second one ends its waits.
     let launcher: Launcher
@@ -29,18 +29,18 @@ struct RunCluster {
     ///   - banksAuthorise: whether a new cluster has simulated banks.
     ///   - cpus: how many CPUs each node of a new cluster may use; `nil` = as many as it needs.
     init(
-        _ shape: Scenario.Cluster?, in directory: Workspace, maker: ScratchCluster.Maker,
+        _ shape: Scenario.Cluster?, in workspace: Workspace, maker: ScratchCluster.Maker,
         banksAuthorise: Bool = false, cpus: Double? = nil
     ) throws {
-        self.directory = directory
-        var launcher = Launcher(directory: directory, format: DataFormat.write) { Terminal.note("    \($0)") }
+        self.workspace = workspace
+        var launcher = Launcher(workspace: workspace, format: DataFormat.write) { Terminal.note("    \($0)") }
         launcher.shouldStop = { Interrupts.count > 1 }
         self.launcher = launcher
         if let shape {
-            Terminal.note("making a cluster of \(shape.nodes) nodes in \(directory.root)")
+            Terminal.note("making a cluster of \(shape.nodes) nodes in \(workspace.root)")
             let plan = try TopologyPlan(
                 nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
-            let new = try ScratchCluster(directory, maker: maker, plan, banksAuthorise: banksAuthorise)
+            let new = try ScratchCluster(workspace, maker: maker, plan, banksAuthorise: banksAuthorise)
             own = new
             topology = new.topology
             watchdog = try Watchdog(launcher, purges: true)
@@ -58,15 +58,15 @@ struct RunCluster {
                 throw error
             }
         } else {
-            try directory.requireNodesHere()
-            try directory.requireRunning()
-            if let other = try directory.activeFaults().compactMap(\.keeper).first {
+            try workspace.requireNodesHere()
+            try workspace.requireRunning()
+            if let other = try workspace.activeFaults().compactMap(\.keeper).first {
                 throw LaunchError.failed(
                     "process \(other.pid) injects faults into this cluster now: wait until it has ended. "
-                        + "'suanpan cluster faults\(directory.flag)' shows what it does")
+                        + "'suanpan cluster faults\(workspace.flag)' shows what it does")
             }
             own = nil
-            topology = try directory.topology()
+            topology = try workspace.topology()
             watchdog = try Watchdog(launcher, purges: false)
             do {
                 for fault in try launcher.heal() { Terminal.note("ended, because it was left behind: \(fault.text)") }
@@ -79,13 +79,13 @@ struct RunCluster {
     }
 
     /// Throws an error if the nodes do not take the faults that they should inject in themselves.
-    private static func requireGates(_ scenario: Scenario, _ directory: Workspace) throws {
+    private static func requireGates(_ scenario: Scenario, _ workspace: Workspace) throws {
         let steps = scenario.steps.filter { $0.fault.kind.isInsideNode }.map { "\($0.number)" }
         if steps.isEmpty { return }
-        if try directory.state().allowFaults { return }
+        if try workspace.state().allowFaults { return }
         throw LaunchError.configuration(
-            "the nodes in \(directory.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
-                + "--allow-faults\(directory.flag)' changes this. Or leave out the faults that need it: add --without "
+            "the nodes in \(workspace.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
+                + "--allow-faults\(workspace.flag)' changes this. Or leave out the faults that need it: add --without "
                 + steps.joined(separator: ","))
     }
 
@@ -93,12 +93,12 @@ struct RunCluster {
     func awaitHealth(seconds: Int = 30) throws {
         let deadline = Deadline(seconds: seconds)
         while true {
-            let status = try directory.status(topology)
+            let status = try workspace.status(topology)
             if status.isOperational { return }
             if Interrupts.count > 0 { throw LaunchError.interrupted }
             if deadline.hasPassed {
                 throw LaunchError.failed(
-                    "only a healthy cluster can show what a fault does\n" + status.health.text(in: directory))
+                    "only a healthy cluster can show what a fault does\n" + status.health.text(in: workspace))
             }
             Deadline.pause(milliseconds: 100)
         }

@@ -8,7 +8,7 @@ import LocalCluster
 struct ScratchCluster {
     static let participants = 3_000
 
-    let directory: Workspace
+    let workspace: Workspace
     let launcher: Launcher
     let population: Population
     let topology: ClusterTopology
@@ -16,11 +16,11 @@ struct ScratchCluster {
     private let maker: Maker
     private let ports: PortLock
     /// The journal of the load on this cluster.
-    var journal: String { "\(directory.root)/journal.jsonl" }
+    var journal: String { "\(workspace.root)/journal.jsonl" }
     /// The journal of its subscribers.
-    var notifications: String { "\(directory.root)/notifications.jsonl" }
+    var notifications: String { "\(workspace.root)/notifications.jsonl" }
     /// What the processes of banks have written.
-    var bankLog: String { directory.bankLog }
+    var bankLog: String { workspace.bankLog }
 
     /// The commands that make such clusters.
     enum Maker: String {
@@ -34,17 +34,17 @@ struct ScratchCluster {
 
         /// A file that marks the workspace as made by this command. The command removes only workspaces with this
         /// file.
-        func mark(_ directory: Workspace) -> String { "\(directory.root)/\(self)" }
+        func mark(_ workspace: Workspace) -> String { "\(workspace.root)/\(self)" }
     }
 
     /// Stops and removes the cluster of an earlier run.
-    static func removeEarlier(_ directory: Workspace, maker: Maker) throws {
-        guard directory.hasCluster else { return }
-        guard access(maker.mark(directory), F_OK) == 0 else {
+    static func removeEarlier(_ workspace: Workspace, maker: Maker) throws {
+        guard workspace.hasCluster else { return }
+        guard access(maker.mark(workspace), F_OK) == 0 else {
             throw LaunchError.configuration(
-                "the cluster in \(directory.root) was not made by '\(maker.rawValue)': give it another --dir")
+                "the cluster in \(workspace.root) was not made by '\(maker.rawValue)': give it another --dir")
         }
-        let launcher = Launcher.local(directory)
+        let launcher = Launcher.local(workspace)
         _ = try launcher.drain(onlyOwn: false) { true }
         try launcher.purge()
     }
@@ -52,23 +52,23 @@ struct ScratchCluster {
     /// Makes the cluster, but does not start it. Other commands that choose ports wait until `start` has ended.
     ///
     /// - Parameter banksAuthorise: whether it has simulated banks, and larger payments need their authorisation.
-    init(_ directory: Workspace, maker: Maker, _ plan: TopologyPlan, banksAuthorise: Bool = false) throws {
-        self.directory = directory
+    init(_ workspace: Workspace, maker: Maker, _ plan: TopologyPlan, banksAuthorise: Bool = false) throws {
+        self.workspace = workspace
         self.maker = maker
-        var launcher = Launcher(directory: directory, format: DataFormat.write) { _ in }
+        var launcher = Launcher(workspace: workspace, format: DataFormat.write) { _ in }
         launcher.shouldStop = { Interrupts.count > 0 }
         self.launcher = launcher
         population = Population.generate(count: Self.participants)
         let request = try Launcher.Request(
             plan: plan, allowFaults: maker != .bench, participants: Self.participants, banksAuthorise: banksAuthorise)
-        ports = try PortLock(.interruptible(directory))
+        ports = try PortLock(.interruptible(workspace))
         try launcher.create(request)
         if !maker.hasOwnDirectory {
             try LoadSetup.write(
                 "This cluster was made by '\(maker.rawValue)', which removes it when it runs again.\n",
-                to: maker.mark(directory))
+                to: maker.mark(workspace))
         }
-        topology = try directory.topology()
+        topology = try workspace.topology()
     }
 
     /// Starts the processes and imports the participants. Returns the milliseconds until every shard had a leader, and
@@ -82,32 +82,32 @@ struct ScratchCluster {
         try launcher.start(foreground: foreground)
         try launcher.awaitLeaders()
         let leaders = Deadline.now()
-        try DirectoryImport.generated(in: directory, launcher: launcher, caps: .ample)
+        try DirectoryImport.generated(in: workspace, launcher: launcher, caps: .ample)
         return ((leaders - began) / 1_000_000, (Deadline.now() - leaders) / 1_000_000)
     }
 
     /// The process of a node, in order to send it a signal. Throws an error if another command has taken the cluster.
     func process(of node: NodeID) throws -> ProcessIdentity? {
-        let state = try directory.state()
+        let state = try workspace.state()
         try launcher.requireOwnership(in: state)
         return state.node(node)?.process
     }
 
-    func status() throws -> ClusterStatus { try directory.status(topology) }
+    func status() throws -> ClusterStatus { try workspace.status(topology) }
 
     /// The certificates of so many service bureaus. Each one names its part of all participants, large and small ones.
     func bureaus(_ count: Int) throws -> [ClientIdentity] {
         let participants = population.participants.map(\.id)
         return try (0..<count).map { first in
             let own = stride(from: first, to: participants.count, by: count).map { participants[$0] }
-            return try Access.bureau(for: own, directory)
+            return try Access.bureau(for: own, workspace)
         }
     }
 
     func remove() throws {
         // All runs of demo or bench use the same workspace. So the cluster there may belong to a newer run.
         try launcher.purge(onlyOwn: !maker.hasOwnDirectory)
-        for file in [journal, maker.mark(directory)] { unlink(file) }
-        rmdir(directory.root)
+        for file in [journal, maker.mark(workspace)] { unlink(file) }
+        rmdir(workspace.root)
     }
 }

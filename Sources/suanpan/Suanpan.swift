@@ -43,5 +43,5 @@ struct WorkspaceOptions: ParsableArguments {
     @Option(help: "The cluster's workspace (default: $SUANPAN_DIR, or ./.suanpan).", completion: .directory)
     var dir: String?
 
-    var directory: Workspace { Workspace(path: dir) }
+    var workspace: Workspace { Workspace(path: dir) }
 }

@@ -35,13 +35,13 @@ struct SubscribeCommand: ParsableCommand {
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
     func run() throws {
-        let directory = location.directory
+        let workspace = location.workspace
         let subscriber = try subscriber()
-        let client = try Access.asRegulator(directory)
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
         let page = FeedPage(from: try cursor(client.topology), json: json)
         if subscriber != .none, try client.position(of: subscriber).status == nil {
-            throw LaunchError.unknownParticipant(subscriber, in: directory)
+            throw LaunchError.unknownParticipant(subscriber, in: workspace)
         }
         Interrupts.install()
         client.subscribe(to: subscriber, filter: authorisations ? .all : .results, from: page.cursor) {
@@ -52,7 +52,7 @@ struct SubscribeCommand: ParsableCommand {
             if Terminal.isReaderGone { return }
             Deadline.pause(milliseconds: 50)
         }
-        let options = (authorisations ? " --authorisations" : "") + directory.flag
+        let options = (authorisations ? " --authorisations" : "") + workspace.flag
         Terminal.note("To continue: suanpan payment subscribe \(participant.shellWord) --from \(page.end())\(options)")
         // A reader such as `less` may not take the last lines. The second Ctrl-C does not wait for it.
         while page.isWriting {
@@ -63,7 +63,7 @@ struct SubscribeCommand: ParsableCommand {
     }
 
     private func subscriber() throws -> ParticipantID {
-        try participant == "all" ? .none : ParticipantOption(argument: participant).id(in: location.directory)
+        try participant == "all" ? .none : ParticipantOption(argument: participant).id(in: location.workspace)
     }
 
     private func cursor(_ topology: ClusterTopology) throws(FlagError) -> FeedCursor {

@@ -6,17 +6,17 @@ import Testing
 /// Real control groups around a stand-in for the node. ClusterTests measures how much time a real node gets.
 struct CPULimitsTests {
     private let temporary: TemporaryDirectory
-    private let directory: Workspace
+    private let workspace: Workspace
     private let one = NodeID(1)
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = Workspace(path: temporary.path + "/cluster")
+        workspace = Workspace(path: temporary.path + "/cluster")
     }
 
     /// A new cluster with one node. The first thing that the node does is to write down its groups.
     private func cluster() throws -> Launcher {
-        var launcher = Launcher(directory: directory) { path, _, _ in
+        var launcher = Launcher(workspace: workspace) { path, _, _ in
             try Data().write(to: URL(fileURLWithPath: path + "/identity"))
         } progress: { _ in
         }
@@ -43,14 +43,14 @@ struct CPULimitsTests {
 
     /// The groups of the node now.
     private func groups() throws -> String {
-        let process = try #require(try directory.state().node(one)?.process)
+        let process = try #require(try workspace.state().node(one)?.process)
         return try #require(FileStore.read("/proc/\(process.pid)/cgroup"))
     }
 
     @Test(.enabled(if: (try? CPULimits.check(cpus: 0.5)) != nil, "only root can limit the CPU"))
     func aNodeIsInItsGroupFromItsFirstMoment() throws {
         let launcher = try cluster()
-        let id = try directory.state().cluster
+        let id = try workspace.state().cluster
         let machine = try #require(CPUCgroups.ofThisMachine)
         let folder = "\(machine.top)/suanpan-\(id)"
         let group = "/suanpan-\(id)/node-1\n"
@@ -58,20 +58,20 @@ struct CPULimitsTests {
         #expect(try !start(launcher).contains(group))
         try launcher.limitCPU(cpus: 0.5)
         #expect(try groups().contains(group), "a running node moves")
-        #expect(try directory.status(directory.topology()).cpuLimit?.cpus == 0.5)
+        #expect(try workspace.status(workspace.topology()).cpuLimit?.cpus == 0.5)
         _ = try launcher.kill([one])
         #expect(try start(launcher).contains(group))
 
-        try directory.removeCPULimits()
+        try workspace.removeCPULimits()
         #expect(try !groups().contains(group), "the node goes on without a limit")
-        #expect(try directory.state().cpus == nil)
+        #expect(try workspace.state().cpus == nil)
         #expect(!FileManager.default.fileExists(atPath: folder))
 
         // The shares end with the cluster.
         try launcher.limitCPU(cpus: 0.2)
         #expect(FileManager.default.fileExists(atPath: folder))
         #expect(try launcher.down())
-        #expect(try directory.state().cpus == nil)
+        #expect(try workspace.state().cpus == nil)
         #expect(!FileManager.default.fileExists(atPath: folder))
     }
 }

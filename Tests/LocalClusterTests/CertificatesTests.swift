@@ -18,7 +18,7 @@ struct CertificatesTests {
     }
 
     private func launcher(_ progress: @escaping (String) -> Void = { _ in }) -> Launcher {
-        Launcher(directory: directory, format: { _, _, _ in }, progress: progress)
+        Launcher(workspace: directory, format: { _, _, _ in }, progress: progress)
     }
 
     private func certificate(_ name: String) throws -> [UInt8] {

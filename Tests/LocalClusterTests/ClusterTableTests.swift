@@ -47,9 +47,9 @@ struct ClusterTableTests {
             2            none     1       1        1  3 1 2             1
 
             """
-        let directory = Workspace(path: "/srv/pay")
-        #expect(status.table(in: directory) == text + states)
-        #expect(status.table(in: directory, everyShard: true) == text + rows)
+        let workspace = Workspace(path: "/srv/pay")
+        #expect(status.table(in: workspace) == text + states)
+        #expect(status.table(in: workspace, everyShard: true) == text + rows)
     }
 
     @Test(arguments: [
@@ -60,11 +60,11 @@ struct ClusterTableTests {
     func theBanksHaveARow(banks: String, text: String) throws {
         var status = try ClusterStatus.sample(shards: 2)
         status.banks = try JSONDecoder().decode(ClusterStatus.Banks.self, from: Data(banks.utf8))
-        let directory = Workspace(path: "/srv/pay")
-        #expect(status.table(in: directory).hasSuffix("\nin sync  the directory and shards 1 2\nbanks    \(text)\n"))
-        #expect(status.table(in: directory, everyShard: true).hasSuffix("\nbanks  \(text)\n"))
+        let workspace = Workspace(path: "/srv/pay")
+        #expect(status.table(in: workspace).hasSuffix("\nin sync  the directory and shards 1 2\nbanks    \(text)\n"))
+        #expect(status.table(in: workspace, everyShard: true).hasSuffix("\nbanks  \(text)\n"))
         var screen = ClusterScreen()
-        #expect(screen.text(status, at: 1, in: directory).hasSuffix("\nbanks    \(text)\n"))
+        #expect(screen.text(status, at: 1, in: workspace).hasSuffix("\nbanks    \(text)\n"))
     }
 
     @Test func theCPULimitHasARow() throws {

@@ -8,21 +8,21 @@ import Wire
 /// Faults that begin and end, also when a command is killed in between. Shell scripts stand in for the nodes.
 @Suite(.serialized) struct FaultProcessTests {
     private let temporary: TemporaryDirectory
-    private let directory: Workspace
+    private let workspace: Workspace
     private let one = NodeID(1)
     private let two = NodeID(2)
     private let three = NodeID(3)
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = Workspace(path: temporary.path + "/cluster")
+        workspace = Workspace(path: temporary.path + "/cluster")
     }
 
     /// The launcher of a new cluster with three nodes. They do not run yet.
     ///
     /// - Parameter node: what a node does, in the language of the shell.
     private func cluster(_ node: String = "exec sleep 60") throws -> Launcher {
-        var launcher = Launcher(directory: directory) { path, cluster, replica in
+        var launcher = Launcher(workspace: workspace) { path, cluster, replica in
             try Data("\(cluster) \(replica)".utf8).write(to: URL(fileURLWithPath: path + "/identity"))
         } progress: { _ in
         }
@@ -40,10 +40,10 @@ import Wire
     }
 
     private func process(of node: NodeID) throws -> ProcessIdentity {
-        try #require(try directory.state().node(node)?.process)
+        try #require(try workspace.state().node(node)?.process)
     }
 
-    private func running() throws -> [UInt32] { try directory.state().running.map(\.id) }
+    private func running() throws -> [UInt32] { try workspace.state().running.map(\.id) }
 
     @Test func aNodeContinuesWhenNoFaultPausesItAnyMore() throws {
         let launcher = try cluster()
@@ -52,7 +52,7 @@ import Wire
         let first = try launcher.begin(.pause(.node(two)))
         let second = try launcher.begin(.pause(.all))
         #expect(first.number == 1 && second.number == 2 && second.nodes == [1, 2, 3])
-        #expect(try directory.activeFaults().map(\.text) == ["pause of node 2", "pause of nodes 1, 2, 3"])
+        #expect(try workspace.activeFaults().map(\.text) == ["pause of node 2", "pause of nodes 1, 2, 3"])
         try launcher.end(first)
         #expect(process.isPaused)
         try launcher.end(second)
@@ -60,7 +60,7 @@ import Wire
         try launcher.end(second)
         #expect(Deadline(seconds: 2).await { process.isPaused ? nil : true } == true)
         #expect(process.isAlive)
-        #expect(try directory.activeFaults().isEmpty)
+        #expect(try workspace.activeFaults().isEmpty)
         _ = try launcher.down()
     }
 
@@ -82,7 +82,7 @@ import Wire
         _ = try launcher.begin(.kill(.node(one)))
         _ = try launcher.begin(.pause(.node(two)))
         #expect(try launcher.down())
-        #expect(try directory.activeFaults().isEmpty)
+        #expect(try workspace.activeFaults().isEmpty)
         #expect(try running().isEmpty)
         #expect(throws: LaunchError.self) { try launcher.begin(.kill(.node(one))) }
     }
@@ -115,7 +115,7 @@ import Wire
         }
         let pid = try #require(command?.split(separator: " ").first.flatMap { Int32($0) })
         let isGone = Deadline(seconds: 5).await { () -> Bool? in
-            _ = try? directory.activeFaults()
+            _ = try? workspace.activeFaults()
             return kill(pid, 0) != 0 ? true : nil
         }
         #expect(isGone == true)
@@ -130,9 +130,9 @@ import Wire
         #expect(try running() == [1, 2, 3])
         let wipe = try launcher.begin(.wipe(.node(three)))
         #expect(try running() == [1, 2])
-        #expect(try directory.status(try directory.topology()).nodes[2].disk?.why == "its disk was lost")
+        #expect(try workspace.status(try workspace.topology()).nodes[2].disk?.why == "its disk was lost")
         try launcher.end(wipe)
-        let command = "cluster rejoin 3 --dir \(directory.root)"
+        let command = "cluster rejoin 3 --dir \(workspace.root)"
         let isCalled = Deadline(seconds: 5).await { temporary.read("started")?.contains(command) == true ? true : nil }
         #expect(isCalled == true)
         // The command would start a node after the others have stopped.
@@ -177,9 +177,9 @@ import Wire
         // At the beginning the list comes first, and at the end it comes last. In between, some nodes have the fault.
         for written in 1...files.count {
             for (file, text) in zip(files, begun).prefix(written) { temporary.write("cluster/\(file)", text) }
-            #expect(try directory.activeFaults().map(\.number) == [fault.number])
+            #expect(try workspace.activeFaults().map(\.number) == [fault.number])
             #expect(try launcher.heal().map(\.number) == [fault.number])
-            #expect(try directory.activeFaults().isEmpty)
+            #expect(try workspace.activeFaults().isEmpty)
             for node in [one, two, three] { #expect(try fileFaults(of: node).links.isEmpty) }
         }
         _ = try launcher.down()
@@ -193,7 +193,7 @@ import Wire
         // Where new files would be written first, there is something else: nothing can be written, as on a full disk.
         for file in ["cluster.json", "node-1/faults.json"] {
             try FileManager.default.createDirectory(
-                atPath: "\(directory.root)/\(file).\(getpid()).tmp", withIntermediateDirectories: false)
+                atPath: "\(workspace.root)/\(file).\(getpid()).tmp", withIntermediateDirectories: false)
         }
         var notes: [String] = []
         launcher.progress = { notes.append($0) }
@@ -201,11 +201,11 @@ import Wire
         #expect(try running().isEmpty)
         #expect(notes.count == 2 && notes.allSatisfy { $0.hasPrefix("cannot create ") }, "\(notes)")
         try launcher.purge()
-        #expect(!FileManager.default.fileExists(atPath: directory.root))
+        #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
     private func fileFaults(of node: NodeID) throws -> NodeFaults {
-        let file = URL(fileURLWithPath: directory.nodeFaultFile(node))
+        let file = URL(fileURLWithPath: workspace.nodeFaultFile(node))
         return try JSONDecoder().decode(NodeFaults.self, from: Data(contentsOf: file))
     }
 }

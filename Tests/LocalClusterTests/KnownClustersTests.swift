@@ -11,7 +11,7 @@ import Testing
 
     /// Makes a cluster of one node.
     private func make(_ name: String) throws -> Launcher {
-        var launcher = Launcher(directory: Workspace(path: "\(temporary.path)/\(name)")) { path, _, _ in
+        var launcher = Launcher(workspace: Workspace(path: "\(temporary.path)/\(name)")) { path, _, _ in
             try Data().write(to: URL(fileURLWithPath: path + "/identity"))
         } progress: { _ in
         }
@@ -27,7 +27,7 @@ import Testing
 
     @Test func aNewClusterLeavesThePortsOfAStoppedOneAlone() throws {
         let launchers = try ["a", "b"].map { try make($0) }
-        let ports = try launchers.map { try $0.directory.state().nodes[0] }.flatMap { [$0.port, $0.admin] }
+        let ports = try launchers.map { try $0.workspace.state().nodes[0] }.flatMap { [$0.port, $0.admin] }
         #expect(Set(ports).count == 4, "\(ports)")
         #expect(known() == ["a", "b"])
         try launchers[0].purge()
@@ -37,12 +37,12 @@ import Testing
     /// Their ports must not depend on the machine on which somebody has made their files.
     @Test func nodesOnOtherMachinesHaveTheUsualPorts() throws {
         let here = try make("a")
-        let directory = Workspace(path: "\(temporary.path)/b")
-        let launcher = Launcher(directory: directory, format: { _, _, _ in }, progress: { _ in })
+        let workspace = Workspace(path: "\(temporary.path)/b")
+        let launcher = Launcher(workspace: workspace, format: { _, _, _ in }, progress: { _ in })
         var plan = try TopologyPlan(nodes: 1, shards: 1, replicas: 1)
         plan.nodes[0].address = "192.0.2.1"
         try launcher.create(Launcher.Request(plan: plan, participants: 0), isForHere: false)
-        let node = try directory.topology().nodes[0]
+        let node = try workspace.topology().nodes[0]
         #expect(node.port == 7_401 && node.adminPort == 7_411)
         try launcher.purge()
         try here.purge()
@@ -50,15 +50,15 @@ import Testing
 
     @Test func aStoppedClusterTakesNewPorts() throws {
         let (launcher, other) = (try make("a"), try make("b"))
-        let base = try other.directory.state().nodes[0].port - 1
+        let base = try other.workspace.state().nodes[0].port - 1
         try other.purge()
         let error = #expect(throws: LaunchError.self) { try launcher.changePorts(base: 80) }
         #expect(error?.exitCode == 64)
         try launcher.changePorts(base: base)
         try launcher.start(foreground: false)
-        let node = try launcher.directory.state().nodes[0]
+        let node = try launcher.workspace.state().nodes[0]
         #expect(node.port == base + 1 && node.admin == base + 11)
-        #expect(try launcher.directory.topology().nodes[0].port == node.port)
+        #expect(try launcher.workspace.topology().nodes[0].port == node.port)
         #expect(try launcher.down())
     }
 }

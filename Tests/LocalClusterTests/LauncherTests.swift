@@ -7,15 +7,15 @@ import Testing
 /// The launcher around a stand-in for the node: a shell script in place of the binary. Real nodes are in ClusterTests.
 @Suite(.serialized) struct LauncherTests {
     private let temporary: TemporaryDirectory
-    private let directory: Workspace
+    private let workspace: Workspace
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = Workspace(path: temporary.path + "/cluster")
+        workspace = Workspace(path: temporary.path + "/cluster")
     }
 
     private func launcher(script: String = "exec sleep 60") -> Launcher {
-        var launcher = Launcher(directory: directory) { path, topology, replica in
+        var launcher = Launcher(workspace: workspace) { path, topology, replica in
             try Data("\(topology.cluster) \(replica)".utf8).write(to: URL(fileURLWithPath: path + "/identity"))
         } progress: { _ in
         }
@@ -38,19 +38,19 @@ import Testing
     @Test func aNewClusterIsWhole() throws {
         let launcher = launcher()
         try launcher.create(try request())
-        let state = try directory.state()
-        let topology = try directory.topology()
+        let state = try workspace.state()
+        let topology = try workspace.topology()
         #expect(state.cluster == topology.cluster.description)
         #expect(state.nodes.map(\.admin) == topology.nodes.map(\.adminPort))
-        #expect(mode(directory.stateFile) == 0o600)
-        #expect(mode(directory.certificates.key("ca")) == 0o600)
+        #expect(mode(workspace.stateFile) == 0o600)
+        #expect(mode(workspace.certificates.key("ca")) == 0o600)
         let certified: [UInt32] = Array(1...16) + [30]
         // The institutions, and the settlement agent.
-        #expect(directory.certificates.participants.map(\.rawValue) == certified)
-        let file = try NodeFile(path: directory.nodeFile(NodeID(2)))
-        #expect(file.topology == directory.topologyFile)
-        #expect(file.data == directory.dataDirectory(NodeID(2)))
-        #expect(file.certificate == directory.certificates.certificate("node-2"))
+        #expect(workspace.certificates.participants.map(\.rawValue) == certified)
+        let file = try NodeFile(path: workspace.nodeFile(NodeID(2)))
+        #expect(file.topology == workspace.topologyFile)
+        #expect(file.data == workspace.dataDirectory(NodeID(2)))
+        #expect(file.certificate == workspace.certificates.certificate("node-2"))
         #expect(file.allowFaults)
         #expect(temporary.read("cluster/node-2/data/identity") == "\(topology.cluster) 2.1")
         // A second one in the same place is refused.
@@ -61,15 +61,15 @@ import Testing
         let payment = TransactionID(
             debtor: ParticipantID(17), instructing: ParticipantID(1), day: BusinessDay(20_780), sequence: 5)
         let code = IssuedCode(payment: payment, account: 9_001, acceptBy: 60_000)
-        try directory.remember("103740922185006364715298", code)
-        #expect(try directory.issuedCode("103740922185006364715298") == code)
-        #expect(try directory.issuedCode("103740922185006364715299") == nil)
+        try workspace.remember("103740922185006364715298", code)
+        #expect(try workspace.issuedCode("103740922185006364715298") == code)
+        #expect(try workspace.issuedCode("103740922185006364715299") == nil)
         try launcher.purge()
-        #expect(!FileManager.default.fileExists(atPath: directory.root))
+        #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
     @Test func aNewClusterDoesNotTakeOldBooks() throws {
-        try FileManager.default.createDirectory(atPath: directory.root, withIntermediateDirectories: false)
+        try FileManager.default.createDirectory(atPath: workspace.root, withIntermediateDirectories: false)
         temporary.write("cluster/central-bank.json", "{}")
         let error = #expect(throws: LaunchError.self) { try launcher().create(try request()) }
         #expect(error?.description.contains("has 'central-bank.json' but no cluster.json") == true)
@@ -80,7 +80,7 @@ import Testing
         let request = try Launcher.Request(plan: plan, participants: 25_001)
         let error = #expect(throws: LaunchError.self) { try launcher().create(request) }
         #expect(error?.exitCode == 78 && error?.description.contains("room for 25000 participants") == true)
-        #expect(!FileManager.default.fileExists(atPath: directory.root))
+        #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
     @Test func aNodeThatCannotBeWrittenDownDoesNotGoOn() throws {
@@ -88,7 +88,7 @@ import Testing
         let launcher = launcher(script: "echo $$ >> \(pids); exec sleep 60")
         try launcher.create(try request())
         // Where the new state would be written first there is something else: it cannot be, as on a full disk.
-        let obstacle = "\(directory.stateFile).\(getpid()).tmp"
+        let obstacle = "\(workspace.stateFile).\(getpid()).tmp"
         try FileManager.default.createDirectory(atPath: obstacle, withIntermediateDirectories: false)
         #expect(throws: LaunchError.self) { try launcher.startNode(NodeID(1), foreground: false) }
         func running() -> Bool? {
@@ -98,7 +98,7 @@ import Testing
         #expect(Deadline(seconds: 1).await(running) == nil)
         try FileManager.default.removeItem(atPath: obstacle)
         try launcher.startNode(NodeID(1), foreground: false)
-        #expect(try directory.state().running.count == 1)
+        #expect(try workspace.state().running.count == 1)
         #expect(try launcher.down())
     }
 
@@ -107,10 +107,10 @@ import Testing
         let launcher = launcher(script: "while :; do sleep 0.1; done")
         try launcher.create(try request())
         try launcher.startNode(NodeID(2), foreground: false)
-        let first = try #require(try directory.state().node(NodeID(2))?.process)
-        try directory.update { state in state.update(NodeID(2)) { $0.process = nil } }
+        let first = try #require(try workspace.state().node(NodeID(2))?.process)
+        try workspace.update { state in state.update(NodeID(2)) { $0.process = nil } }
         try launcher.startNode(NodeID(2), foreground: false)
-        #expect(try directory.state().node(NodeID(2))?.process == first)
+        #expect(try workspace.state().node(NodeID(2))?.process == first)
         #expect(try launcher.kill([NodeID(2)]) == [NodeID(2)])
         #expect(!first.isAlive)
     }
@@ -119,7 +119,7 @@ import Testing
         let launcher = launcher()
         try launcher.create(try request())
         try launcher.start(foreground: false)
-        var state = try directory.state()
+        var state = try workspace.state()
         #expect(state.running.count == 3)
         #expect(throws: LaunchError.self) { try launcher.purge() }
         let two = NodeID(2)
@@ -130,9 +130,9 @@ import Testing
         #expect(try launcher.kill([two]) == [two])
         #expect(!process.isAlive)
         #expect(try launcher.kill([two]) == [])
-        #expect(try Target.all.nodes(state: state, topology: try directory.topology()).count == 3)
+        #expect(try Target.all.nodes(state: state, topology: try workspace.topology()).count == 3)
         #expect(try launcher.down())
-        state = try directory.state()
+        state = try workspace.state()
         #expect(state.running.isEmpty && state.nodes.allSatisfy { $0.process == nil })
         #expect(try !launcher.down())
     }
@@ -147,14 +147,14 @@ import Testing
         try launcher.start(foreground: false)
         let text = try #require(temporary.read("cluster/prometheus-targets.json"))
         let groups = try JSONDecoder().decode([Group].self, from: Data(text.utf8))
-        let state = try directory.state()
+        let state = try workspace.state()
         #expect(groups.map(\.targets) == state.nodes.map { ["127.0.0.1:\($0.admin)"] })
         let two = state.nodes[1]
         let labels = ["cluster": state.cluster, "node": "2", "city": two.city, "data_centre": two.dataCentre]
         #expect(groups.count == 3 && groups[1].labels == labels)
         #expect(try launcher.down())
         try launcher.purge()
-        #expect(!FileManager.default.fileExists(atPath: directory.root))
+        #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
     /// A killed node may still write to its disk after its main thread has ended. Until then it keeps its lock.
@@ -166,7 +166,7 @@ import Testing
                 """)
         try launcher.create(try request())
         try launcher.startNode(NodeID(1), foreground: false)
-        let process = try #require(try directory.state().node(NodeID(1))?.process)
+        let process = try #require(try workspace.state().node(NodeID(1))?.process)
         let hasNoMainThread = Deadline(seconds: 10).await {
             FileStore.read("/proc/\(process.pid)/stat")?.contains(") Z ") == true ? true : nil
         }
@@ -186,10 +186,10 @@ import Testing
         launcher.shouldStop = { true }
         let error = #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1), NodeID(2), NodeID(3)]) }
         #expect(error?.exitCode == 130)
-        #expect(try directory.state().running.map(\.id) == [1, 2])
+        #expect(try workspace.state().running.map(\.id) == [1, 2])
         let last = try #require(notes.last)
         #expect(last.hasPrefix("stopped: node 3\nstarted: node 2\nnot restarted yet: node 1\n"), "\(last)")
-        #expect(last.hasSuffix("suanpan cluster restart 3,1 --dir \(directory.root)"), "\(last)")
+        #expect(last.hasSuffix("suanpan cluster restart 3,1 --dir \(workspace.root)"), "\(last)")
         launcher.shouldStop = { false }
         _ = try launcher.down()
     }
@@ -207,10 +207,10 @@ import Testing
         }
         let error = #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1), NodeID(2), NodeID(3)]) }
         #expect(error?.exitCode == 69 && error?.description.contains("does not run") == true)
-        #expect(try directory.state().nodes.allSatisfy { $0.process == nil })
+        #expect(try workspace.state().nodes.allSatisfy { $0.process == nil })
         // Newer commands start nodes again.
         try other.start(foreground: false)
-        #expect(try directory.state().running.count == 3)
+        #expect(try workspace.state().running.count == 3)
         _ = try other.down()
     }
 
@@ -220,10 +220,10 @@ import Testing
         try giveClusterToAnotherLauncher()
         #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1)]) }
         #expect(try !launcher.down())
-        try directory.update { $0.launcher = ProcessIdentity.current }
+        try workspace.update { $0.launcher = ProcessIdentity.current }
         var ended: Set<ClusterProgram> = []
         #expect(try launcher.superviseOnce(ended: &ended).map(\.program) == [.node(NodeID(1))])
-        #expect(try directory.state().running.isEmpty)
+        #expect(try workspace.state().running.isEmpty)
     }
 
     @Test func aRequestIsOnlyForTheLauncherOfItsTime() throws {
@@ -234,14 +234,14 @@ import Testing
         // An older launcher neither starts the node nor removes the request.
         var ended: Set<ClusterProgram> = []
         #expect(try launcher.superviseOnce(ended: &ended).isEmpty)
-        #expect(try directory.state().running.isEmpty)
-        #expect(FileStore.names(directory.root + "/requests")?.count == 1)
+        #expect(try workspace.state().running.isEmpty)
+        #expect(FileStore.names(workspace.root + "/requests")?.count == 1)
         // A newer launcher does not start a node because of that request.
         try launcher.claim()
         try launcher.start(foreground: true)
         _ = try launcher.kill([NodeID(1)])
         _ = try launcher.superviseOnce(ended: &ended)
-        #expect(try directory.state().running.map(\.id) == [2, 3])
+        #expect(try workspace.state().running.map(\.id) == [2, 3])
         _ = try launcher.down()
     }
 
@@ -249,7 +249,7 @@ import Testing
         var launcher = launcher(script: "trap '' TERM; echo ready; exec sleep 60")
         try launcher.create(try request())
         try launcher.startNode(NodeID(1), foreground: false)
-        #expect(Deadline(seconds: 10).await { directory.logTail(NodeID(1)).isEmpty ? nil : true } == true)
+        #expect(Deadline(seconds: 10).await { workspace.logTail(NodeID(1)).isEmpty ? nil : true } == true)
         let other = launcher
         // This happens while the stop waits for node 1.
         launcher.shouldStop = {
@@ -258,7 +258,7 @@ import Testing
             return false
         }
         #expect(try launcher.down())
-        #expect(try directory.state().launcher?.pid == getppid())
+        #expect(try workspace.state().launcher?.pid == getppid())
     }
 
     @Test func anOlderCommandStopsNoNodeOfANewerStart() throws {
@@ -270,11 +270,11 @@ import Testing
         try giveClusterToAnotherLauncher()
         #expect(throws: LaunchError.self) { try older.stop([NodeID(1)]) }
         #expect(throws: LaunchError.self) { try older.drain { true } }
-        #expect(try directory.state().running.count == 3)
+        #expect(try workspace.state().running.count == 3)
         #expect(try launcher.drain(onlyOwn: false) { false }.isEmpty)
-        #expect(try directory.state().running.isEmpty)
+        #expect(try workspace.state().running.isEmpty)
         #expect(throws: LaunchError.self) { try older.purge(onlyOwn: true) }
-        #expect(directory.hasCluster)
+        #expect(workspace.hasCluster)
     }
 
     @Test func aNewStartAfterAKillEndsTheRightsOfOlderCommands() throws {
@@ -284,16 +284,16 @@ import Testing
         try launcher.claim()
         #expect(throws: LaunchError.self) { try older.startNode(NodeID(1), foreground: false) }
         // This process starts the cluster without a claim, as 'cluster restart' does.
-        try directory.update { $0.owner = ProcessIdentity(pid: getppid()) }
+        try workspace.update { $0.owner = ProcessIdentity(pid: getppid()) }
         try launcher.startNode(NodeID(1), foreground: false)
-        #expect(try directory.state().owner == nil)
+        #expect(try workspace.state().owner == nil)
         _ = try launcher.down()
     }
 
     /// Leaves the state as `cluster up` does in another process. That launcher does not look for requests.
     private func giveClusterToAnotherLauncher() throws {
         let other = try #require(ProcessIdentity(pid: getppid()))
-        try directory.update { state in (state.owner, state.launcher) = (other, other) }
+        try workspace.update { state in (state.owner, state.launcher) = (other, other) }
     }
 
     @Test func aNodeWithoutADiskKeepsNoOtherDown() throws {
@@ -301,15 +301,15 @@ import Testing
         let launcher = launcher(script: "case $3 in *node-1/*) exit 78;; esac; exec sleep 60")
         try launcher.create(try request())
         try launcher.startNode(NodeID(3), foreground: false)
-        let third = try directory.state().node(NodeID(3))?.process
-        try FileManager.default.removeItem(atPath: directory.dataDirectory(NodeID(1)))
+        let third = try workspace.state().node(NodeID(3))?.process
+        try FileManager.default.removeItem(atPath: workspace.dataDirectory(NodeID(1)))
         let error = #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1), NodeID(2), NodeID(3)]) }
         let text = error?.description ?? ""
-        let rejoin = "suanpan cluster rejoin 1 --dir \(directory.root)"
+        let rejoin = "suanpan cluster rejoin 1 --dir \(workspace.root)"
         #expect(error?.exitCode == 78 && text.contains("because its disk was lost: '\(rejoin)'"), "\(text)")
-        #expect(try directory.state().running.map(\.id) == [2, 3])
-        #expect(try directory.state().node(NodeID(3))?.process == third, "no running node stops now")
-        let health = try directory.status(directory.topology()).health.text(in: directory)
+        #expect(try workspace.state().running.map(\.id) == [2, 3])
+        #expect(try workspace.state().node(NodeID(3))?.process == third, "no running node stops now")
+        let health = try workspace.status(workspace.topology()).health.text(in: workspace)
         #expect(health.contains("node 1 is stopped, and its disk was lost:") && health.contains(rejoin), "\(health)")
         _ = try launcher.down()
     }
@@ -320,10 +320,10 @@ import Testing
         try launcher.create(try request())
         try launcher.revokeCertificates(["node-2"])
         try launcher.startNode(NodeID(1), foreground: false)
-        let renew = "suanpan cluster certificates --renew node-2 --dir \(directory.root)"
+        let renew = "suanpan cluster certificates --renew node-2 --dir \(workspace.root)"
         let error = #expect(throws: LaunchError.self) { try launcher.restart([NodeID(2)]) }
         #expect(error?.exitCode == 78 && error?.description.contains("is revoked: '\(renew)'") == true)
-        let health = try directory.status(directory.topology()).health.text(in: directory)
+        let health = try workspace.status(workspace.topology()).health.text(in: workspace)
         #expect(health.contains(renew) && !health.contains("restart 2"), "\(health)")
         _ = try launcher.down()
     }
@@ -332,7 +332,7 @@ import Testing
         var launcher = launcher(script: "trap '' TERM; echo ready; while :; do sleep 0.1; done")
         try launcher.create(try request())
         try launcher.startNode(NodeID(2), foreground: false)
-        #expect(Deadline(seconds: 10).await { directory.logTail(NodeID(2)).isEmpty ? nil : true } == true)
+        #expect(Deadline(seconds: 10).await { workspace.logTail(NodeID(2)).isEmpty ? nil : true } == true)
         var notes: [String] = []
         launcher.progress = { notes.append($0) }
         launcher.shouldStop = { true }
@@ -340,14 +340,14 @@ import Testing
         #expect(error?.exitCode == 130)
         let last = try #require(notes.last)
         #expect(last.contains("stopped: nodes 1, 3\nstill stopping: node 2\n"), "\(last)")
-        #expect(last.hasSuffix("suanpan cluster down --dir \(directory.root)"), "\(last)")
+        #expect(last.hasSuffix("suanpan cluster down --dir \(workspace.root)"), "\(last)")
         #expect(try launcher.kill([NodeID(2)]) == [NodeID(2)])
     }
 
     /// The launcher was killed while it made the cluster: a copy of its files shows what is there at that moment.
     @Test func aClusterThatIsHalfMadeCanBeMadeAgainAndPurged() throws {
-        let (root, copy) = (directory.root, temporary.path + "/copy")
-        let dying = Launcher(directory: directory) { _, _, _ in
+        let (root, copy) = (workspace.root, temporary.path + "/copy")
+        let dying = Launcher(workspace: workspace) { _, _, _ in
             if !FileManager.default.fileExists(atPath: copy) {
                 try FileManager.default.copyItem(atPath: root, toPath: copy)
             }
@@ -361,7 +361,7 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: root))
         try FileManager.default.copyItem(atPath: copy, toPath: root)
         try again.create(try request())
-        #expect(try directory.state().nodes.count == 3)
+        #expect(try workspace.state().nodes.count == 3)
     }
 
     @Test func aStrangerWithAnOldNumberIsNeverSignalled() throws {
@@ -370,9 +370,9 @@ import Testing
         var stranger = try #require(ProcessIdentity.current)
         // This very process, but with another start time: as if the number had been used again.
         stranger.startTime += 1
-        try directory.update { state in state.update(NodeID(1)) { $0.process = stranger } }
+        try workspace.update { state in state.update(NodeID(1)) { $0.process = stranger } }
         #expect(try launcher.kill([NodeID(1)]) == [])
-        #expect(try directory.state().running.isEmpty)
+        #expect(try workspace.state().running.isEmpty)
     }
 
     /// A command was killed after it had started the process, and before it could save the number.
@@ -380,8 +380,8 @@ import Testing
         let launcher = launcher(script: "while :; do sleep 0.02; done")
         try launcher.create(try request())
         try launcher.startNode(NodeID(1), foreground: false)
-        let process = try #require(try directory.state().node(NodeID(1))?.process)
-        try directory.update { state in state.update(NodeID(1)) { $0.process = nil } }
+        let process = try #require(try workspace.state().node(NodeID(1))?.process)
+        try workspace.update { state in state.update(NodeID(1)) { $0.process = nil } }
         #expect(throws: LaunchError.self) { try launcher.purge() }
         #expect(try launcher.down())
         #expect(!process.isAlive)
@@ -433,7 +433,7 @@ import Testing
         let launcher = launcher()
         try launcher.create(try request())
         let three = NodeID(3)
-        let data = directory.dataDirectory(three)
+        let data = workspace.dataDirectory(three)
         #expect(throws: LaunchError.self) { try launcher.checkRejoin(three, wipe: false) }
         #expect(throws: LaunchError.self) { try launcher.checkRejoin(NodeID(9), wipe: true) }
         #expect(try !launcher.checkRejoin(three, wipe: true))
@@ -458,7 +458,7 @@ import Testing
         var launcher = launcher()
         try launcher.create(try request())
         struct Full: Error {}
-        let full = Launcher(directory: directory) { path, _, _ in
+        let full = Launcher(workspace: workspace) { path, _, _ in
             try Data("half".utf8).write(to: URL(fileURLWithPath: path + "/identity"))
             throw Full()
         } progress: { _ in
@@ -478,7 +478,7 @@ import Testing
         let three = NodeID(3)
         func loseIdentity(_ node: NodeID) throws {
             try FileManager.default.moveItem(
-                atPath: directory.dataDirectory(node) + "/identity", toPath: directory.dataDirectory(node) + "/rest")
+                atPath: workspace.dataDirectory(node) + "/identity", toPath: workspace.dataDirectory(node) + "/rest")
         }
         for incarnation in UInt32(2)...3 {
             try loseIdentity(three)
@@ -492,7 +492,7 @@ import Testing
         #expect(temporary.read("cluster/node-3/former-data/rest")?.hasSuffix(" 3.1") == true)
         for node in [NodeID(1), NodeID(2), three] { try loseIdentity(node) }
         let error = #expect(throws: LaunchError.self) { try launcher.checkRejoin(three, wipe: true) }
-        #expect(error?.description.contains("'suanpan cluster purge --dir \(directory.root)'") == true)
+        #expect(error?.description.contains("'suanpan cluster purge --dir \(workspace.root)'") == true)
     }
 
     @Test func aNodeThatWasGivenUpDoesNotStartWithItsOldData() throws {
@@ -503,7 +503,7 @@ import Testing
         #expect(try launcher.stoppedWithData() == [NodeID(1), NodeID(3)])
         #expect(throws: LaunchError.self) { try launcher.startNode(NodeID(2), foreground: false) }
         try launcher.start(foreground: false)
-        #expect(try directory.state().running.map(\.nodeID) == [NodeID(1), NodeID(3)])
+        #expect(try workspace.state().running.map(\.nodeID) == [NodeID(1), NodeID(3)])
         _ = try launcher.down()
     }
 
@@ -524,22 +524,22 @@ import Testing
         let launcher = launcher()
         try launcher.create(try request(banksAuthorise: true))
         try launcher.start(foreground: true)
-        let first = try #require(try directory.state().banks?.process)
+        let first = try #require(try workspace.state().banks?.process)
         #expect(temporary.read("cluster/banks.log") != nil)
         _ = try launcher.kill([NodeID(1), NodeID(2)])
         #expect(first.isAlive)
         _ = try launcher.kill([NodeID(3)])
         #expect(!first.isAlive)
-        #expect(try directory.state().banks?.process == nil)
+        #expect(try workspace.state().banks?.process == nil)
 
         // The nodes start, but these ones never respond.
         #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1)]) }
-        let second = try #require(try directory.state().banks?.process)
+        let second = try #require(try workspace.state().banks?.process)
         #expect(second != first && second.isAlive)
         #expect(try launcher.down())
         #expect(!second.isAlive)
         try launcher.purge()
-        #expect(!FileManager.default.fileExists(atPath: directory.root))
+        #expect(!FileManager.default.fileExists(atPath: workspace.root))
     }
 
     @Test func banksThatEndAreReportedAndStayAway() throws {
@@ -547,36 +547,36 @@ import Testing
         try launcher.create(try request(banksAuthorise: true))
         try launcher.start(foreground: true)
         var ended: Set<ClusterProgram> = []
-        try directory.update { $0.banks?.authorising = 30 }
+        try workspace.update { $0.banks?.authorising = 30 }
         #expect(try launcher.killBanks())
-        #expect(try directory.status(try directory.topology()).banks?.authorising == 0)
+        #expect(try workspace.status(try workspace.topology()).banks?.authorising == 0)
         let news = try launcher.superviseOnce(ended: &ended)
         #expect(news.map(\.program) == [.banks])
-        #expect(try directory.state().running.count == 3)
+        #expect(try workspace.state().running.count == 3)
         _ = try launcher.kill([NodeID(1)])
         #expect(throws: LaunchError.self) { try launcher.restart([NodeID(1)]) }
-        #expect(try directory.state().banks?.isRunning == false)
+        #expect(try workspace.state().banks?.isRunning == false)
         // They start, but these ones never respond.
         #expect(throws: LaunchError.self) { try launcher.restartBanks() }
-        #expect(try directory.state().banks?.isRunning == true)
+        #expect(try workspace.state().banks?.isRunning == true)
         _ = try launcher.drain { true }
-        #expect(try directory.state().banks?.isRunning == false)
+        #expect(try workspace.state().banks?.isRunning == false)
     }
 
     @Test func aClusterWithoutBanks() throws {
         let launcher = launcher()
         try launcher.create(try request())
         try launcher.start(foreground: false)
-        #expect(try directory.state().banks == nil)
+        #expect(try workspace.state().banks == nil)
         #expect(try !launcher.killBanks())
         #expect(throws: LaunchError.self) { try launcher.restartBanks() }
         _ = try launcher.down()
     }
 
     @Test func noCluster() {
-        #expect(throws: LaunchError.self) { try directory.state() }
+        #expect(throws: LaunchError.self) { try workspace.state() }
         do {
-            _ = try directory.state()
+            _ = try workspace.state()
         } catch {
             #expect(error.exitCode == 69)
         }

@@ -6,19 +6,19 @@ import Testing
 /// What `cluster logs` shows.
 struct NodeLogsTests {
     private let temporary: TemporaryDirectory
-    private let directory: Workspace
+    private let workspace: Workspace
 
     init() throws {
         temporary = try TemporaryDirectory()
-        directory = Workspace(path: temporary.path)
+        workspace = Workspace(path: temporary.path)
         for node in [1, 2, 10] {
             try FileManager.default.createDirectory(
-                atPath: directory.nodeDirectory(NodeID(UInt32(node))), withIntermediateDirectories: false)
+                atPath: workspace.nodeDirectory(NodeID(UInt32(node))), withIntermediateDirectories: false)
         }
     }
 
     private func append(_ text: String, to node: Int) throws {
-        let path = directory.logFile(NodeID(UInt32(node)))
+        let path = workspace.logFile(NodeID(UInt32(node)))
         let old = FileManager.default.contents(atPath: path) ?? Data()
         try (old + Data(text.utf8)).write(to: URL(fileURLWithPath: path))
     }
@@ -29,7 +29,7 @@ struct NodeLogsTests {
         try append(line(1, "a") + line(3, "b") + "a crash has no time\n" + line(5, "c"), to: 1)
         try append(line(2, "d") + line(4, "e"), to: 10)
         // Node 2 has no log yet.
-        var logs = NodeLogs([1, 2, 10].map { NodeID($0) }, in: directory, lines: 20)
+        var logs = NodeLogs([1, 2, 10].map { NodeID($0) }, in: workspace, lines: 20)
         func next() -> String { logs.next() }
         let text = """
              1 2026-11-23T12:00:01.000Z INFO a
@@ -48,14 +48,14 @@ struct NodeLogsTests {
         func json(_ second: Int) -> String { #"{"time":"2026-11-23T12:00:0\#(second).000Z","event":"started"}"# + "\n" }
         try append(json(1) + json(4), to: 1)
         try append(line(2, "before a restart") + json(3), to: 2)
-        var logs = NodeLogs([NodeID(1), NodeID(2)], in: directory, lines: 20)
+        var logs = NodeLogs([NodeID(1), NodeID(2)], in: workspace, lines: 20)
         let text = logs.next()
         #expect(text == json(1) + "2 " + line(2, "before a restart") + json(3) + json(4))
     }
 
     @Test func newLinesFollow() throws {
         try append(line(1, "a") + line(2, "b") + line(3, "c"), to: 1)
-        var logs = NodeLogs([NodeID(1)], in: directory, lines: 2)
+        var logs = NodeLogs([NodeID(1)], in: workspace, lines: 2)
         func next() -> String { logs.next() }
         #expect(next() == line(2, "b") + line(3, "c"))
         // A line that is not complete waits for its end.
@@ -64,7 +64,7 @@ struct NodeLogsTests {
         try append("INFO d\n" + line(5, "e"), to: 1)
         #expect(next() == line(4, "d") + line(5, "e"))
         // Somebody has emptied the log.
-        try FileManager.default.removeItem(atPath: directory.logFile(NodeID(1)))
+        try FileManager.default.removeItem(atPath: workspace.logFile(NodeID(1)))
         #expect(next().isEmpty)
         try append(line(6, "f"), to: 1)
         #expect(next() == line(6, "f"))
@@ -74,7 +74,7 @@ struct NodeLogsTests {
     func lastLines(count: Int) throws {
         let all = (1...3_000).map { "line \($0) \(String(repeating: "x", count: $0 % 100))\n" }
         try append(all.joined(), to: 1)
-        var logs = NodeLogs([NodeID(1)], in: directory, lines: count)
+        var logs = NodeLogs([NodeID(1)], in: workspace, lines: count)
         func next() -> String { logs.next() }
         #expect(next() == all.suffix(count).joined())
     }

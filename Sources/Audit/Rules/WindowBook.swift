@@ -89,7 +89,8 @@ final class WindowBook {
     /// Says which shard uses windows that the directory has not decided; `nil` if none does.
     var fault: String? {
         guard received.state.open > state.open || received.state.settled > state.settled else { return nil }
-        return "\(received.place): window \(received.state.open) is open and window \(received.state.settled) settled, but the "
+        return
+            "\(received.place): window \(received.state.open) is open and window \(received.state.settled) settled, but the "
             + "directory has only decided \(state.open) and \(state.settled)"
     }
 

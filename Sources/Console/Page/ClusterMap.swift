@@ -153,6 +153,6 @@ struct ClusterMap {
         guard !isReadOnly, !snapshot.allowsFaults else { return text }
         let advice =
             "Faults of links and disks are disabled. To enable them: suanpan cluster restart all --allow-faults"
-        return "\(text)\n<p class='soft' id='gates'>\(snapshot.directory.markup(advice))</p>"
+        return "\(text)\n<p class='soft' id='gates'>\(snapshot.workspace.markup(advice))</p>"
     }
 }

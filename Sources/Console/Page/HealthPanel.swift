@@ -69,7 +69,7 @@ struct HealthPanel {
     }
 
     private func gauge(_ name: String, _ value: String, _ mark: Mark?, _ facts: [String]) -> Gauge {
-        Gauge(name: name, value: value, mark: mark, facts: facts.map(snapshot.directory.markup))
+        Gauge(name: name, value: value, mark: mark, facts: facts.map(snapshot.workspace.markup))
     }
 }
 

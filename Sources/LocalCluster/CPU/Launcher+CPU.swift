@@ -11,18 +11,18 @@ extension Launcher {
     public func limitCPU(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
         let quota = try CPUQuota(cpus: cpus)
         let machine = try CPUCgroups.usable()
-        try directory.update { state throws(LaunchError) in
+        try workspace.update { state throws(LaunchError) in
             if onlyOwn { try requireOwnership(in: state) }
             state.cpus = cpus
         }
-        let state = try directory.state()
+        let state = try workspace.state()
         do throws(LaunchError) {
             for node in state.nodes {
                 let group = try machine.limit(node.nodeID, of: state.cluster, to: quota)
                 if let process = node.process, process.isAlive { try machine.move(process.pid, to: group) }
             }
         } catch {
-            try? directory.removeCPULimits()
+            try? workspace.removeCPULimits()
             throw error
         }
         if quota.microseconds * state.nodes.count > CPUQuota.period * CPUQuota.cores {

@@ -22,9 +22,9 @@ extension Launcher {
         let lock = try lockFaults()
         defer { close(lock) }
         try awaitRequests()
-        var list = try directory.faultList()
-        let state = try directory.state()
-        var new = try ActiveFault(fault, state: state, topology: try directory.topology())
+        var list = try workspace.faultList()
+        let state = try workspace.state()
+        var new = try ActiveFault(fault, state: state, topology: try workspace.topology())
         try check(new, state, others: list.faults)
         list.newest += 1
         new.number = list.newest
@@ -34,9 +34,9 @@ extension Launcher {
         }
         new.since = suanpan_wall_microseconds()
         list.faults.append(new)
-        try directory.write(list)
+        try workspace.write(list)
         do throws(LaunchError) {
-            let changed = try directory.writeNodeFaults(list)
+            let changed = try workspace.writeNodeFaults(list)
             // Writing takes a moment on a busy disk.
             new.since = suanpan_wall_microseconds()
             try signalNodes(new)
@@ -44,7 +44,7 @@ extension Launcher {
             if new.kind == .restart {
                 new.restart = try startCommand(["restart", new.nodes.map { NodeID($0) }.target])
                 list.faults[list.faults.count - 1] = new
-                try directory.write(list)
+                try workspace.write(list)
             }
         } catch {
             list.faults.removeLast()
@@ -65,9 +65,9 @@ extension Launcher {
 
     /// Ends all faults, or those with these numbers, and returns them. Also those whose injector has died.
     public func heal(_ numbers: [Int] = []) throws(LaunchError) -> [ActiveFault] {
-        let known = try directory.activeFaults().map(\.number)
+        let known = try workspace.activeFaults().map(\.number)
         if let wrong = numbers.first(where: { !known.contains($0) }) {
-            throw .usage("there is no fault \(wrong): 'suanpan cluster faults\(directory.flag)' lists them")
+            throw .usage("there is no fault \(wrong): 'suanpan cluster faults\(workspace.flag)' lists them")
         }
         return try finish { numbers.isEmpty || numbers.contains($0.number) }
     }
@@ -78,30 +78,30 @@ extension Launcher {
     func forgetFaults(onlyOwn: Bool) throws(LaunchError) {
         let lock = try lockFaults()
         defer { close(lock) }
-        if onlyOwn { try requireOwnership(in: directory.state()) }
-        var list = try directory.faultList()
+        if onlyOwn { try requireOwnership(in: workspace.state()) }
+        var list = try workspace.faultList()
         let ended = list.faults
         let commands = ended.compactMap(\.restart) + list.commands
         // They would start nodes that nobody stops any more.
         for process in commands { _ = process.signal(SIGKILL) }
         awaitEnd(of: commands, seconds: 5)
         (list.faults, list.commands) = ([], [])
-        let changed = try directory.writeNodeFaults(list)
+        let changed = try workspace.writeNodeFaults(list)
         guard !ended.isEmpty || !commands.isEmpty || !changed.isEmpty else { return }
         for fault in ended { progress("ended with the cluster: \(fault.text)") }
         // Only a node that is not paused, and whose disk works, can stop gracefully.
-        let unpaused = try unpause(directory.state().nodes.map(\.nodeID))
+        let unpaused = try unpause(workspace.state().nodes.map(\.nodeID))
         try reloadFaults(on: unpaused)
-        try directory.write(list)
+        try workspace.write(list)
     }
 
     /// A manual command overrides a fault. From now on, no fault stops or starts these nodes.
     public func takeFromFaults(_ nodes: [NodeID]) throws(LaunchError) {
-        let isNeeded = try directory.activeFaults().contains { fault in nodes.contains { fault.stops($0.rawValue) } }
+        let isNeeded = try workspace.activeFaults().contains { fault in nodes.contains { fault.stops($0.rawValue) } }
         guard isNeeded else { return }
         let lock = try lockFaults()
         defer { close(lock) }
-        var list = try directory.faultList()
+        var list = try workspace.faultList()
         for index in list.faults.indices {
             let fault = list.faults[index]
             let taken = nodes.filter { fault.stops($0.rawValue) }
@@ -110,7 +110,7 @@ extension Launcher {
             progress("fault \(fault.number), \(fault.text), does not hold \(taken.named) any more")
         }
         list.faults.removeAll { $0.kind != .restart && $0.parts.isEmpty && $0.holds.isEmpty }
-        try directory.write(list)
+        try workspace.write(list)
     }
 
     /// Starts a node for a command, and does not wait for it. Returns `false` if a fault stops the node. No fault can
@@ -118,7 +118,7 @@ extension Launcher {
     func bringUpUnlessStopped(_ node: NodeID) throws(LaunchError) -> Bool {
         let lock = try lockFaults()
         defer { close(lock) }
-        if let fault = try directory.fault(stopping: node) {
+        if let fault = try workspace.fault(stopping: node) {
             progress("node \(node): left alone, because of the \(fault.text)")
             return false
         }
@@ -129,8 +129,8 @@ extension Launcher {
     // MARK: - Steps
 
     private func lockFaults() throws(LaunchError) -> Int32 {
-        guard directory.hasCluster else { throw .noCluster(directory: directory.root) }
-        return try directory.lock(directory.faultLock)
+        guard workspace.hasCluster else { throw .noCluster(workspace: workspace.root) }
+        return try workspace.lock(workspace.faultLock)
     }
 
     /// Stops the processes of a fault. Network, disk and clock faults begin when the nodes read their files.
@@ -140,10 +140,10 @@ extension Launcher {
         case .kill: _ = try kill(nodes)
         case .wipe:
             _ = try kill(nodes)
-            for node in nodes where directory.hasData(node) { try setAside(node) }
+            for node in nodes where workspace.hasData(node) { try setAside(node) }
         case .pause, .powerOff:
             _ = try pause(nodes)
-            let paused = try directory.state().nodes.filter { nodes.contains($0.nodeID) }.compactMap(\.process)
+            let paused = try workspace.state().nodes.filter { nodes.contains($0.nodeID) }.compactMap(\.process)
             _ = Deadline(seconds: 1).await(every: 1) {
                 paused.contains { $0.isAlive && !$0.isPaused } ? nil : true
             }
@@ -154,7 +154,7 @@ extension Launcher {
     private func finish(_ isMeant: (ActiveFault) -> Bool) throws(LaunchError) -> [ActiveFault] {
         let lock = try lockFaults()
         defer { close(lock) }
-        var list = try directory.faultList()
+        var list = try workspace.faultList()
         let ended = list.faults.filter(isMeant)
         list.faults.removeAll(where: isMeant)
         try undo(ended, leaving: list)
@@ -164,14 +164,14 @@ extension Launcher {
     /// Undoes faults that are not in the list any more, and then saves the list.
     private func undo(_ ended: [ActiveFault], leaving rest: FaultList) throws(LaunchError) {
         var list = rest
-        let changed = try directory.writeNodeFaults(list)
+        let changed = try workspace.writeNodeFaults(list)
         guard !ended.isEmpty || !changed.isEmpty else { return }
         let started = try release(ended, in: &list)
         // A command that was killed may have written the files of some nodes, and not signalled these nodes. Nodes that
         // start read their files without a signal.
         let touched = changed + ended.flatMap(\.parts).map { NodeID($0.node) }
         try reloadFaults(on: touched.filter { !started.contains($0) })
-        try directory.write(list)
+        try workspace.write(list)
     }
 
     /// Lets the nodes of ended faults run again, unless another fault stops them. Returns those that start anew.
@@ -182,7 +182,7 @@ extension Launcher {
         let lost = holds.compactMap(\.lost)
         for process in lost { _ = process.signal(SIGKILL) }
         awaitEnd(of: lost, seconds: 5)
-        let state = try directory.state()
+        let state = try workspace.state()
         // All nodes have ended together with a launcher in the foreground. Nobody waits for a single one.
         if state.running.isEmpty, let launcher = state.launcher, !launcher.isAlive { return [] }
         let others = list.faults
@@ -191,7 +191,7 @@ extension Launcher {
         // Those that do not take the signal are dead.
         let dead = nodes.filter { $0.process?.signal(SIGCONT) != true }
         for node in dead {
-            if directory.mustRejoin(node) == nil {
+            if workspace.mustRejoin(node) == nil {
                 try bringUp(.node(node.nodeID))
             } else {
                 list.commands.append(try startCommand(["rejoin", "\(node.id)"]))
@@ -205,9 +205,9 @@ extension Launcher {
     /// Starts `suanpan cluster …` for this cluster, in a process of its own. It leaves nodes alone that a fault stops.
     private func startCommand(_ words: [String]) throws(LaunchError) -> ProcessIdentity {
         let pid = try ChildProcess.start(
-            binary, ["cluster"] + words + ["--dir", directory.root, "--as-fault"], log: directory.faultLog)
+            binary, ["cluster"] + words + ["--dir", workspace.root, "--as-fault"], log: workspace.faultLog)
         guard let process = ProcessIdentity(pid: pid) else {
-            throw .failed("'suanpan cluster \(words[0])' ended at once: see \(directory.faultLog)")
+            throw .failed("'suanpan cluster \(words[0])' ended at once: see \(workspace.faultLog)")
         }
         return process
     }

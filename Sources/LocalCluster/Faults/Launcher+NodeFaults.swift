@@ -7,8 +7,8 @@ extension Launcher {
     /// Allows such faults on all nodes from their next start on.
     public func allowFaults() throws(LaunchError) {
         let allowed = "allowFaults: true"
-        for node in try directory.state().nodes.map(\.nodeID) {
-            let path = directory.nodeFile(node)
+        for node in try workspace.state().nodes.map(\.nodeID) {
+            let path = workspace.nodeFile(node)
             guard let text = FileStore.read(path) else { throw .file(path: path, action: "read", code: errno) }
             var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
             if let index = lines.firstIndex(where: { $0.hasPrefix("allowFaults:") }) {
@@ -18,14 +18,14 @@ extension Launcher {
             }
             try FileStore.replace(path, with: lines.joined(separator: "\n"))
         }
-        try directory.update { $0.allowFaults = true }
+        try workspace.update { $0.allowFaults = true }
     }
 
     /// Signals nodes to reload their faults, and waits until they have them, but at most a second. Nodes that are down
     /// or paused read them when they are back.
     func reloadFaults(on nodes: [NodeID]) throws(LaunchError) {
-        var waiting = try directory.state().nodes.filter { node in
-            nodes.contains(node.nodeID) && FileStore.exists(directory.nodeFaultFile(node.nodeID))
+        var waiting = try workspace.state().nodes.filter { node in
+            nodes.contains(node.nodeID) && FileStore.exists(workspace.nodeFaultFile(node.nodeID))
         }
         let deadline = Deadline(seconds: 1)
         while !waiting.isEmpty {
@@ -42,7 +42,7 @@ extension Launcher {
         guard let process = node.process, process.isAlive, !process.isPaused else { return false }
         guard let report = NodeStatus.fetch(node) else { return true }
         guard let faults = report.faults else { return false }
-        return faults.revision != directory.faults(of: node.nodeID).revision
+        return faults.revision != workspace.faults(of: node.nodeID).revision
     }
 
     /// Throws an error if a fault cannot begin, or if payments would be lost by it.
@@ -51,16 +51,16 @@ extension Launcher {
             state.node(NodeID(node))?.isRunning == true || others.contains { $0.stops(node) }
         }
         guard state.nodes.contains(where: { runs($0.id) }) else {
-            if try directory.isElsewhere() {
+            if try workspace.isElsewhere() {
                 throw .usage("the nodes run on other machines: faults can be injected only on this machine")
             }
-            throw .notRunning(directory: directory.root)
+            throw .notRunning(workspace: workspace.root)
         }
         if !fault.holds.isEmpty, !fault.nodes.contains(where: runs) {
             let nodes = fault.nodes.map { NodeID($0) }
             throw .failed(
                 "no \(fault.text), because nothing runs there: 'suanpan cluster restart "
-                    + "\(nodes.target)\(directory.flag)' starts \(nodes.named)")
+                    + "\(nodes.target)\(workspace.flag)' starts \(nodes.named)")
         }
         if fault.kind == .wipe { try requireReplicas(without: fault.nodes, state) }
         if !fault.parts.isEmpty { try requireGates(of: fault.parts.map(\.node), state) }
@@ -68,8 +68,8 @@ extension Launcher {
 
     /// Throws an error if most disks of a shard would be empty.
     private func requireReplicas(without nodes: [UInt32], _ state: ClusterState) throws(LaunchError) {
-        let lost = Set(nodes + state.nodes.filter { directory.mustRejoin($0) != nil }.map(\.id))
-        let shards = try directory.topology().placements.filter { placement in
+        let lost = Set(nodes + state.nodes.filter { workspace.mustRejoin($0) != nil }.map(\.id))
+        let shards = try workspace.topology().placements.filter { placement in
             placement.nodes.count { lost.contains($0.rawValue) } * 2 >= placement.nodes.count
         }
         guard shards.isEmpty else {
@@ -90,7 +90,7 @@ extension Launcher {
         let target = closed.count == state.nodes.count ? "all" : closed.target
         throw .configuration(
             "fault injection is disabled on \(closed.named): 'suanpan cluster restart \(target) "
-                + "--allow-faults\(directory.flag)' enables it with a rolling restart")
+                + "--allow-faults\(workspace.flag)' enables it with a rolling restart")
     }
 }
 

@@ -23,7 +23,7 @@ extension Workspace {
 
     /// The active faults, the oldest first.
     public func activeFaults() throws(LaunchError) -> [ActiveFault] {
-        guard hasCluster else { throw .noCluster(directory: root) }
+        guard hasCluster else { throw .noCluster(workspace: root) }
         return try faultList().faults
     }
 

@@ -82,7 +82,8 @@ extension SimulatedClient {
 
     func ended(_ completion: Completion, in world: World) {
         guard let intent = ended(completion.token), case .submit(let instruction) = intent.kind else { return }
-        world.received?(ObservedReply(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
+        world.received?(
+            ObservedReply(answer: .submit(instruction, completion.result), sentAt: intent.at, at: world.now))
         // Every instruction must end with a reply, or with "unknown" at its deadline.
         if world.now > intent.at + intent.timeout + Self.grace {
             world.fail(

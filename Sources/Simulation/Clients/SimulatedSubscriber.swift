@@ -101,7 +101,8 @@ extension SimulatedClient {
         return world.topology.placements.filter { !$0.shard.isDirectory }.compactMap { placement in
             let shard = placement.shard
             let (received, end) = (listener.cursor[shard], world.checker.replay.nextOrdinal(of: shard))
-            return received < end ? "client \(number) has received \(received) of \(end) payments in shard \(shard)" : nil
+            return received < end
+                ? "client \(number) has received \(received) of \(end) payments in shard \(shard)" : nil
         }
     }
 }

@@ -53,7 +53,8 @@ extension World {
         let link = links[index]
         let (first, second) = (machines[link.first], machines[link.second])
         guard link.attempt == attempt, link.wire == nil, let caller = second.engine else { return }
-        guard let called = first.engine, now >= first.pausedUntil, !network.isPartitioned(link.first, link.second) else {
+        guard let called = first.engine, now >= first.pausedUntil, !network.isPartitioned(link.first, link.second)
+        else {
             return redialLater(index)
         }
         let atFirst = called.opened(

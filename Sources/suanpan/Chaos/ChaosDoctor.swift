@@ -20,9 +20,9 @@ struct ChaosDoctor: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let directory = location.directory
+        let workspace = location.workspace
         let rows = try Fault.Kind.allCases.map { kind in
-            (kind: kind, blocker: try blocker(kind, directory))
+            (kind: kind, blocker: try blocker(kind, workspace))
         }
         if json {
             let objects = rows.map { row -> JSONObject in
@@ -31,22 +31,22 @@ struct ChaosDoctor: ParsableCommand {
             return Terminal.out(objects.json)
         }
         let cells = rows.map { [$0.kind.rawValue, $0.kind.mechanism, $0.blocker.map { "no: \($0)" } ?? "yes"] }
-        let place = directory.hasCluster ? "This is about the cluster in" : "There is no cluster in"
+        let place = workspace.hasCluster ? "This is about the cluster in" : "There is no cluster in"
         Terminal.out(Table(["fault", "mechanism", "possible"], rows: cells).text)
-        Terminal.out("\(place) \(directory.root)")
+        Terminal.out("\(place) \(workspace.root)")
         Terminal.out("A scenario with 'cluster:' makes its own, in which all faults are possible.")
         if rows.contains(where: { $0.blocker == Self.noGates }) {
-            Terminal.out("To change this cluster: suanpan cluster restart all --allow-faults\(directory.flag)")
+            Terminal.out("To change this cluster: suanpan cluster restart all --allow-faults\(workspace.flag)")
         }
     }
 
     private static let noGates = "needs --allow-faults"
 
     /// What a cluster lacks for this fault. `nil` = it can be injected.
-    private func blocker(_ kind: Fault.Kind, _ directory: Workspace) throws -> String? {
-        guard directory.hasCluster else { return nil }
-        let state = try directory.state()
-        if try directory.isElsewhere() { return "its nodes run on other machines" }
+    private func blocker(_ kind: Fault.Kind, _ workspace: Workspace) throws -> String? {
+        guard workspace.hasCluster else { return nil }
+        let state = try workspace.state()
+        if try workspace.isElsewhere() { return "its nodes run on other machines" }
         if state.running.isEmpty { return "the cluster does not run" }
         let isForeign = state.running.compactMap(\.process).contains { kill($0.pid, 0) != 0 && errno == EPERM }
         if isForeign { return "its processes belong to another user" }

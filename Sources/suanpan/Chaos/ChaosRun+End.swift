@@ -35,7 +35,7 @@ extension ChaosRun {
         (run.command, run.seed) = (command, seed)
         // After the second Ctrl-C, nobody wants to wait for the audit.
         if Interrupts.count < 2 {
-            run.audit = RunRecord.Audit(try AuditSetup.run(cluster.directory, journal: journal) { _ in })
+            run.audit = RunRecord.Audit(try AuditSetup.run(cluster.workspace, journal: journal) { _ in })
         }
         return run
     }
@@ -55,7 +55,7 @@ extension ChaosRun {
             lastingOutage = problem
             // A cluster of the run's own stops now. Another one goes on.
             if !cluster.isOwn {
-                Terminal.note("\(problem)\nto end them: suanpan cluster heal\(cluster.directory.flag)")
+                Terminal.note("\(problem)\nto end them: suanpan cluster heal\(cluster.workspace.flag)")
             }
         }
     }
@@ -97,7 +97,7 @@ extension ChaosRun {
         let stopped = sampler.last.status.nodes.filter { $0.state == .stopped }.map { NodeID($0.id) }
         var reasons: [String] = []
         if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.timeout)) s") }
-        if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(cluster.directory.logFile(stopped[0]))") }
+        if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(cluster.workspace.logFile(stopped[0]))") }
         if reasons.isEmpty { reasons = ["some nodes did not catch up within \(Int(Self.timeout)) s"] }
         lastingOutage = reasons.joined(separator: "; ")
     }

@@ -44,19 +44,19 @@ final class ChaosRun {
         self.log = log
         timeline = RunTimeline(scenario.steps)
         logs = cluster.topology.nodes.map { node -> (node: NodeID, lines: NodeLogs) in
-            var lines = NodeLogs([node.id], in: cluster.directory, lines: 0)
+            var lines = NodeLogs([node.id], in: cluster.workspace, lines: 0)
             // From now on, it has only what is new.
             _ = lines.next()
             return (node.id, lines)
         }
         let plan = LoadPlan.rate(Double(scenario.load.rate), seconds: RunLoad.longestSeconds)
-        var configuration = try LoadSetup.configuration(cluster.directory, plan: plan, asBureau: true)
+        var configuration = try LoadSetup.configuration(cluster.workspace, plan: plan, asBureau: true)
         configuration.mix = LoadMix(rawValue: scenario.load.mix) ?? .transfers
         configuration.journalPath = journal
         let load = RunLoad(configuration, log: log)
         do {
             clock = try load.awaitStart()
-            sampler = try ClusterSampler(cluster.directory, cluster.topology, clock)
+            sampler = try ClusterSampler(cluster.workspace, cluster.topology, clock)
         } catch {
             _ = try? load.finish()
             throw error
@@ -91,7 +91,7 @@ final class ChaosRun {
     private func begin(_ step: Scenario.Step, at now: Double) {
         let topology = cluster.topology
         do {
-            let state = try cluster.directory.state()
+            let state = try cluster.workspace.state()
             // The newest sample may be older than the newest leader.
             let status = ClusterStatus.take(state: state, topology: topology)
             var fixed = step
@@ -169,7 +169,7 @@ final class ChaosRun {
         let sample = sampler.last
         guard sample.time > lastPoll else {
             if clock.now - lastPoll > Self.timeout {
-                lastingOutage = "\(cluster.directory.root) cannot be read any more"
+                lastingOutage = "\(cluster.workspace.root) cannot be read any more"
             }
             return
         }
@@ -177,7 +177,7 @@ final class ChaosRun {
         for position in faults.indices where !faults[position].isOver { poll(at: position, sample) }
         let isExpected = faults.contains { !$0.isOver }
         if !isExpected, sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
-            lastingOutage = "all nodes have ended: see \(cluster.directory.logFile(cluster.topology.nodes[0].id))"
+            lastingOutage = "all nodes have ended: see \(cluster.workspace.logFile(cluster.topology.nodes[0].id))"
         }
     }
 
@@ -205,7 +205,7 @@ final class ChaosRun {
 
     /// Whether the command that restarts the nodes has ended.
     private func isRestarted(_ fault: ActiveFault) -> Bool {
-        guard let active = try? cluster.directory.activeFaults() else { return false }
+        guard let active = try? cluster.workspace.activeFaults() else { return false }
         return !active.contains { $0.number == fault.number }
     }
 }

@@ -48,7 +48,7 @@ struct ChaosRunCommand: ParsableCommand {
         Interrupts.install()
         if let count { return try runSeries(of: count, from: seed) }
         let end = try run(scenario, seed: seed) { Terminal.note($0) }
-        let flag = scenario.cluster == nil ? location.directory.flag : ""
+        let flag = scenario.cluster == nil ? location.workspace.flag : ""
         try output.write(end.record, end.evaluation, end.folder, flag: flag)
         if end.record.interrupted { throw ExitCode(ExitStatus.interrupted) }
         if end.evaluation.exitCode != ExitStatus.ok { throw ExitCode(end.evaluation.exitCode) }
@@ -96,12 +96,12 @@ struct ChaosRunCommand: ParsableCommand {
     private func run(_ scenario: Scenario, seed: UInt64, log: @escaping (String) -> Void) throws -> End {
         let folder = try RunFolder(new: out, name: scenario.name)
         do {
-            let cluster = try RunCluster(scenario, folder, existing: location.directory)
+            let cluster = try RunCluster(scenario, folder, existing: location.workspace)
             defer { cluster.endWatch() }
             do {
                 let run = try ChaosRun(scenario, cluster, journal: folder.journal, log: log)
                 // The scenario in the folder names the nodes that were hit.
-                let flag = cluster.isOwn ? "" : location.directory.flag
+                let flag = cluster.isOwn ? "" : location.workspace.flag
                 let record = try run.run(
                     journal: folder.journal, command: "suanpan chaos run \(folder.scenario.shellWord)\(flag)",
                     seed: file == nil ? seed : nil)

@@ -25,14 +25,14 @@ final class ClusterSampler: Sendable {
     private let isDone = Atomic<Bool>(false)
     private let hasEnded = Atomic<Bool>(false)
 
-    init(_ directory: Workspace, _ topology: ClusterTopology, _ clock: RunClock) throws {
-        let first = try Self.sample(directory, topology, clock)
+    init(_ workspace: Workspace, _ topology: ClusterTopology, _ clock: RunClock) throws {
+        let first = try Self.sample(workspace, topology, clock)
         state = Mutex(State(last: first))
         see(first)
         Thread.detachNewThread { [self] in
             while !isDone.load(ordering: .relaxed) {
                 let begin = Clocks.monotonic()
-                if let sample = try? Self.sample(directory, topology, clock) { see(sample) }
+                if let sample = try? Self.sample(workspace, topology, clock) { see(sample) }
                 let spent = Int((Clocks.monotonic() - begin).milliseconds)
                 Deadline.pause(milliseconds: max(5, 100 - spent))
             }
@@ -41,10 +41,10 @@ final class ClusterSampler: Sendable {
     }
 
     private static func sample(
-        _ directory: Workspace, _ topology: ClusterTopology, _ clock: RunClock
+        _ workspace: Workspace, _ topology: ClusterTopology, _ clock: RunClock
     ) throws -> Sample {
         let time = clock.now
-        return Sample(time: time, status: .take(state: try directory.state(), topology: topology))
+        return Sample(time: time, status: .take(state: try workspace.state(), topology: topology))
     }
 
     private func see(_ sample: Sample) {

@@ -12,7 +12,7 @@ struct UnknownOutcomes {
 
     init(_ payments: [TransactionID], _ cluster: RunCluster) {
         guard !payments.isEmpty, Interrupts.count == 0 else { return }
-        guard let client = try? Access.asRegulator(cluster.directory) else { return }
+        guard let client = try? Access.asRegulator(cluster.workspace) else { return }
         defer { client.close() }
         var open = payments
         // Some payments may still wait for their banks.

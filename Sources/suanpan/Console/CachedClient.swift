@@ -4,16 +4,16 @@ import Synchronization
 
 /// A regulator's client that stays connected between queries. After an error, the next query gets a new one.
 final class CachedClient: Sendable {
-    private let directory: Workspace
+    private let workspace: Workspace
     /// `nil` while somebody uses it.
     private let kept = Mutex<SuanpanClient?>(nil)
 
-    init(_ directory: Workspace) { self.directory = directory }
+    init(_ workspace: Workspace) { self.workspace = workspace }
 
     deinit { exchange(nil)?.close() }
 
     func run<Value>(_ query: (SuanpanClient) throws -> Value) throws -> Value {
-        let client = try exchange(nil) ?? Access.asRegulator(directory, timeoutSeconds: 3)
+        let client = try exchange(nil) ?? Access.asRegulator(workspace, timeoutSeconds: 3)
         do {
             let response = try query(client)
             // Two queries at the same time have two clients. One of them is enough later.

@@ -13,9 +13,9 @@ import Wire
 extension ClusterSource {
     func payment(_ id: TransactionID) throws -> PaymentTrace {
         let result = try regulator.run { try $0.result(of: id) }
-        let advice = PaymentText.advice(id, result, isRepeated: true, in: directory).joined(separator: " ")
+        let advice = PaymentText.advice(id, result, isRepeated: true, in: workspace).joined(separator: " ")
         var trace = PaymentTrace(
-            headline: PaymentText.describe(id, result, isRepeated: true, in: directory), mark: .doubt,
+            headline: PaymentText.describe(id, result, isRepeated: true, in: workspace), mark: .doubt,
             advice: advice.isEmpty ? nil : advice, facts: [])
         guard case .decided(let decision) = result, decision.status != .notFound else { return trace }
         let reason = decision.outcome?.isoReason.map { " (\($0))" } ?? ""
@@ -38,7 +38,7 @@ extension ClusterSource {
         let isAccepted = decision.outcome?.isAccepted == true
         if isAccepted { facts.append(PaymentTrace.Fact("window", "\(decision.window)")) }
         // The outcome is known. So no error may hide it from here on.
-        guard let topology = try? topology(), let state = try? directory.state() else { return facts }
+        guard let topology = try? topology(), let state = try? workspace.state() else { return facts }
         let status = ClusterStatus.take(state: state, topology: topology)
         let leader = status.leader(of: decision.shard).flatMap { state.node($0) }
         let shard = leader.flatMap { NodeStatus.fetch($0) }?.shards.first { $0.id == decision.shard.rawValue }
@@ -55,7 +55,7 @@ extension ClusterSource {
         func log(of shard: ShardID) -> RecentLog? {
             guard let leader = status.leader(of: shard) else { return nil }
             return RecentLog(
-                node: leader, directory: directory.dataDirectory(leader), cluster: topology.cluster,
+                node: leader, directory: workspace.dataDirectory(leader), cluster: topology.cluster,
                 isOver: { deadline.hasPassed })
         }
         let unknown = "unknown: it is not in the newest part of the log"

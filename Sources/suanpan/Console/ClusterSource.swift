@@ -12,31 +12,31 @@ import Synchronization
 /// begin, heal        what 'suanpan cluster partition' and its like do
 /// ```
 final class ClusterSource: ConsoleSource {
-    let directory: Workspace
+    let workspace: Workspace
     let regulator: CachedClient
     private let windows = WindowFigures()
     private let measured = MeasuredRuns()
     /// The last topology, and the text of its file.
     private let known = Mutex<(text: String, topology: ClusterTopology)?>(nil)
 
-    init(_ directory: Workspace) {
-        self.directory = directory
-        regulator = CachedClient(directory)
+    init(_ workspace: Workspace) {
+        self.workspace = workspace
+        regulator = CachedClient(workspace)
     }
 
     /// Reads the topology again only if its file has changed.
     func topology() throws -> ClusterTopology {
-        let text = FileStore.read(directory.topologyFile) ?? ""
+        let text = FileStore.read(workspace.topologyFile) ?? ""
         if let last = known.withLock({ $0 }), last.text == text { return last.topology }
-        let topology = try directory.topology()
+        let topology = try workspace.topology()
         known.withLock { $0 = (text, topology) }
         return topology
     }
 
     func snapshot() throws -> ClusterSnapshot {
         try ClusterSnapshot(
-            time: Deadline.now(), directory: directory, status: directory.status(topology()),
-            faults: directory.activeFaults(), allowsFaults: directory.state().allowFaults)
+            time: Deadline.now(), workspace: workspace, status: workspace.status(topology()),
+            faults: workspace.activeFaults(), allowsFaults: workspace.state().allowFaults)
     }
 
     func clearing() throws -> ClearingSnapshot { try regulator.run { try windows.snapshot($0) } }
@@ -49,13 +49,13 @@ final class ClusterSource: ConsoleSource {
 
     func preview(_ fault: Fault) throws -> [String] {
         let topology = try topology()
-        let planned = try ActiveFault(fault, state: directory.state(), topology: topology)
-        let status = try directory.status(topology)
+        let planned = try ActiveFault(fault, state: workspace.state(), topology: topology)
+        let status = try workspace.status(topology)
         return [status.handOver(during: planned), status.warning(of: planned)].compactMap { $0 }
     }
 
     /// The fault outlives the console: whoever types 'suanpan cluster heal' ends it too.
-    func begin(_ fault: Fault) throws -> ActiveFault { try Launcher.local(directory).begin(fault, isOurs: false) }
+    func begin(_ fault: Fault) throws -> ActiveFault { try Launcher.local(workspace).begin(fault, isOurs: false) }
 
-    func heal(_ numbers: [Int]) throws -> [ActiveFault] { try Launcher.local(directory).heal(numbers) }
+    func heal(_ numbers: [Int]) throws -> [ActiveFault] { try Launcher.local(workspace).heal(numbers) }
 }

@@ -27,21 +27,21 @@ struct ConsoleCommand: ParsableCommand {
     func run() throws {
         if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
         try Self.check(port, "--port")
-        let directory = location.directory
-        try directory.requireNodesHere()
+        let workspace = location.workspace
+        try workspace.requireNodesHere()
         Interrupts.install()
         // A browser that closes its connection must not end the console.
         signal(SIGPIPE, SIG_IGN)
-        let server = ConsoleServer(source: ClusterSource(directory), port: port, isReadOnly: readOnly)
+        let server = ConsoleServer(source: ClusterSource(workspace), port: port, isReadOnly: readOnly)
         try server.start()
         Terminal.out(server.address)
-        Terminal.note("the console of the cluster in \(directory.root). Ctrl-C ends it, and the cluster keeps running")
+        Terminal.note("the console of the cluster in \(workspace.root). Ctrl-C ends it, and the cluster keeps running")
         while Interrupts.count == 0 { Deadline.pause(milliseconds: 50) }
         server.stop()
-        let faults = (try? directory.activeFaults()) ?? []
+        let faults = (try? workspace.activeFaults()) ?? []
         if !faults.isEmpty {
             let texts = faults.map(\.text).joined(separator: "; ")
-            Terminal.note("faults still active: \(texts). 'suanpan cluster heal\(directory.flag)' ends them")
+            Terminal.note("faults still active: \(texts). 'suanpan cluster heal\(workspace.flag)' ends them")
         }
         throw ExitCode(ExitStatus.interrupted)
     }

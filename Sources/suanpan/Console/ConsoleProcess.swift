@@ -30,14 +30,14 @@ struct ConsoleOptions: ParsableArguments {
     }
 
     private func address(beside launcher: Launcher, detached: Bool) throws(LaunchError) -> String {
-        let directory = launcher.directory
-        let log = directory.consoleLog
+        let workspace = launcher.workspace
+        let log = workspace.consoleLog
         // The address lets people in, so nobody else may read this file.
         let file = open(log, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw .file(path: log, action: "create", code: errno) }
         close(file)
         let port = consolePort ?? ConsoleCommand.usualPort
-        let command = ["console", "--port", "\(port)", "--dir", directory.root]
+        let command = ["console", "--port", "\(port)", "--dir", workspace.root]
         let process =
             try detached
             ? launcher.startConsole(command)

@@ -19,19 +19,19 @@ struct GenerateCompose: ParsableCommand {
 
     func run() throws {
         let nodes = try options.read().nodes
-        let directory = options.directory
-        guard directory.hasCluster else {
+        let workspace = options.workspace
+        guard workspace.hasCluster else {
             throw ConfigurationError(
                 file: options.file, problem: "the directory of this file has no cluster",
                 remedy: "name the topology.yaml in the workspace that 'suanpan cluster create' has made")
         }
         let network = try network(of: nodes)
         let text = """
-            # Runs the cluster in \(directory.root), each node in a container:
+            # Runs the cluster in \(workspace.root), each node in a container:
             #   docker compose --file compose.yaml up --detach --wait
             name: suanpan
             services:
-            \(nodes.map { service($0, in: directory) }.joined())\
+            \(nodes.map { service($0, in: workspace) }.joined())\
             networks:
               nodes:
                 ipam:
@@ -43,7 +43,7 @@ struct GenerateCompose: ParsableCommand {
     }
 
     /// The container has the rights of the user who types this command, because the data belongs to that user.
-    private func service(_ node: TopologyNode, in directory: Workspace) -> String {
+    private func service(_ node: TopologyNode, in workspace: Workspace) -> String {
         """
           node-\(node.id):
             image: suanpan:\(Suanpan.configuration.version)
@@ -52,7 +52,7 @@ struct GenerateCompose: ParsableCommand {
             restart: unless-stopped
             stop_grace_period: 30s
             volumes:
-              - {type: bind, source: \(directory.root.json.replacing("$", with: "$$")), target: /cluster}
+              - {type: bind, source: \(workspace.root.json.replacing("$", with: "$$")), target: /cluster}
             networks:
               nodes: {ipv4_address: \(node.address)}
             healthcheck:

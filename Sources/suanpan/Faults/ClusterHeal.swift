@@ -16,7 +16,7 @@ struct ClusterFaults: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let faults = try location.directory.activeFaults()
+        let faults = try location.workspace.activeFaults()
         if json { return Terminal.out(faults.map(Self.object).json) }
         guard !faults.isEmpty else { return Terminal.out("no injected faults") }
         Terminal.out(Table(["number", "since (UTC)", "ended by", "fault"], rows: faults.map(Self.row)).text)
@@ -58,7 +58,7 @@ struct ClusterHeal: ParsableCommand {
     @Flag(help: .hidden) var purge = false
 
     func run() throws {
-        let launcher = Launcher.local(location.directory)
+        let launcher = Launcher.local(location.workspace)
         if afterParent { return try healAfterParent(launcher) }
         let ended = try launcher.heal(numbers)
         if ended.isEmpty { Terminal.out("no injected faults") }
@@ -72,9 +72,9 @@ struct ClusterHeal: ParsableCommand {
         while let line = readLine() {
             if line == "done" { return }
         }
-        guard launcher.directory.hasCluster else { return }
+        guard launcher.workspace.hasCluster else { return }
         // Nodes end together with their launcher, if it was in the foreground. Then none of them should start again.
-        let isOver = try parent != nil && launcher.directory.state().launcher == parent
+        let isOver = try parent != nil && launcher.workspace.state().launcher == parent
         if purge || isOver { _ = try launcher.drain(onlyOwn: false) { true } } else { _ = try launcher.heal() }
         if purge { try launcher.purge() }
     }

@@ -38,7 +38,7 @@ struct ClusterPartition: ParsableCommand {
     @Flag(help: "Reset the connections instead, after every reconnect.") var reset = false
     @OptionGroup var duration: FaultOptions
 
-    func run() throws { try duration.inject(try fault(), in: links.options.location.directory) }
+    func run() throws { try duration.inject(try fault(), in: links.options.location.workspace) }
 
     private func fault() throws -> Fault {
         guard clients else {
@@ -74,7 +74,7 @@ struct ClusterSlow: ParsableCommand {
         let pace = Fault.Pace(
             delayMilliseconds: try delay?.milliseconds("--delay", limit: 60) ?? 0,
             bytesPerSecond: try rate.map(Self.bytes))
-        try duration.inject(.slow(try links.links(), pace), in: links.options.location.directory)
+        try duration.inject(.slow(try links.links(), pace), in: links.options.location.workspace)
     }
 
     private static func bytes(_ text: String) throws(FlagError) -> UInt64 {

@@ -16,7 +16,7 @@ struct ClusterPowerOff: ParsableCommand {
     @OptionGroup var duration: FaultOptions
 
     func run() throws {
-        try duration.inject(.powerOff(.list(try options.nodes())), in: options.location.directory)
+        try duration.inject(.powerOff(.list(try options.nodes())), in: options.location.workspace)
     }
 }
 
@@ -48,7 +48,7 @@ struct ClusterDisk: ParsableCommand {
         guard faults.count == 1 else {
             throw FlagError("give one of --stall, --slow 20ms, --full, --fail-write 1 and --fail-sync 1")
         }
-        try duration.inject(.disk(.list(try options.nodes()), faults[0]), in: options.location.directory)
+        try duration.inject(.disk(.list(try options.nodes()), faults[0]), in: options.location.workspace)
     }
 
     private static func number(_ number: Int, _ flag: String) throws(FlagError) -> Int {
@@ -79,6 +79,6 @@ struct ClusterClock: ParsableCommand {
         case (nil, let time?): skew = -Int64(try time.milliseconds("--behind", limit: 30 * 86_400))
         default: throw FlagError("no clock skew, or two: give --ahead 3s or --behind 3s")
         }
-        try duration.inject(.clock(.list(try options.nodes()), milliseconds: skew), in: options.location.directory)
+        try duration.inject(.clock(.list(try options.nodes()), milliseconds: skew), in: options.location.workspace)
     }
 }

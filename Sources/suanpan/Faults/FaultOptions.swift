@@ -10,21 +10,21 @@ struct FaultOptions: ParsableArguments {
         help: "End the fault after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster heal').")
     var duration: DurationOption?
 
-    func inject(_ fault: Fault, in directory: Workspace) throws { try fault.inject(for: duration, in: directory) }
+    func inject(_ fault: Fault, in workspace: Workspace) throws { try fault.inject(for: duration, in: workspace) }
 }
 
 extension Fault {
     /// Injects the fault. With a duration, waits for it, and then ends the fault.
-    func inject(for duration: DurationOption?, in directory: Workspace) throws {
-        let launcher = Launcher.interruptible(directory)
-        let topology = try directory.topology()
-        let planned = try ActiveFault(self, state: try directory.state(), topology: topology)
-        if let warning = try directory.status(topology).warning(of: planned) { Terminal.note(warning) }
+    func inject(for duration: DurationOption?, in workspace: Workspace) throws {
+        let launcher = Launcher.interruptible(workspace)
+        let topology = try workspace.topology()
+        let planned = try ActiveFault(self, state: try workspace.state(), topology: topology)
+        if let warning = try workspace.status(topology).warning(of: planned) { Terminal.note(warning) }
         let begun = try launcher.begin(self)
         guard let duration else {
             return Terminal.out(
                 "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal "
-                    + "\(begun.number)\(directory.flag)' ends it")
+                    + "\(begun.number)\(workspace.flag)' ends it")
         }
         Terminal.note("fault \(begun.number) lasts \(duration), or until Ctrl-C: \(begun.text)")
         duration.wait()

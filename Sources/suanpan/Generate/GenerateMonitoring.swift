@@ -33,12 +33,12 @@ struct GenerateAlerts: ParsableCommand {
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
-        let (topology, directory) = (try options.read(), options.directory)
+        let (topology, workspace) = (try options.read(), options.workspace)
         let text = PrometheusFiles.alerts(
             cluster: topology.cluster, version: Suanpan.configuration.version, isElsewhere: !topology.isOneMachine
         ) { remedy in
-            directory.hasCluster
-                ? directory.words(remedy, flag: directory.flagForOthers).joined(separator: " ") : remedy
+            workspace.hasCluster
+                ? workspace.words(remedy, flag: workspace.flagForOthers).joined(separator: " ") : remedy
         }
         try options.write([GeneratedFile(name: "alerts.yml", text: text)], folder: "monitoring")
     }

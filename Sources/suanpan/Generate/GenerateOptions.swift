@@ -24,18 +24,18 @@ struct GenerateOptions: ParsableArguments {
     var output: String?
 
     /// The topology file, as error messages name it.
-    var file: String { topology ?? location.directory.topologyFile }
+    var file: String { topology ?? location.workspace.topologyFile }
 
     /// The workspace with the topology file.
-    var directory: Workspace {
+    var workspace: Workspace {
         Workspace(path: file.lastIndex(of: "/").map { String(file[...$0]) } ?? ".")
     }
 
     func read() throws -> ClusterTopology {
         guard topology == nil || location.dir == nil else { throw FlagError("give --dir or --topology, not both") }
-        guard topology != nil || directory.hasCluster else {
+        guard topology != nil || workspace.hasCluster else {
             throw LaunchError.configuration(
-                "there is no cluster in \(directory.root): 'suanpan cluster create' makes one. To use another cluster, "
+                "there is no cluster in \(workspace.root): 'suanpan cluster create' makes one. To use another cluster, "
                     + "name it with --dir, or its topology.yaml with --topology")
         }
         return try TopologyFile.topology(path: file)

@@ -31,7 +31,7 @@ struct Footprint {
     mutating func nodesStart() { recent = [:] }
 
     /// Adds the payments of a load that has just ended.
-    mutating func add(_ recorded: Acceptances, _ topology: ClusterTopology, in directory: Workspace) throws {
+    mutating func add(_ recorded: Acceptances, _ topology: ClusterTopology, in workspace: Workspace) throws {
         let isFirst = recent.isEmpty
         let now = Clocks.monotonic()
         for placement in topology.placements {
@@ -42,9 +42,9 @@ struct Footprint {
             }
         }
         var sample = Sample(copies: recent.values.reduce(0, +))
-        for node in try directory.state().running {
+        for node in try workspace.state().running {
             sample.memoryBytes += Double(node.process.flatMap { ProcessUse.of($0.pid) }?.residentBytes ?? 0)
-            sample.diskBytes += Self.bytes(in: directory.dataDirectory(node.nodeID))
+            sample.diskBytes += Self.bytes(in: workspace.dataDirectory(node.nodeID))
         }
         if isFirst { samples.append((first: sample, last: sample)) } else { samples[samples.count - 1].last = sample }
     }

@@ -85,7 +85,7 @@ final class PlanRun {
         let rate = try stage.fastest(seconds: seconds)
         guard rate > 0 else {
             throw LaunchError.failed(
-                "the cluster accepts no payments: 'suanpan cluster status\(stage.directory.flag)' shows why")
+                "the cluster accepts no payments: 'suanpan cluster status\(stage.workspace.flag)' shows why")
         }
         record.references.append(rate)
         Terminal.note("    \(Readable.whole(rate)) TPS; \(timeLeft)")
@@ -94,7 +94,7 @@ final class PlanRun {
 
     private func search(_ loss: Trial.Loss, from start: Double) throws {
         var search = RateSearch(slo: slo, start: start, seconds: seconds, isQuick: isShort)
-        let nodes = try stage.directory.status(stage.cluster.topology).nodes.count { $0.state == .running }
+        let nodes = try stage.workspace.status(stage.cluster.topology).nodes.count { $0.state == .running }
         // Also after an error: the trials until then say something.
         defer {
             if let found = search.result {

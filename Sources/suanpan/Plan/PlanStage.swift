@@ -20,7 +20,7 @@ final class PlanStage {
     private static let bytesPerPayment = (disk: 220.0, memory: 35.0)
     private static let memoryReserve = 512.0 * 1_048_576
 
-    let directory: Workspace
+    let workspace: Workspace
     private let isOwn: Bool
     private(set) var cluster: RunCluster
     private(set) var loss = Trial.Loss.nothing
@@ -36,18 +36,18 @@ final class PlanStage {
     init(_ existing: Workspace?, own: Workspace) throws {
         let cluster = try Self.open(existing ?? own, isOwn: existing == nil)
         self.cluster = cluster
-        directory = cluster.directory
+        workspace = cluster.workspace
         isOwn = existing == nil
     }
 
     /// Each node's share of the CPUs. `nil` = all nodes use all CPUs.
-    var shares: CPULimits? { (try? directory.state()).flatMap { CPULimits($0) } }
+    var shares: CPULimits? { (try? workspace.state()).flatMap { CPULimits($0) } }
 
-    private static func open(_ directory: Workspace, isOwn: Bool) throws -> RunCluster {
-        guard isOwn else { return try RunCluster(nil, in: directory, maker: .plan) }
+    private static func open(_ workspace: Workspace, isOwn: Bool) throws -> RunCluster {
+        guard isOwn else { return try RunCluster(nil, in: workspace, maker: .plan) }
         let cpus = (nodesPart * Double(Host.processors) / Double(shape.nodes)).rounded(places: 2)
         let isPossible = (try? CPULimits.check(cpus: cpus)) != nil
-        return try RunCluster(shape, in: directory, maker: .plan, cpus: isPossible ? cpus : nil)
+        return try RunCluster(shape, in: workspace, maker: .plan, cpus: isPossible ? cpus : nil)
     }
 
     /// Leaves no process, no fault and no data behind.
@@ -82,7 +82,7 @@ final class PlanStage {
     /// Replaces a cluster that belongs to the plan. The new one loses the same as the old one.
     private func renew() throws {
         try discard()
-        cluster = try Self.open(directory, isOwn: isOwn)
+        cluster = try Self.open(workspace, isOwn: isOwn)
         (isUsed, isGone) = (false, false)
         footprint.nodesStart()
         guard loss != .nothing else { return }
@@ -97,19 +97,19 @@ final class PlanStage {
 
     /// Single payments, as most clients send them. Simulated banks would take longer than the cluster.
     func load(_ plan: LoadPlan) throws -> LoadConfiguration {
-        var load = try LoadSetup.configuration(directory, plan: plan, asBureau: true)
+        var load = try LoadSetup.configuration(workspace, plan: plan, asBureau: true)
         load.mix = .transfers
         load.connections = 4 * cluster.topology.nodes.count
         // Without the banks.
-        load.processes = try directory.state().running.compactMap { $0.process?.pid }
+        load.processes = try workspace.state().running.compactMap { $0.process?.pid }
         return load
     }
 
     /// Call this when a load has ended.
     func count(_ load: RunLoad) throws {
         isUsed = true
-        try directory.requireNodes(during: "a trial")
-        if loss == .nothing { try footprint.add(load.recorded(), cluster.topology, in: directory) }
+        try workspace.requireNodes(during: "a trial")
+        if loss == .nothing { try footprint.add(load.recorded(), cluster.topology, in: workspace) }
     }
 
     /// Makes sure that disk and memory have room for so many payments. Throws an error if a new cluster has no room
@@ -127,11 +127,11 @@ final class PlanStage {
         let copies = payments * Double(topology.placements[0].nodes.count)
         func text(_ bytes: Double) -> String { "\((bytes / 1e9).rounded(places: 1).json) GB" }
         let reserve = Limits.diskReserveBytes + Limits.segmentBytes * topology.nodes.count
-        let (disk, free) = (copies * Self.bytesPerPayment.disk + Double(reserve), FileStore.freeBytes(directory.root))
+        let (disk, free) = (copies * Self.bytesPerPayment.disk + Double(reserve), FileStore.freeBytes(workspace.root))
         if let free, Double(free) < disk {
             let advice = isOwn ? "name a file on a larger disk with --out" : "start the cluster anew on an empty disk"
             return .configuration(
-                "the disk of \(directory.root) is too small for the next trial: \(text(Double(free))) are free, and "
+                "the disk of \(workspace.root) is too small for the next trial: \(text(Double(free))) are free, and "
                     + "\(text(disk)) are needed. Free space, or \(advice)")
         }
         let memory = copies * Self.bytesPerPayment.memory + Self.memoryReserve
@@ -145,10 +145,10 @@ final class PlanStage {
 
     /// The nodes that a loss means now: the busiest one, or all in its city. `nil` = shards would stop without them.
     func nodes(of loss: Trial.Loss) throws -> [NodeID]? {
-        let status = try directory.status(cluster.topology)
+        let status = try workspace.status(cluster.topology)
         guard let busiest = status.busiest else {
             throw LaunchError.failed(
-                "no node leads a shard now: 'suanpan cluster status\(directory.flag)' shows what is wrong")
+                "no node leads a shard now: 'suanpan cluster status\(workspace.flag)' shows what is wrong")
         }
         let nodes = status.nodes.filter { loss == .city ? $0.city == busiest.city : $0.id == busiest.id }
             .map { NodeID($0.id) }
@@ -159,9 +159,9 @@ final class PlanStage {
     func lose(_ loss: Trial.Loss, _ clock: RunClock) throws -> InjectedFault {
         guard let nodes = try nodes(of: loss) else {
             throw LaunchError.failed(
-                "shards would stop without this \(loss.rawValue): 'suanpan cluster status\(directory.flag)' shows why")
+                "shards would stop without this \(loss.rawValue): 'suanpan cluster status\(workspace.flag)' shows why")
         }
-        let state = try directory.state()
+        let state = try workspace.state()
         let step = Scenario.Step(1, .at(0), .powerOff(.list(nodes)), seconds: 0)
         let status = ClusterStatus.take(state: state, topology: cluster.topology)
         let injected = try InjectedFault(step, cluster.launcher, state, status, clock)
@@ -212,7 +212,7 @@ final class PlanStage {
         let topology = cluster.topology
         _ = try Deadline(seconds: 30).await { () -> Bool? in
             if Interrupts.count > 0 { throw LaunchError.interrupted }
-            let isUsual = try directory.status(topology).shards.allSatisfy { shard in
+            let isUsual = try workspace.status(topology).shards.allSatisfy { shard in
                 shard.leader == topology.placements[Int(shard.id)].nodes[0].rawValue
             }
             return isUsual ? true : nil

@@ -53,8 +53,8 @@ struct AgreementShow: ParsableCommand {
     @Flag(help: "Print JSON, with all agreements, their accounts and their signings.") var json = false
 
     func run() throws {
-        let book = try AgreementBook(in: location.directory)
-        let agreements = try number.map { [try book.get($0, in: location.directory)] } ?? book.all()
+        let book = try AgreementBook(in: location.workspace)
+        let agreements = try number.map { [try book.get($0, in: location.workspace)] } ?? book.all()
         if json { return Terminal.out("[" + agreements.map(Self.object).map(\.json).joined(separator: ",\n ") + "]") }
         let currencies = currencies()
         func maximum(_ one: Agreement) -> String {
@@ -62,7 +62,7 @@ struct AgreementShow: ParsableCommand {
             return currencies[one.signing.debtor].map { "\(Money(one.maximumAmount, currency: $0))" }
                 ?? "\(one.maximumAmount.grouped) minor units"
         }
-        let names = ParticipantNames(of: agreements.prefix(Self.shown).map(\.signing.debtor), in: location.directory)
+        let names = ParticipantNames(of: agreements.prefix(Self.shown).map(\.signing.debtor), in: location.workspace)
         let rows = agreements.prefix(Self.shown).map { one in
             [
                 "\(one.number)", names.label(one.signing.debtor), "\(one.signing.instructing)",
@@ -77,7 +77,7 @@ struct AgreementShow: ParsableCommand {
 
     /// The participants' currencies. There are none while the cluster is down, but the agreements are in a file.
     private func currencies() -> [ParticipantID: UInt16] {
-        guard let client = try? Access.asRegulator(location.directory, timeoutSeconds: 2) else { return [:] }
+        guard let client = try? Access.asRegulator(location.workspace, timeoutSeconds: 2) else { return [:] }
         defer { client.close() }
         let participants = (try? DirectoryContents(client).participants) ?? []
         return Dictionary(uniqueKeysWithValues: participants.map { ($0.id, $0.currency) })
@@ -110,8 +110,8 @@ struct AgreementChoice: ParsableArguments {
     }
 
     func change(to status: Agreement.Status) throws {
-        let book = try AgreementBook(in: location.directory)
-        let agreement = try book.get(number, in: location.directory)
+        let book = try AgreementBook(in: location.workspace)
+        let agreement = try book.get(number, in: location.workspace)
         guard agreement.status != .rescinded || status == .rescinded else {
             throw LaunchError.failed("agreement \(number) is rescinded for ever: the payer can sign a new one")
         }
@@ -127,14 +127,14 @@ struct AgreementChoice: ParsableArguments {
 
 extension AgreementBook {
     /// The agreements that the simulated banks of a cluster keep.
-    convenience init(in directory: Workspace) throws {
-        guard directory.hasCluster else { throw LaunchError.noCluster(directory: directory.root) }
-        try self.init(path: directory.agreementFile)
+    convenience init(in workspace: Workspace) throws {
+        guard workspace.hasCluster else { throw LaunchError.noCluster(workspace: workspace.root) }
+        try self.init(path: workspace.agreementFile)
     }
 
-    func get(_ number: UInt64, in directory: Workspace) throws -> Agreement {
+    func get(_ number: UInt64, in workspace: Workspace) throws -> Agreement {
         if let agreement = try find(number) { return agreement }
         throw LaunchError.failed(
-            "the banks keep no agreement \(number): 'suanpan agreement show\(directory.flag)' shows all of them")
+            "the banks keep no agreement \(number): 'suanpan agreement show\(workspace.flag)' shows all of them")
     }
 }

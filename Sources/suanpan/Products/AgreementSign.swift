@@ -39,18 +39,18 @@ struct AgreementSign: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let directory = location.directory
+        let workspace = location.workspace
         let given = try self.id.map { try parseID($0) }
         let validUntil = try validUntil()
         let maximumWait = try parseWait(wait)
-        let debtor = try debtor.id(in: directory, flag: "--debtor")
-        let institution = try instructing.id(in: directory, flag: "--instructing")
-        let creditor = try creditor?.id(in: directory, flag: "--creditor") ?? institution
-        let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout.seconds)
+        let debtor = try debtor.id(in: workspace, flag: "--debtor")
+        let institution = try instructing.id(in: workspace, flag: "--instructing")
+        let creditor = try creditor?.id(in: workspace, flag: "--creditor") ?? institution
+        let client = try Access.asParticipant(institution, workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let currency =
             try currency?.number
-            ?? Access.currency(of: debtor, directory, timeoutSeconds: timeout.seconds)
+            ?? Access.currency(of: debtor, workspace, timeoutSeconds: timeout.seconds)
         let amount = try amount?.minorUnits(in: currency) ?? 0
         let maximum = try maximum?.minorUnits(in: currency, flag: "--maximum") ?? 0
         let id = try client.id(given: given, debtor: debtor, instructing: institution)
@@ -64,11 +64,11 @@ struct AgreementSign: ParsableCommand {
         let listener = SigningListener(id, client)
         try listener.awaitBeginning(within: timeout.seconds)
         let plan = "signing an agreement" + (amount == 0 ? "" : ", and paying \(signing.money)")
-        var result = try payOnce(id, plan, in: directory) { try client.submit([signing])[0].result }
+        var result = try payOnce(id, plan, in: workspace) { try client.submit([signing])[0].result }
         var agreement: UInt64?
         if given != nil, case .decided(let decision) = result, decision.outcome == .accepted {
             // The first try may have been accepted long ago, so no notification comes. The bank knows the number.
-            agreement = try? AgreementBook(in: directory).all().first { $0.signing == id }?.number
+            agreement = try? AgreementBook(in: workspace).all().first { $0.signing == id }?.number
         } else if case .decided(let decision) = result,
             decision.outcome == .reserved || decision.outcome == .accepted
         {
@@ -96,10 +96,10 @@ struct AgreementSign: ParsableCommand {
     private func report(_ id: TransactionID, _ result: RecordResult, _ agreement: UInt64?) {
         let isRepeated = self.id != nil
         if json {
-            let fields = PaymentText.object(id, result, isRepeated: isRepeated, in: location.directory)
+            let fields = PaymentText.object(id, result, isRepeated: isRepeated, in: location.workspace)
             return Terminal.out((fields + ["agreement": agreement]).json)
         }
-        Terminal.out(PaymentText.text(id, result, isRepeated: isRepeated, in: location.directory))
+        Terminal.out(PaymentText.text(id, result, isRepeated: isRepeated, in: location.workspace))
         if let agreement { Terminal.out("agreement \(agreement) is signed") }
     }
 }

@@ -50,7 +50,7 @@ struct ExchangeList: ParsableCommand {
     @Flag(help: "Print a line of JSON for each exchange.") var json = false
 
     func run() throws {
-        let watch = try ExchangeWatch(location.directory)
+        let watch = try ExchangeWatch(location.workspace)
         defer { watch.close() }
         try watch.catchUp()
         // What the providers do in this moment is over soon.

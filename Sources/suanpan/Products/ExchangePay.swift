@@ -41,27 +41,27 @@ struct ExchangePay: ParsableCommand {
     func run() throws {
         let given = try id.map { try parseID($0) }
         let time = try parseResponseTimeout(responseTimeout)
-        let directory = location.directory
-        let debtor = try debtor.id(in: directory, flag: "--debtor")
-        let creditor = try creditor.id(in: directory, flag: "--creditor")
-        let institution = try instructing.id(in: directory, flag: "--instructing")
-        let reader = try Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
+        let workspace = location.workspace
+        let debtor = try debtor.id(in: workspace, flag: "--debtor")
+        let creditor = try creditor.id(in: workspace, flag: "--creditor")
+        let institution = try instructing.id(in: workspace, flag: "--instructing")
+        let reader = try Access.asRegulator(workspace, timeoutSeconds: timeout.seconds)
         defer { reader.close() }
         let (receiver, order, delivered) = try parties(from: debtor, to: creditor, DirectoryContents(reader))
         let paid = try sourceAmount.minorUnits(in: receiver.currency, flag: "--source-amount")
-        let client = try Access.asParticipant(institution, directory, timeoutSeconds: timeout.seconds)
+        let client = try Access.asParticipant(institution, workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let payment = Instruction.sourceLeg(
             try client.id(given: given, debtor: debtor, instructing: institution), paying: paid,
             currency: receiver.currency, to: receiver.id, for: order, timeout: time)
         // After the timeout, the shard may need a moment to end the payment.
         let maximumWait = Double(max(time, receiver.responseTimeout)) / 10 + 5
-        let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: directory)
+        let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: workspace)
         let plan = "submitting \(payment.money) for \(delivered), \(names.label(debtor)) → \(names.label(creditor))"
-        let result = try payOnce(payment.id, plan, in: directory) {
+        let result = try payOnce(payment.id, plan, in: workspace) {
             try client.pay(
                 payment, maximumWait: maximumWait,
-                hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(directory.flag)'")
+                hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(workspace.flag)'")
         }
         if case .decided(let decision) = result, decision.outcome == .authorisationRequired {
             // The usual advice is to confirm the payment. But the provider is its only authoriser.
@@ -73,14 +73,14 @@ struct ExchangePay: ParsableCommand {
         if PaymentText.exitStatus(result, isRepeated: isRepeated) == ExitStatus.failed {
             Terminal.note("nothing was paid")
         }
-        try PaymentText.report(payment.id, result, isRepeated: isRepeated, json: json, in: directory)
+        try PaymentText.report(payment.id, result, isRepeated: isRepeated, json: json, in: workspace)
 
         let destinationLeg = payment.id.destinationLeg(by: order.provider)
         let end = reader.outcome(of: destinationLeg, within: maximumWait)
         if end?.outcome != .accepted {
             Terminal.note(
-                "participant \(creditor) is not paid yet. 'suanpan exchange list\(directory.flag)' says who owes money "
-                    + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(directory.flag)' pays "
+                "participant \(creditor) is not paid yet. 'suanpan exchange list\(workspace.flag)' says who owes money "
+                    + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(workspace.flag)' pays "
                     + "participant \(creditor), or refunds the source leg")
         }
         try report(destinationLeg, end.map { RecordResult.decided($0) } ?? .unknown)
@@ -92,21 +92,21 @@ struct ExchangePay: ParsableCommand {
             receiver: Participant, order: ExchangeOrder, delivered: Money
         )
     {
-        let directory = location.directory
+        let workspace = location.workspace
         func participant(_ id: ParticipantID) throws -> Participant {
             if let known = contents.participants.first(where: { $0.id == id }) { return known }
-            throw LaunchError.unknownParticipant(id, in: directory)
+            throw LaunchError.unknownParticipant(id, in: workspace)
         }
         func provider(of currency: UInt16) throws -> Participant {
             let known = contents.exchangeProviders.first { $0.currency == currency && $0.status == .active }
-            guard let known else { throw LaunchError.noExchangeProvider(of: currency, in: directory) }
+            guard let known else { throw LaunchError.noExchangeProvider(of: currency, in: workspace) }
             return known
         }
         let (payer, payee) = (try participant(debtor), try participant(creditor))
         guard payer.currency != payee.currency else {
             throw LaunchError.failed(
                 "participants \(payer.id) and \(payee.id) have the same currency, \(Money.letters(payer.currency)): "
-                    + "use 'suanpan pay\(directory.flag)'")
+                    + "use 'suanpan pay\(workspace.flag)'")
         }
         try sourceCurrency?.require(payer.currency, of: "debtor \(payer.id)", flag: "--source-currency")
         try currency?.require(payee.currency, of: "creditor \(payee.id)")
@@ -119,9 +119,9 @@ struct ExchangePay: ParsableCommand {
     /// Prints the outcome of a leg, without the usual guidance. For example, the payer can do nothing about the
     /// destination leg.
     private func report(_ id: TransactionID, _ result: RecordResult) throws {
-        let directory = location.directory
-        if json { return try PaymentText.report(id, result, isRepeated: true, json: true, in: directory) }
-        Terminal.out("\(id)  \(PaymentText.describe(id, result, isRepeated: true, in: directory))")
+        let workspace = location.workspace
+        if json { return try PaymentText.report(id, result, isRepeated: true, json: true, in: workspace) }
+        Terminal.out("\(id)  \(PaymentText.describe(id, result, isRepeated: true, in: workspace))")
         let status = PaymentText.exitStatus(result, isRepeated: true)
         if status != ExitStatus.ok { throw ExitCode(status) }
     }

@@ -21,16 +21,16 @@ struct ExchangeWatch {
     let client: SuanpanClient
     private let payments: PastPayments<ExchangeBook>
 
-    init(_ directory: Workspace) throws {
-        let reader = try Access.asRegulator(directory, timeoutSeconds: 5)
+    init(_ workspace: Workspace) throws {
+        let reader = try Access.asRegulator(workspace, timeoutSeconds: 5)
         defer { reader.close() }
-        let providers = try directory.query { try DirectoryContents(reader).exchangeProviders }
-        guard !providers.isEmpty else { throw LaunchError.noExchangeProvider(in: directory) }
+        let providers = try workspace.query { try DirectoryContents(reader).exchangeProviders }
+        guard !providers.isEmpty else { throw LaunchError.noExchangeProvider(in: workspace) }
         client = try SuanpanClient(
-            topology: reader.topology, identities: [Access.bureau(for: providers.map(\.id), directory)],
+            topology: reader.topology, identities: [Access.bureau(for: providers.map(\.id), workspace)],
             timeoutSeconds: 2)
         payments = PastPayments(
-            of: .none, .all, from: client.clearingShards, in: directory, client,
+            of: .none, .all, from: client.clearingShards, in: workspace, client,
             into: ExchangeBook(providers: providers)
         ) { book, lines in book.receive(lines) }
     }
@@ -65,10 +65,10 @@ struct ExchangeWatch {
 
 extension LaunchError {
     /// - Parameter currency: the currency that nobody has; `nil` = there is no FX provider at all.
-    static func noExchangeProvider(of currency: UInt16? = nil, in directory: Workspace) -> LaunchError {
+    static func noExchangeProvider(of currency: UInt16? = nil, in workspace: Workspace) -> LaunchError {
         .failed(
             "the cluster has no active FX provider" + (currency.map { " for \(Money.letters($0))" } ?? "")
-                + ": 'suanpan participants import FILE\(directory.flag)' adds one, as a participant of the kind "
+                + ": 'suanpan participants import FILE\(workspace.flag)' adds one, as a participant of the kind "
                 + "fxProvider for each currency")
     }
 }

@@ -27,7 +27,7 @@ struct FXProviderCommand: ParsableCommand {
 
     func run() throws {
         Interrupts.install()
-        let watch = try ExchangeWatch(location.directory)
+        let watch = try ExchangeWatch(location.workspace)
         defer { watch.close() }
         try watch.catchUp()
         Terminal.note("the FX providers exchange money now")
@@ -61,7 +61,7 @@ struct FXProviderCommand: ParsableCommand {
             case .reject: "decline of"
             default: record.kind == .refund ? "refund" : "destination leg"
             }
-        let outcome = PaymentText.describe(record.id, result, isRepeated: true, in: location.directory)
+        let outcome = PaymentText.describe(record.id, result, isRepeated: true, in: location.workspace)
         Terminal.out("\(action) \(record.id), \(record.money) to \(record.creditor): \(outcome)")
     }
 }

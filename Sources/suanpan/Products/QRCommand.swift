@@ -46,9 +46,9 @@ struct QRRead: ParsableCommand {
     }
 
     private func describe(_ code: MerchantCode) throws -> [(String, any JSONValue)] {
-        let client = try Access.asRegulator(location.directory)
+        let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
-        let shop = try client.known(code.merchant, in: location.directory)
+        let shop = try client.known(code.merchant, in: location.workspace)
         var fields: [(String, any JSONValue)] = [
             ("merchant", shop.id.rawValue), ("name", shop.name), ("city", shop.city), ("status", "\(shop.status)"),
             ("acquirer", shop.acquirer.rawValue), ("currency", code.currency.letters),
@@ -78,10 +78,10 @@ struct QRRead: ParsableCommand {
 
 extension SuanpanClient {
     /// What the directory says about a merchant.
-    func known(_ merchant: MerchantID, in directory: Workspace) throws -> Merchant {
+    func known(_ merchant: MerchantID, in workspace: Workspace) throws -> Merchant {
         if let known = try self.merchant(merchant) { return known }
         throw LaunchError.failed(
-            "there is no merchant \(merchant): 'suanpan participants list --merchants\(directory.flag)' shows all of "
+            "there is no merchant \(merchant): 'suanpan participants list --merchants\(workspace.flag)' shows all of "
                 + "them")
     }
 

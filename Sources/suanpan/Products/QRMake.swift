@@ -37,13 +37,13 @@ struct QRMake: ParsableCommand {
             throw FlagError("--amount, --currency and --bill go with --merchant")
         }
         if merchant != nil, wallet != nil { throw FlagError("--wallet goes with --payer") }
-        let wallet = try WalletGroup(flag: wallet, in: location.directory)
-        let account = try payer.map { try CustomerAccount($0, flag: "payer", in: location.directory) }
+        let wallet = try WalletGroup(flag: wallet, in: location.workspace)
+        let account = try payer.map { try CustomerAccount($0, flag: "payer", in: location.workspace) }
         try LoadSetup.requireWritable(svg, flag: "svg")
-        let client = try Access.asRegulator(location.directory)
+        let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
         if let merchant {
-            let shop = try client.known(MerchantID(merchant), in: location.directory)
+            let shop = try client.known(MerchantID(merchant), in: location.workspace)
             let own = try client.currency(of: shop)
             try currency?.require(own.number, of: "merchant \(shop.id)")
             let code = MerchantCode(
@@ -69,7 +69,7 @@ struct QRMake: ParsableCommand {
         let midnight = client.topology.calendar.start(of: id.day).milliseconds
         let issued = IssuedCode(
             payment: id, account: account.number, acceptBy: end > midnight ? UInt32(end - midnight) : 1)
-        try location.directory.remember(code.text, issued)
+        try location.workspace.remember(code.text, issued)
         return code
     }
 
@@ -84,6 +84,6 @@ struct QRMake: ParsableCommand {
         if json { return Terminal.out((["code": text] as JSONObject).json) }
         Terminal.out(picture.picture(hasColours: Terminal.hasColours))
         Terminal.out("The QR code of \(owner). To pay with it, for example:")
-        Terminal.out("  suanpan qr pay \(text.shellWord) \(options)\(location.directory.flag)")
+        Terminal.out("  suanpan qr pay \(text.shellWord) \(options)\(location.workspace.flag)")
     }
 }

@@ -48,7 +48,7 @@ struct QRPay: ParsableCommand {
     private func pay(_ code: MerchantCode, as given: TransactionID?) throws {
         if merchant != nil { throw FlagError("--merchant goes with a payer's code, and this is a merchant's code") }
         guard let from else { throw FlagError("missing: --from BANK:ACCOUNT, the account that pays") }
-        let account = try CustomerAccount(from, flag: "from", in: location.directory)
+        let account = try CustomerAccount(from, flag: "from", in: location.workspace)
         try currency?.require(code.currency.number, of: "the QR code")
         let entered = try self.amount?.minorUnits(in: code.currency.number)
         if let wanted = code.amount, let entered, entered != wanted {
@@ -57,8 +57,8 @@ struct QRPay: ParsableCommand {
         guard let amount = code.amount ?? entered else {
             throw FlagError("missing: --amount, because the code leaves it to the payer")
         }
-        let institution = try WalletGroup(flag: wallet, in: location.directory).institution
-        let client = try Access.asParticipant(institution, location.directory, timeoutSeconds: timeout.seconds)
+        let institution = try WalletGroup(flag: wallet, in: location.workspace).institution
+        let client = try Access.asParticipant(institution, location.workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         let shop = try payee(code.merchant, client)
         var id = try client.id(given: given, debtor: account.bank, instructing: institution)
@@ -76,19 +76,19 @@ struct QRPay: ParsableCommand {
         guard let merchant, let amount else {
             throw FlagError("missing: --merchant and --amount, because a payer's code does not say them")
         }
-        let reader = try Access.asRegulator(location.directory, timeoutSeconds: timeout.seconds)
+        let reader = try Access.asRegulator(location.workspace, timeoutSeconds: timeout.seconds)
         defer { reader.close() }
         let shop = try payee(MerchantID(merchant), reader)
         let currency = try reader.currency(of: shop)
         try self.currency?.require(currency.number, of: "merchant \(shop.id)")
         let minorUnits = try amount.minorUnits(in: currency.number)
-        guard let issued = try location.directory.issuedCode(code.text) else {
+        guard let issued = try location.workspace.issuedCode(code.text) else {
             throw LaunchError.failed(
                 "the wallets of institution \(code.wallet.institution) have not issued this code: the payer's wallet "
                     + "must make a new one")
         }
         let client = try Access.asParticipant(
-            code.wallet.institution, location.directory, timeoutSeconds: timeout.seconds)
+            code.wallet.institution, location.workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
         var payment = shop.payment(
             issued.payment, kind: .qrConsumerPresented, amount: minorUnits, currency: currency.number,
@@ -98,7 +98,7 @@ struct QRPay: ParsableCommand {
     }
 
     private func payee(_ id: MerchantID, _ client: SuanpanClient) throws -> Merchant {
-        let shop = try client.known(id, in: location.directory)
+        let shop = try client.known(id, in: location.workspace)
         guard shop.status == .active else {
             throw LaunchError.failed("merchant \(id) is \(shop.status), so nobody may pay it")
         }
@@ -122,7 +122,7 @@ struct QRPay: ParsableCommand {
             isForOnePurchase
             ? "\(maker) must make a new code, because this one was used for another payment"
             : "the first payment with this id was different"
-        let result = try payOnce(payment.id, plan, in: location.directory, conflict: conflict) {
+        let result = try payOnce(payment.id, plan, in: location.workspace, conflict: conflict) {
             try client.pay(payment, maximumWait: maximumWait)
         }
         let isTooLate =
@@ -135,7 +135,7 @@ struct QRPay: ParsableCommand {
             Terminal.note("this code is too old: the payer's wallet must make a new one")
         }
         try PaymentText.report(
-            payment.id, result, isRepeated: isForOnePurchase || given != nil, json: json, in: location.directory)
+            payment.id, result, isRepeated: isForOnePurchase || given != nil, json: json, in: location.workspace)
     }
 }
 

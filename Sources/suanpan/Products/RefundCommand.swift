@@ -37,7 +37,7 @@ struct RefundCommand: ParsableCommand {
         let given = try id.map { try parseID($0) }
         try checkNumbers()
         do {
-            try refund(payment, as: given, in: location.directory)
+            try refund(payment, as: given, in: location.workspace)
         } catch {
             // If the outcome is unknown, money may have moved. An earlier try with the same --id may have moved it too.
             if given == nil, (error as? ExitCode)?.rawValue != ExitStatus.unknown {
@@ -48,41 +48,41 @@ struct RefundCommand: ParsableCommand {
     }
 
     /// - Parameter given: the id of the first try; `nil` = this is the first try.
-    private func refund(_ payment: TransactionID, as given: TransactionID?, in directory: Workspace) throws {
-        let original = try original(payment, in: directory)
+    private func refund(_ payment: TransactionID, as given: TransactionID?, in workspace: Workspace) throws {
+        let original = try original(payment, in: workspace)
         try currency?.require(original.currency, of: "the payment")
         let amount = try amount?.minorUnits(in: original.currency)
         let payee = original.creditor
-        let client = try Access.asParticipant(payee, directory, timeoutSeconds: timeout.seconds)
+        let client = try Access.asParticipant(payee, workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
-        let refundID = try directory.query { try client.id(given: given, debtor: payee, instructing: payee) }
+        let refundID = try workspace.query { try client.id(given: given, debtor: payee, instructing: payee) }
         let refund = Instruction.refund(amount ?? original.amount, of: original, id: refundID)
-        let names = ParticipantNames(of: json ? [] : [payee, refund.creditor], in: directory)
+        let names = ParticipantNames(of: json ? [] : [payee, refund.creditor], in: workspace)
         let plan = "refunding \(refund.money), \(names.label(payee)) → \(names.label(refund.creditor))"
-        let result = try payOnce(refund.id, plan, in: directory) { try client.pay(refund) }
-        try report(refund, result, in: directory)
+        let result = try payOnce(refund.id, plan, in: workspace) { try client.pay(refund) }
+        try report(refund, result, in: workspace)
     }
 
-    private func report(_ refund: Instruction, _ result: RecordResult, in directory: Workspace) throws {
+    private func report(_ refund: Instruction, _ result: RecordResult, in workspace: Workspace) throws {
         if case .decided(let decision) = result,
             decision.outcome == .refundExceeded || decision.outcome == .insufficientFunds
         {
             // The outcome is known. So no error may hide it.
-            let isTooMuch = (try? isTooMuch(refund, in: directory)) ?? false
+            let isTooMuch = (try? isTooMuch(refund, in: workspace)) ?? false
             // The ledger looks at the payee's money first, and then at the earlier refunds. So the usual advice, to try
             // again later, may be wrong.
             if decision.outcome == .insufficientFunds, !json {
                 Terminal.out("\(refund.id)  \(PaymentText.describe(decision))")
                 if !isTooMuch {
                     let deposit =
-                        "suanpan participants fund \(refund.id.debtor) \(refund.money.decimal)\(directory.flag)"
+                        "suanpan participants fund \(refund.id.debtor) \(refund.money.decimal)\(workspace.flag)"
                     Terminal.out(
                         "deposit money with '\(deposit)', and refund again" + (id == nil ? "" : ", without --id"))
                 }
                 throw ExitCode(ExitStatus.failed)
             }
         }
-        try PaymentText.report(refund.id, result, isRepeated: id != nil, json: json, in: directory)
+        try PaymentText.report(refund.id, result, isRepeated: id != nil, json: json, in: workspace)
     }
 
     private func checkNumbers() throws(FlagError) {
@@ -91,16 +91,16 @@ struct RefundCommand: ParsableCommand {
     }
 
     /// The payment, as the cluster says. If the cluster no longer keeps it, the user must know it.
-    private func original(_ id: TransactionID, in directory: Workspace) throws -> Instruction {
-        let client = try Access.asRegulator(directory, timeoutSeconds: timeout.seconds)
+    private func original(_ id: TransactionID, in workspace: Workspace) throws -> Instruction {
+        let client = try Access.asRegulator(workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
-        let decision = try directory.query { try client.query([id])[0] }
-        if decision.status == .expired { return try forgotten(id, client, in: directory) }
+        let decision = try workspace.query { try client.query([id])[0] }
+        if decision.status == .expired { return try forgotten(id, client, in: workspace) }
         guard decision.status == .decided, decision.outcome == .accepted else {
-            if let other = try client.payment(insteadOf: id, in: directory) {
+            if let other = try client.payment(insteadOf: id, in: workspace) {
                 throw LaunchError.failed(
                     "\(id) has failed, and \(other) has paid instead: "
-                        + "run 'suanpan payment refund \(other)\(directory.flag)'")
+                        + "run 'suanpan payment refund \(other)\(workspace.flag)'")
             }
             throw LaunchError.failed(
                 "only an accepted payment can be refunded, and this is what the cluster says of \(id): "
@@ -110,7 +110,7 @@ struct RefundCommand: ParsableCommand {
         guard payee == nil else {
             throw FlagError("the cluster still knows who was paid, and how much: leave out --payee and --paid")
         }
-        let payment = try findRecord(of: id, in: directory).payment
+        let payment = try findRecord(of: id, in: workspace).payment
         guard payment.kind?.isPayment == true, payment.amount > 0 else {
             throw LaunchError.failed("nobody was paid with \(id), so there is nothing to refund")
         }
@@ -118,15 +118,15 @@ struct RefundCommand: ParsableCommand {
     }
 
     private func forgotten(
-        _ id: TransactionID, _ client: SuanpanClient, in directory: Workspace
+        _ id: TransactionID, _ client: SuanpanClient, in workspace: Workspace
     ) throws -> Instruction {
         let warning =
             "the cluster cannot check this payment, because it no longer keeps the payments of its business day"
-        guard let payee = try payee?.id(in: directory, flag: "--payee"), let paid else {
+        guard let payee = try payee?.id(in: workspace, flag: "--payee"), let paid else {
             throw LaunchError.failed(
                 "\(warning): give --payee and --paid from your own books")
         }
-        let currency = try client.currency(of: payee, in: directory)
+        let currency = try client.currency(of: payee, in: workspace)
         let payment = Instruction(
             id: id, kind: .payout, amount: try paid.minorUnits(in: currency, flag: "--paid"), currency: currency,
             creditor: payee)
@@ -136,11 +136,11 @@ struct RefundCommand: ParsableCommand {
 
     /// Whether the refund is more than what is left of the payment, as far as the cluster keeps the earlier refunds. If
     /// so, says why.
-    private func isTooMuch(_ refund: Instruction, in directory: Workspace) throws -> Bool {
+    private func isTooMuch(_ refund: Instruction, in workspace: Workspace) throws -> Bool {
         let (payee, original, paid) = (refund.id.debtor, refund.relatedID, refund.originalAmount)
-        let home = try directory.topology().slots.home(of: payee)
+        let home = try workspace.topology().slots.home(of: payee)
         let past = try PastPayments.read(
-            of: payee, .debits, from: [home], in: directory, into: [Instruction]()
+            of: payee, .debits, from: [home], in: workspace, into: [Instruction]()
         ) { refunds, lines in
             for line in lines where line.payment.kind == .refund && line.payment.relatedID == original {
                 refunds.append(line.payment)

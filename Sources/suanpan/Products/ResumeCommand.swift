@@ -32,15 +32,15 @@ struct ResumeCommand: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let directory = location.directory
+        let workspace = location.workspace
         let first = try parseID(id)
-        let account = try from.map { try CustomerAccount($0, flag: "from", in: directory) }
+        let account = try from.map { try CustomerAccount($0, flag: "from", in: workspace) }
         let maximumWait = try parseWait(wait)
-        let client = try Access.asParticipant(first.instructing, directory, timeoutSeconds: timeout.seconds)
+        let client = try Access.asParticipant(first.instructing, workspace, timeoutSeconds: timeout.seconds)
         defer { client.close() }
-        let purchase = Purchase(first: first, client: client, directory: directory, maximumWait: maximumWait)
+        let purchase = Purchase(first: first, client: client, workspace: workspace, maximumWait: maximumWait)
         if let result = try purchase.liveResult(for: first) { return try report(first, earlier: result) }
-        let failed = try findRecord(of: first, in: directory)
+        let failed = try findRecord(of: first, in: workspace)
         guard failed.payment.kind?.isPayment == true else {
             throw LaunchError.failed("\(first) was cancelled, or is no payment: it cannot be resumed")
         }
@@ -64,9 +64,9 @@ struct ResumeCommand: ParsableCommand {
         }
         if let (last, result) = try purchase.register(next) { return try report(last, earlier: result) }
         let result = try client.pay(payment, maximumWait: maximumWait)
-        try PaymentText.report(next, result, to: payment.creditor, isRepeated: false, json: json, in: directory)
+        try PaymentText.report(next, result, to: payment.creditor, isRepeated: false, json: json, in: workspace)
         if payment.kind == .sign {
-            Terminal.note("'suanpan agreement show\(directory.flag)' has the number of the agreement")
+            Terminal.note("'suanpan agreement show\(workspace.flag)' has the number of the agreement")
         }
     }
 
@@ -75,6 +75,6 @@ struct ResumeCommand: ParsableCommand {
         if case .decided(let decision) = result, decision.outcome == .accepted {
             Terminal.note("the purchase was paid before: nothing was paid now")
         }
-        try PaymentText.report(id, result, isRepeated: true, json: json, in: location.directory)
+        try PaymentText.report(id, result, isRepeated: true, json: json, in: location.workspace)
     }
 }

@@ -13,7 +13,7 @@ import Wire
 struct Purchase {
     let first: TransactionID
     let client: SuanpanClient
-    let directory: Workspace
+    let workspace: Workspace
     /// How many seconds another program has to send a payment that it has named.
     let maximumWait: Double
 
@@ -29,7 +29,7 @@ struct Purchase {
             switch reply {
             case .decided(let decision) where decision.outcome == .noted: return nil
             case .conflict:
-                let other = try findRecord(of: last.note, in: directory).payment.relatedID
+                let other = try findRecord(of: last.note, in: workspace).payment.relatedID
                 Terminal.note("\(last) was resumed before: \(other) has replaced it")
                 guard passed.insert(other).inserted else {
                     throw LaunchError.failed(
@@ -42,7 +42,7 @@ struct Purchase {
                     "\(last) cannot be resumed any more, because its business day is over. Begin again with a new "
                         + "payment")
             default:
-                let state = PaymentText.describe(last.note, reply, isRepeated: false, in: directory)
+                let state = PaymentText.describe(last.note, reply, isRepeated: false, in: workspace)
                 throw LaunchError.failed(
                     "nothing was paid, because the cluster has not noted that \(next) replaces \(last): "
                         + "\(state). Run the command again")
@@ -68,11 +68,11 @@ struct Purchase {
 
 extension SuanpanClient {
     /// The payment that has paid for the purchase of a failed one. `nil` = nothing has.
-    func payment(insteadOf failed: TransactionID, in directory: Workspace) throws -> TransactionID? {
+    func payment(insteadOf failed: TransactionID, in workspace: Workspace) throws -> TransactionID? {
         var last = failed
         var passed: Set = [failed]
         while try isDecided(last.note, as: .noted) {
-            last = try findRecord(of: last.note, in: directory).payment.relatedID
+            last = try findRecord(of: last.note, in: workspace).payment.relatedID
             // Wrong notes may form a cycle.
             guard passed.insert(last).inserted else { return nil }
         }

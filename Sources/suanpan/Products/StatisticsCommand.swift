@@ -24,11 +24,11 @@ struct StatisticsCommand: ParsableCommand {
     @Flag(help: "Print JSON, with all rows.") var json = false
 
     func run() throws {
-        let directory = location.directory
-        let client = try Access.asRegulator(directory)
+        let workspace = location.workspace
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
         let past = try PastPayments.read(
-            of: .none, .instructed, from: client.clearingShards, in: directory, into: Recoveries()
+            of: .none, .instructed, from: client.clearingShards, in: workspace, into: Recoveries()
         ) { recoveries, lines in recoveries.receive(lines) }
         if past.isExpired { Terminal.note("only the business days that the cluster still keeps are counted") }
         let last = past.collected.lastPayments

@@ -32,12 +32,12 @@ struct CentralBankCommand: ParsableCommand {
         let change = try change()
         let bank: CentralBank
         if isChange {
-            bank = try location.directory.atCentralBank { books -> CentralBank in
+            bank = try location.workspace.atCentralBank { books -> CentralBank in
                 change(&books.behaviour)
                 return books
             }
         } else {
-            bank = try location.directory.centralBank()
+            bank = try location.workspace.centralBank()
         }
         Terminal.out(json ? Self.object(bank).json : text(bank))
     }
@@ -59,8 +59,8 @@ struct CentralBankCommand: ParsableCommand {
 
     /// With a mistyped number, everybody would still pay, and the user would wonder why.
     private func known(_ text: String) throws -> [ParticipantID] {
-        let ids = try BankCommand.participants(text, flag: "short", in: location.directory)
-        let client = try Access.asRegulator(location.directory)
+        let ids = try BankCommand.participants(text, flag: "short", in: location.workspace)
+        let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
         for id in ids {
             guard try client.position(of: id).status != nil else {
@@ -96,7 +96,7 @@ struct CentralBankCommand: ParsableCommand {
         if isChange { return text }
         let accounts = bank.accounts.filter { $0.money != 0 }
         if !accounts.isEmpty {
-            let names = ParticipantNames(of: accounts.map { ParticipantID($0.participant) }, in: location.directory)
+            let names = ParticipantNames(of: accounts.map { ParticipantID($0.participant) }, in: location.workspace)
             let rows = accounts.map {
                 [
                     "\($0.participant)", names.name(ParticipantID($0.participant)),
@@ -111,7 +111,7 @@ struct CentralBankCommand: ParsableCommand {
         }
         for transfer in bank.transfers where transfer.state == .open {
             text +=
-                "\ntransfer \(transfer.number) was interrupted. To continue: \(transfer.command(location.directory))"
+                "\ntransfer \(transfer.number) was interrupted. To continue: \(transfer.command(location.workspace))"
         }
         return text
     }

@@ -49,11 +49,11 @@ struct CashOptions: ParsableArguments {
 
     func run(isWithdrawal: Bool) throws {
         if let currency { _ = try amount.minorUnits(in: currency.number, flag: "amount") }
-        let directory = location.directory
-        let reader = try Access.asRegulator(directory)
+        let workspace = location.workspace
+        let reader = try Access.asRegulator(workspace)
         defer { reader.close() }
         let participants = try DirectoryContents(reader).participants
-        let owner = try owner(participant.id(in: directory), among: participants)
+        let owner = try owner(participant.id(in: workspace), among: participants)
         try currency?.require(owner.currency, of: "participant \(owner.id)")
         let amount = try amount.minorUnits(in: owner.currency, flag: "amount")
         try requireCurrentBooks(reader)
@@ -62,9 +62,9 @@ struct CashOptions: ParsableArguments {
             if let known {
                 ParticipantID(known.agent)
             } else {
-                try Access.settlementAgent(of: participants, in: directory)
+                try Access.settlementAgent(of: participants, in: workspace)
             }
-        let client = try Access.asParticipant(agent, directory)
+        let client = try Access.asParticipant(agent, workspace)
         defer { client.close() }
         let home = client.topology.slots.home(of: owner.id)
         let today = try client.payableDay(of: home)
@@ -73,7 +73,7 @@ struct CashOptions: ParsableArguments {
             let result = try client.submit([current.record])[0].result
             if case .decided(let decision) = result, decision.outcome == .dayClosed {
                 let (old, day) = (current, try client.payableDay(of: home))
-                let moved = try directory.atCentralBank { bank throws(CentralBank.Refusal) in
+                let moved = try workspace.atCentralBank { bank throws(CentralBank.Refusal) in
                     try bank.move(old, to: day)
                 }
                 if moved != current {
@@ -89,7 +89,7 @@ struct CashOptions: ParsableArguments {
         -> Participant
     {
         guard let owner = participants.first(where: { $0.id == participant }) else {
-            throw .unknownParticipant(participant, in: location.directory)
+            throw .unknownParticipant(participant, in: location.workspace)
         }
         if let sponsor = owner.id.sponsor {
             throw .failed("participant \(participant) pays with the money of its sponsor: name participant \(sponsor)")
@@ -104,9 +104,9 @@ struct CashOptions: ParsableArguments {
     /// The whole workspace may be an older copy. Then only the ledger shows that the books lack windows.
     private func requireCurrentBooks(_ reader: SuanpanClient) throws {
         let settled = try reader.windows().windows.settled
-        guard try (location.directory.centralBank().bookings.last?.window ?? 0) < settled.rawValue else { return }
+        guard try (location.workspace.centralBank().bookings.last?.window ?? 0) < settled.rawValue else { return }
         throw LaunchError.configuration(
-            "\(location.directory.centralBankFile) lacks window \(settled), which is settled: restore the newest file")
+            "\(location.workspace.centralBankFile) lacks window \(settled), which is settled: restore the newest file")
     }
 
     /// The transfer that the user wants to continue; `nil` = a new one.
@@ -114,12 +114,12 @@ struct CashOptions: ParsableArguments {
         .Transfer?
     {
         guard let transfer else { return nil }
-        let known = try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
+        let known = try location.workspace.atCentralBank { bank throws(CentralBank.Refusal) in
             try bank.transfer(transfer)
         }
         guard known.participant == participant.rawValue, known.amount == amount, known.isWithdrawal == isWithdrawal
         else {
-            throw FlagError("--transfer \(transfer) is another one: '\(known.command(location.directory))'")
+            throw FlagError("--transfer \(transfer) is another one: '\(known.command(location.workspace))'")
         }
         // If the ledger has lost the refusal with its disks, it could book the transfer now.
         guard known.state != .refused else {
@@ -133,7 +133,7 @@ struct CashOptions: ParsableArguments {
         _ amount: UInt64, isWithdrawal: Bool, of owner: Participant, by agent: ParticipantID, on day: BusinessDay
     ) throws -> CentralBank.Transfer {
         let now = Clocks.wall()
-        return try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
+        return try location.workspace.atCentralBank { bank throws(CentralBank.Refusal) in
             try bank.open(amount, of: owner, by: agent, isWithdrawal: isWithdrawal, on: day, at: now)
         }
     }
@@ -145,13 +145,13 @@ struct CashOptions: ParsableArguments {
             Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
             throw ExitCode(ExitStatus.unknown)
         }
-        try location.directory.atCentralBank { bank throws(CentralBank.Refusal) in
+        try location.workspace.atCentralBank { bank throws(CentralBank.Refusal) in
             try bank.end(transfer.number, isAccepted: outcome.isAccepted)
         }
         guard outcome.isAccepted else {
             throw LaunchError.failed(rejection(outcome, of: transfer.record.money, by: id, reader))
         }
-        let names = ParticipantNames(of: [id], in: location.directory)
+        let names = ParticipantNames(of: [id], in: location.workspace)
         Terminal.out(
             "participant \(names.label(id)) has \(transfer.isWithdrawal ? "withdrawn" : "deposited") "
                 + "\(transfer.record.money) (transfer \(transfer.number))")
@@ -161,15 +161,15 @@ struct CashOptions: ParsableArguments {
     private func rejection(_ outcome: Outcome, of amount: Money, by id: ParticipantID, _ reader: SuanpanClient)
         -> String
     {
-        let directory = location.directory
+        let workspace = location.workspace
         switch outcome {
         case .insufficientFunds: return "participant \(id) cannot withdraw \(amount) now\(explanation(for: id, reader))"
         case .debtorSuspended where (try? reader.position(of: id))?.isInDefault == true:
             return "participant \(id) cannot withdraw, because it is in default: "
-                + "\(id.release(in: directory)) allows it again"
+                + "\(id.release(in: workspace)) allows it again"
         case .debtorSuspended:
             return "participant \(id) cannot withdraw, because it is neither active nor closing: "
-                + "'suanpan participants set \(id) --status active\(directory.flag)' allows it again"
+                + "'suanpan participants set \(id) --status active\(workspace.flag)' allows it again"
         default: return "the ledger has rejected the transfer: \(outcome.name)"
         }
     }
@@ -198,9 +198,9 @@ struct CashOptions: ParsableArguments {
             case .expired: "the cluster no longer keeps the records of its day"
             }
         guard result == .expired else {
-            return "no outcome yet (\(reason)). Nothing is lost. To continue: \(transfer.command(location.directory))"
+            return "no outcome yet (\(reason)). Nothing is lost. To continue: \(transfer.command(location.workspace))"
         }
-        let flag = location.directory.flag
+        let flag = location.workspace.flag
         return "\(reason), so nobody can say whether it was booked. "
             + "'suanpan participants position \(transfer.participant)\(flag)' shows what the ledger has "
             + "(prefunded and settled), and 'suanpan simulate central-bank\(flag)' what it must have"
@@ -209,15 +209,15 @@ struct CashOptions: ParsableArguments {
 
 extension ParticipantID {
     /// The command that ends the participant's default.
-    func release(in directory: Workspace) -> String {
-        "'suanpan participants set \(self) --end-default\(directory.flag)'"
+    func release(in workspace: Workspace) -> String {
+        "'suanpan participants set \(self) --end-default\(workspace.flag)'"
     }
 }
 
 extension CentralBank.Transfer {
     /// The command that continues this transfer.
-    func command(_ directory: Workspace) -> String {
+    func command(_ workspace: Workspace) -> String {
         "suanpan participants \(isWithdrawal ? "withdraw" : "fund") \(participant) \(record.money.decimal) "
-            + "--transfer \(number)\(directory.flag)"
+            + "--transfer \(number)\(workspace.flag)"
     }
 }

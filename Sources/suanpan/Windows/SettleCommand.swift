@@ -42,7 +42,7 @@ struct SettleCommand: ParsableCommand {
             throw FlagError("--file \(file): the name must end in .csv or .xml")
         }
         try LoadSetup.requireWritable(file, flag: "file")
-        let settler = try Settler(location.directory, file: file)
+        let settler = try Settler(location.workspace, file: file)
         defer { settler.close() }
         Interrupts.install()
         if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
@@ -75,7 +75,7 @@ struct SettleCommand: ParsableCommand {
                     guard follow || !maximumWait.hasPassed else {
                         throw LaunchError.failed(
                             "the central bank has not replied for window \(window). It may have booked it: "
-                                + "'suanpan settle\(location.directory.flag)' retries, and nothing is booked twice")
+                                + "'suanpan settle\(location.workspace.flag)' retries, and nothing is booked twice")
                     }
                     if pending != window {
                         Terminal.note("window \(window): the central bank has not replied; retrying until it does")
@@ -92,7 +92,7 @@ struct SettleCommand: ParsableCommand {
                 Deadline.pause(milliseconds: 1_000)
             }
         }
-        Terminal.note("interrupted: 'suanpan settle\(location.directory.flag)' continues where this one has stopped")
+        Terminal.note("interrupted: 'suanpan settle\(location.workspace.flag)' continues where this one has stopped")
         throw ExitCode(ExitStatus.interrupted)
     }
 

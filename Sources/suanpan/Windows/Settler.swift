@@ -23,7 +23,7 @@ struct Settler {
         case settled(Settlement, CentralBank.Booking)
     }
 
-    private let directory: Workspace
+    private let workspace: Workspace
     private let file: String?
     private let agent: ParticipantID
     private let client: SuanpanClient
@@ -31,14 +31,14 @@ struct Settler {
 
     /// - Parameter file: where the settlement file of each window is written. The name ends in .csv or .xml. The number
     ///   of the window is added to it.
-    init(_ directory: Workspace, file: String? = nil) throws {
-        self.directory = directory
+    init(_ workspace: Workspace, file: String? = nil) throws {
+        self.workspace = workspace
         self.file = file
-        let reader = try Access.asRegulator(directory)
+        let reader = try Access.asRegulator(workspace)
         self.reader = reader
         do {
-            agent = try Access.settlementAgent(of: DirectoryContents(reader).participants, in: directory)
-            client = try Access.asParticipant(agent, directory)
+            agent = try Access.settlementAgent(of: DirectoryContents(reader).participants, in: workspace)
+            client = try Access.asParticipant(agent, workspace)
         } catch {
             reader.close()
             throw error
@@ -66,7 +66,7 @@ struct Settler {
         guard reply.result != .otherDigest else {
             throw LaunchError.failed(
                 "window \(next) was settled already, with other positions than these (digest "
-                    + "\(settlement.digestText)). Run 'suanpan audit\(directory.flag)', keep the data, and report this "
+                    + "\(settlement.digestText)). Run 'suanpan audit\(workspace.flag)', keep the data, and report this "
                     + "as a bug")
         }
         return .settled(settlement, booking)
@@ -78,7 +78,7 @@ struct Settler {
             return try step()
         } catch let error where error is SettlementError || error is LaunchError {
             // The first error is the one that the operator needs.
-            try? directory.noteRefusal(of: window, why: "\(error)")
+            try? workspace.noteRefusal(of: window, why: "\(error)")
             throw error
         }
     }
@@ -86,7 +86,7 @@ struct Settler {
     /// `nil` = the reply was lost. The same window may be submitted again, and is booked once.
     private func submit(_ settlement: Settlement) throws -> CentralBank.Booking? {
         let now = Clocks.wall()
-        let (booking, behaviour, isLost) = try directory.atCentralBank { bank throws(CentralBank.Refusal) in
+        let (booking, behaviour, isLost) = try workspace.atCentralBank { bank throws(CentralBank.Refusal) in
             let booking = try bank.settle(settlement, at: now)
             return (booking, bank.behaviour, bank.losesReply())
         }
@@ -102,13 +102,13 @@ struct Settler {
         // If another command has settled the window, a participant may have paid since then, and may send again.
         guard !numbers.isEmpty, try client.windows().windows.settled < settlement.window else { return }
         let participants = numbers.map { ParticipantID($0) }
-        let version = try DirectoryImport.send(participants.map { .defaulted($0, true) }, to: directory)
+        let version = try DirectoryImport.send(participants.map { .defaulted($0, true) }, to: workspace)
         for participant in participants {
             // The settlement lets a participant pay again. So its shard must know of the default first.
             let deadline = Deadline(seconds: 10)
             while try reader.position(of: participant).directoryVersion < version {
                 if deadline.hasPassed {
-                    throw LaunchError.unavailable("a shard lags behind the directory", in: directory)
+                    throw LaunchError.unavailable("a shard lags behind the directory", in: workspace)
                 }
                 Deadline.pause(milliseconds: 10)
             }
@@ -117,7 +117,7 @@ struct Settler {
             Terminal.note(
                 "participant \(participant) is in default: it could not pay the \(due) that were due, and its "
                     + "collateral has paid them. It can neither send payments nor withdraw money until "
-                    + participant.release(in: directory))
+                    + participant.release(in: workspace))
         }
     }
 

@@ -16,8 +16,8 @@ struct StatementOptions: ParsableArguments {
     func statement(of participant: ParticipantID) throws -> Statement {
         guard window > 0 else { throw FlagError("--window 0: windows are numbered from 1") }
         let (statement, sums) = try StatementReader.read(
-            participant, WindowID(window), in: location.directory)
-        let names = ParticipantNames(of: [participant], in: location.directory)
+            participant, WindowID(window), in: location.workspace)
+        let names = ParticipantNames(of: [participant], in: location.workspace)
         Terminal.note(
             "window \(window), participant \(names.label(participant)): "
                 + "\(sums.debitCount.counted("debit")) totalling \(Money(sums.debits, currency: sums.currency)), "
@@ -39,7 +39,7 @@ struct StatementCommand: ParsableCommand {
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
     func run() throws {
-        try options.statement(of: participant.id(in: options.location.directory)).write(asJSON: json) {
+        try options.statement(of: participant.id(in: options.location.workspace)).write(asJSON: json) {
             Terminal.out(lines: $0)
         }
     }
@@ -74,7 +74,7 @@ struct ReconcileCommand: ParsableCommand {
     func run() throws {
         let data = try contents()
         let participant = try fromCluster {
-            try self.participant.id(in: options.location.directory, flag: "--participant")
+            try self.participant.id(in: options.location.workspace, flag: "--participant")
         }
         let currency = try fromCluster { try self.currency(of: participant) }
         let own = try ownPayments(data, of: participant, in: currency)
@@ -110,9 +110,9 @@ struct ReconcileCommand: ParsableCommand {
     }
 
     private func currency(of participant: ParticipantID) throws -> CurrencyCode {
-        let client = try Access.asRegulator(options.location.directory)
+        let client = try Access.asRegulator(options.location.workspace)
         defer { client.close() }
-        let number = try client.currency(of: participant, in: options.location.directory)
+        let number = try client.currency(of: participant, in: options.location.workspace)
         if let currency = CurrencyCode(number: number) { return currency }
         throw LaunchError.failed("participant \(participant) has the currency \(number), which is not in ISO 4217")
     }

@@ -8,12 +8,12 @@ import Wire
 enum StatementReader {
     /// Returns the statement, and its sums.
     static func read(
-        _ participant: ParticipantID, _ window: WindowID, in directory: Workspace
+        _ participant: ParticipantID, _ window: WindowID, in workspace: Workspace
     ) throws -> (statement: Statement, sums: SettlementRow) {
-        let client = try Access.asRegulator(directory)
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
-        let currency = try client.currency(of: participant, in: directory)
-        try client.requireCutOff(window, in: directory)
+        let currency = try client.currency(of: participant, in: workspace)
+        try client.requireCutOff(window, in: workspace)
         let report = try client.report(of: client.topology.slots.home(of: participant), window: window)
         switch report.result {
         case .found: break
@@ -25,11 +25,11 @@ enum StatementReader {
         let row = report.rows.first { $0.participant == participant }
         // A closed window has no payments behind the present ends of the logs.
         var past = try PastPayments.read(
-            of: participant, [.debits, .credits], from: client.clearingShards, in: directory,
+            of: participant, [.debits, .credits], from: client.clearingShards, in: workspace,
             into: StatementCollector(participant: participant, window: window), until: { $0.isComplete(row) }
         ) { collector, lines in collector.receive(lines) }
         guard past.collected.isComplete(row) else {
-            throw difference(row, past.collected.sums, isExpired: past.isExpired, directory)
+            throw difference(row, past.collected.sums, isExpired: past.isExpired, workspace)
         }
         var sums = past.collected.sums
         sums.currency = currency
@@ -37,7 +37,7 @@ enum StatementReader {
     }
 
     private static func difference(
-        _ row: SettlementRow?, _ received: SettlementRow, isExpired: Bool, _ directory: Workspace
+        _ row: SettlementRow?, _ received: SettlementRow, isExpired: Bool, _ workspace: Workspace
     ) -> LaunchError {
         let (booked, notified) = (
             (row?.debitCount ?? 0) + (row?.creditCount ?? 0), received.debitCount + received.creditCount
@@ -47,6 +47,6 @@ enum StatementReader {
                 + "\(notified). "
                 + (isExpired
                     ? "The cluster no longer keeps the payments of all days of this window"
-                    : "Run 'suanpan audit\(directory.flag)', keep the data, and report this as a bug"))
+                    : "Run 'suanpan audit\(workspace.flag)', keep the data, and report this as a bug"))
     }
 }

@@ -46,7 +46,7 @@ struct WindowList: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let client = try Access.asRegulator(location.directory)
+        let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
         let status = try WindowStatusPoll(client)
         let reply = status.directory
@@ -64,7 +64,7 @@ struct WindowList: ParsableCommand {
         }
         Terminal.out(Table(["window", "state"], rows: windows.map { ["\($0)", status.text(of: $0)] }).text)
         let calendar = client.topology.calendar
-        Terminal.out(WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.directory))
+        Terminal.out(WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.workspace))
         if reply.cutOffAt > .zero { Terminal.out("last cut-off: \(Self.text(reply.cutOffAt))") }
         guard reply.scheduleSeconds > 0 else { return }
         let next = calendar.nextCutOff(after: Clocks.wall(), every: reply.scheduleSeconds)
@@ -93,11 +93,11 @@ struct WindowShow: ParsableCommand {
     @Flag(help: "Print JSON.") var json = false
 
     func run() throws {
-        let (id, directory) = (try options.id(), options.location.directory)
-        let client = try Access.asRegulator(directory)
+        let (id, workspace) = (try options.id(), options.location.workspace)
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
         let status = try WindowStatusPoll(client)
-        guard id <= status.directory.windows.open else { return try client.requireCutOff(id, in: directory) }
+        guard id <= status.directory.windows.open else { return try client.requireCutOff(id, in: workspace) }
         let (state, waits) = (status.state(of: id), status.waits(for: id))
         let hasSums = state == .closed || state == .settled
         let settlement = try hasSums ? client.settlement(of: id) : nil
@@ -147,10 +147,10 @@ struct WindowPositions: ParsableCommand {
 
     func run() throws {
         if [csv, xml, json].count(where: { $0 }) > 1 { throw FlagError("give only one of --csv, --xml and --json") }
-        let (id, directory) = (try options.id(), options.location.directory)
-        let client = try Access.asRegulator(directory)
+        let (id, workspace) = (try options.id(), options.location.workspace)
+        let client = try Access.asRegulator(workspace)
         defer { client.close() }
-        try client.requireCutOff(id, in: directory)
+        try client.requireCutOff(id, in: workspace)
         let settlement = try client.settlement(of: id)
         if csv { return Terminal.out(settlement.csv) }
         if xml { return Terminal.out(try message(settlement, client).xml()) }
@@ -163,7 +163,7 @@ struct WindowPositions: ParsableCommand {
             }
             return Terminal.out(rows.json)
         }
-        let names = ParticipantNames(of: settlement.rows.map(\.participant), in: directory)
+        let names = ParticipantNames(of: settlement.rows.map(\.participant), in: workspace)
         func amounts(_ row: SettlementRow) -> [String] {
             [Int128(row.debits), Int128(row.credits), row.net, Int128(row.due)]
                 .map { Money($0, currency: row.currency).number }
@@ -182,15 +182,15 @@ struct WindowPositions: ParsableCommand {
 
     /// The message that 'suanpan settle --file' writes. It has the time when the central bank has booked the window.
     private func message(_ settlement: Settlement, _ client: SuanpanClient) throws -> SettlementMessage {
-        let (window, directory) = (settlement.window, options.location.directory)
-        let booking = try directory.centralBank().bookings.last {
+        let (window, workspace) = (settlement.window, options.location.workspace)
+        let booking = try workspace.centralBank().bookings.last {
             $0.window == window.rawValue && $0.digest == settlement.digestText
         }
         guard let booking else {
             throw LaunchError.failed(
-                "the central bank has not booked window \(window): 'suanpan settle\(directory.flag)' settles it")
+                "the central bank has not booked window \(window): 'suanpan settle\(workspace.flag)' settles it")
         }
-        let agent = try Access.settlementAgent(of: DirectoryContents(client).participants, in: directory)
+        let agent = try Access.settlementAgent(of: DirectoryContents(client).participants, in: workspace)
         let time = WallTime(booking.time)
         let message = SettlementMessage(settlement, agent: agent, time: time, client.topology.calendar)
         guard !message.positions.isEmpty else {
@@ -213,15 +213,15 @@ struct WindowCutOff: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
 
     func run() throws {
-        let directory = location.directory
-        let client = try Access.asOperator(directory)
+        let workspace = location.workspace
+        let client = try Access.asOperator(workspace)
         defer { client.close() }
         let window = try client.windows().windows.open
         let reply = try client.windows(.cutOff(window.next))
         guard reply.result != .backlog else {
             throw LaunchError.failed(
                 "window \(window) stays open, because \(Limits.unsettledWindows - 1) windows are not settled yet: "
-                    + "'suanpan settle\(directory.flag)' settles them")
+                    + "'suanpan settle\(workspace.flag)' settles them")
         }
         // Somebody else may have cut off this window in the same moment.
         Terminal.out("window \(window) is cut off, and window \(reply.windows.open) is open")
@@ -244,15 +244,15 @@ struct WindowSchedule: ParsableCommand {
         guard every == "off" || (1...86_400).contains(seconds), seconds == seconds.rounded() else {
             throw FlagError("'\(every)' is no schedule: give whole seconds from 1s to 24h, as in 2h, or 'off'")
         }
-        let client = try Access.asOperator(location.directory)
+        let client = try Access.asOperator(location.workspace)
         defer { client.close() }
         let reply = try client.windows(.schedule(seconds: UInt32(seconds)))
-        Terminal.out(Self.text(reply.scheduleSeconds, client.topology.calendar, in: location.directory))
+        Terminal.out(Self.text(reply.scheduleSeconds, client.topology.calendar, in: location.workspace))
     }
 
     /// - Parameter seconds: 0 = there is no schedule.
-    static func text(_ seconds: UInt32, _ calendar: ClearingCalendar, in directory: Workspace) -> String {
-        if seconds == 0 { return "cut-offs: only by 'suanpan window cut-off\(directory.flag)'" }
+    static func text(_ seconds: UInt32, _ calendar: ClearingCalendar, in workspace: Workspace) -> String {
+        if seconds == 0 { return "cut-offs: only by 'suanpan window cut-off\(workspace.flag)'" }
         let units: [(UInt32, String)] = [(3_600, "h"), (60, "m"), (1, "s")]
         let unit = units.first { seconds % $0.0 == 0 } ?? (1, "s")
         let zone = CalendarShow.zone(calendar.zoneOffsetMinutes)
