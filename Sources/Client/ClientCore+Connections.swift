@@ -6,7 +6,7 @@ extension ClientCore {
     public mutating func connectionUp(_ connection: ConnectionID, now: MonotonicTime, _ out: inout ClientOutput) {
         let index = Int(connection.rawValue)
         guard connections[index].phase == .connecting else { return }
-        connections[index].phase = .greeting
+        connections[index].phase = .handshaking
         connections[index].lastProgress = now
         Hello(cluster: topology.cluster, side: .client, name: configuration.name, digest: topologyDigest)
             .encode(request: 0, into: &outputs[index])
@@ -28,7 +28,7 @@ extension ClientCore {
         let index = Int(connection.rawValue)
         switch connections[index].phase {
         case .idle, .connecting: return
-        case .greeting:
+        case .handshaking:
             let node = connections[index].node
             nodes[node].distance = min(nodes[node].distance, now - connections[index].lastProgress)
         case .ready, .draining: break

@@ -7,7 +7,7 @@ extension ClientCore {
         _ header: FrameHeader, _ body: UnsafeRawBufferPointer, on connection: Int, _ now: MonotonicTime,
         _ out: inout ClientOutput
     ) {
-        if header.type == .submitReply, connections[connection].phase != .greeting {
+        if header.type == .submitReply, connections[connection].phase != .handshaking {
             decided(header.request, body, on: connection, now, &out)
         } else {
             handleOther(header, body, on: connection, now, &out)
@@ -53,7 +53,7 @@ extension ClientCore {
     private mutating func greeted(
         _ body: UnsafeRawBufferPointer, on connection: Int, _ now: MonotonicTime, _ out: inout ClientOutput
     ) {
-        guard connections[connection].phase == .greeting, let hello = try? Hello.decode(body) else {
+        guard connections[connection].phase == .handshaking, let hello = try? Hello.decode(body) else {
             return fail(connection)
         }
         let node = topology.nodes[connections[connection].node].id

@@ -53,7 +53,7 @@ extension ClientCore {
             switch connections[index].phase {
             case .idle: if configuration.keepAllConnected { want(index, now, &out) }
             case .connecting: break
-            case .greeting:
+            case .handshaking:
                 if now - connections[index].lastProgress > configuration.giveUpSilent { drop(index, now, &out) }
             case .ready, .draining:
                 guard connections[index].inflight > 0 || connections[index].isSuspect else { continue }

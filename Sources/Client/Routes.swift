@@ -63,7 +63,7 @@ struct Connection {
         /// The owner is opening it.
         case connecting
         /// The client has sent its hello and waits for the node's hello.
-        case greeting
+        case handshaking
         case ready
         /// The node said goodbye. It may still reply to requests in flight, but gets no new ones.
         case draining
