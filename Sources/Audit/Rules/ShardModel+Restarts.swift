@@ -58,14 +58,14 @@ extension ShardModel {
     /// in `window`.
     func correct(_ batch: BatchBytes, in window: WindowID) {
         let source = batch.source
-        var told = CreditTotals()
-        for row in batch.rows { told.add(row) }
+        var reported = CreditTotals()
+        for row in batch.rows { reported.add(row) }
         let credited = incoming[source].totals
         let notifiedThrough = incoming[source].notifiedThrough
-        let rows = credited.rows(after: notifiedThrough) + told.rows(after: notifiedThrough)
+        let rows = credited.rows(after: notifiedThrough) + reported.rows(after: notifiedThrough)
         var (added, taken) = (UInt128(0), UInt128(0))
         for participant in Set(rows.map(\.participant)).sorted() where participant <= batch.notifiedThrough {
-            let (old, new) = (credited[participant], told[participant])
+            let (old, new) = (credited[participant], reported[participant])
             guard new != old else { continue }
             change(participant, in: window) { $0.correct(from: old, to: new) }
             incoming[source].totals[participant] = new
