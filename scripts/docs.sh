@@ -5,4 +5,5 @@ cd "$(dirname "$0")/.."
 scripts/prerequisites.sh
 unset SUANPAN_MUTATIONS
 SUANPAN_WRITE_DOCS=1 SUANPAN_BINARY="$PWD/.build/release/suanpan" exec swift test --configuration release \
-    --disable-testable-imports --disable-xctest --filter 'theCommandReferenceIsUpToDate|^MonitoringTests\.ReferenceTests'
+    --disable-testable-imports --disable-xctest \
+    --filter 'theCommandReferenceIsUpToDate|^MonitoringTests\.ReferenceTests'

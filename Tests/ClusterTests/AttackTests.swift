@@ -49,7 +49,7 @@ extension TimedProcesses {
         }
         let (calm, attacked) = (median(Self.calm), median(Self.attacked))
         let ratio = (attacked / calm * 10).rounded() / 10
-        print("p99 of a calm second: \(calm) ms; of an attacked one: \(attacked) ms; ratio: \(ratio); all:", seconds)
+        print("p99 of a steady second: \(calm) ms; of an attacked one: \(attacked) ms; ratio: \(ratio); all:", seconds)
         // The aim is a ratio of 2. Other work on the machine must not fail the test.
         #expect(attacked < 4 * calm + 10)
         #expect(try cluster.status().shards.map(\.term) == terms, "\(cluster.log(of: 1).suffix(2_000))")
@@ -150,7 +150,7 @@ extension TimedProcesses {
         #expect(honest.isAnswered(question.bytes))
     }
 
-    /// Ten connections that only asked the smallest question held the event loop for a second.
+    /// Ten connections that only sent the smallest request held the event loop for a second.
     @Test func smallQuestionsWithLargeAnswersDelayNobody() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
@@ -159,7 +159,7 @@ extension TimedProcesses {
         for request in 1...4_000 { ClusterRequest().encode(request: UInt64(request), into: &questions) }
         try expectCalm(cluster) {
             let counts = try flood(attacker, questions.bytes)
-            print("thousands of questions by connection:", counts.map { $0 * 4 })
+            print("thousands of requests by connection:", counts.map { $0 * 4 })
             #expect(counts.count == 10 && counts.allSatisfy { $0 > 0 })
         }
     }

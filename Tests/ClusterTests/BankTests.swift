@@ -108,10 +108,10 @@ extension RealProcesses {
 }
 
 extension LocalCluster {
-    /// Starts simulated banks, and waits until they miss no question.
+    /// Starts simulated banks, and waits until they miss no authorisation request.
     func startBanks(_ options: String...) throws -> Child {
         let bank = try start(["simulate", "bank"] + options)
-        try eventually("the banks hear all questions") {
+        try eventually("the banks receive all requests") {
             guard bank.isRunning else { throw Failure("\(try bank.wait())") }
             return bank.error.contains("participants authorise payments now")
         }

@@ -202,7 +202,7 @@ extension RealProcesses {
         for kind in ["prometheus", "systemd"] { #expect(try cluster.generate(kind).code == 0) }
         #expect(cluster.text("../prometheus/prometheus.yml").contains("198.51.100.3:7421"))
         #expect(cluster.text("../systemd/node-3/node.yaml").contains("\nmetrics: \"198.51.100.3:7421\"\n"))
-        // Whoever reads the alarm does not have this variable.
+        // Whoever reads the alert does not have this variable.
         let program = ["env", "SUANPAN_DIR=\(cluster.directory)", try LocalCluster.binary()]
         let alerts = try cluster.launch(
             program + ["cluster", "generate", "alerts", "--output", "\(cluster.root)/alerts"]

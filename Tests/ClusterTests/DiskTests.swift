@@ -49,7 +49,7 @@ extension RealProcesses {
             let own = shard.replicas.filter { $0.node == 2 }.map { "incarnation \($0.incarnation), \($0.part)" }
             #expect(own == ["incarnation 2, voter"], "shard \(shard.id)")
         }
-        // With the new replica and one old one there is a majority that knows the payment.
+        // With the new replica and one old one there is a quorum that knows the payment.
         try cluster.kill(.node(3))
         let again = try cluster.submit(payment)
         #expect(again.json["status"] as? String == "duplicate", "\(again)")

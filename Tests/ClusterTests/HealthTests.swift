@@ -44,7 +44,7 @@ extension RealProcesses {
         let log = cluster.log(of: 3)
         #expect(log.contains("shards=\"directory 1 2\" unreachable=\"node 1: ") && log.contains("; node 2: "), "\(log)")
 
-        // Two nodes are the last majority.
+        // Two nodes are the last quorum.
         let warning = "the directory and shards 1 2 will have no quorum: payments wait until a node is back"
         let paused = try cluster.run("cluster", "pause", "2")
         #expect(paused.code == 0 && paused.error.contains(warning), "\(paused)")
@@ -68,7 +68,7 @@ extension RealProcesses {
         #expect(loaded.code == 0, "\(loaded)")
     }
 
-    /// Disks come back as they were before a payment: first the disk of one node, then those of a majority.
+    /// Disks come back as they were before a payment: first the disk of one node, then those of a quorum.
     @Test func replicasWhoseDisksForgotAPayment() throws {
         let cluster = try LocalCluster.up(nodes: 3, shards: 1)
         defer { cluster.end() }

@@ -202,7 +202,7 @@ struct ScenarioTests {
         let (with, without) = (latencies(slow), latencies(healthy))
         #expect(with.count > 500 && without.count > 500)
         #expect(with[with.count / 2] < 2 * without[without.count / 2])
-        // A majority without it has no slack: the slower of two disks counts, and the stall of a lost packet is 200 ms.
+        // A quorum without it has no slack: the slower of two disks counts, and the stall of a lost packet is 200 ms.
         #expect(with[with.count * 99 / 100] < 4 * without[without.count * 99 / 100])
         #expect(with.last ?? 0 < 300_000)
         // Whatever was wanted has ended, also of its own shards.

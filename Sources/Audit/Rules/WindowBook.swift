@@ -90,8 +90,8 @@ final class WindowBook {
     var fault: String? {
         guard received.state.open > state.open || received.state.settled > state.settled else { return nil }
         return
-            "\(received.place): window \(received.state.open) is open and window \(received.state.settled) settled, but the "
-            + "directory has only decided \(state.open) and \(state.settled)"
+            "\(received.place): window \(received.state.open) is open and window \(received.state.settled) settled, "
+            + "but the directory has only decided \(state.open) and \(state.settled)"
     }
 
     private func change(_ id: WindowID, _ change: (inout Window) -> Void) -> Window {

@@ -32,7 +32,7 @@ extension Checker {
         let shard = topology.slots.route(instruction.id)
         if let client {
             report(OnlyPartiesLearn.self, onlyPartiesLearn.answered(instruction, decision, to: client, replay))
-            // A stranger is told what the log would say of an unknown id.
+            // A third party learns what the log would say of an unknown id.
             let isUnknown = decision.outcome == .notReserved || decision.outcome == .dayClosed
             if isUnknown, OnlyPartiesLearn.isStranger(client, to: instruction.id, shard, replay) { return }
         }

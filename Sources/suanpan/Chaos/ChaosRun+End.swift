@@ -61,7 +61,7 @@ extension ChaosRun {
     }
 
     /// Waits until every shard accepts payments again, the cluster is healthy, and payments are as fast as in the
-    /// baseline. Notes a standstill if a shard accepts nothing, or if a node does not come back.
+    /// baseline. Notes an outage if a shard accepts nothing, or if a node does not come back.
     private func awaitPayments() throws {
         // A busy machine may never regain the steady state. But before a limit is missed, its time must have passed.
         let longestLimit = scenario.limits.values.compactMap(\.recovery).max() ?? 0

@@ -105,7 +105,7 @@ struct ClientViolationTests {
     @Test("a position from before what received, from after what is committed, or of other money")
     func wrongPosition() throws {
         for (invariant, text, distance, debits) in [
-            ("RealTimeOrder", "told as of entry", -1, 110), ("RealTimeOrder", "which has committed", 1_000, 110),
+            ("RealTimeOrder", "reported as of entry", -1, 110), ("RealTimeOrder", "which has committed", 1_000, 110),
             ("LedgerModel", "a client received", 0, 109),
         ] {
             let (history, payment, _) = try paid()
