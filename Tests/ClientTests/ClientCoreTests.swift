@@ -363,11 +363,11 @@ struct ClientCoreTests {
     @Test("windows and reports are requested by calls too")
     func windows() throws {
         var world = World()
-        let questions: [(message: any ClientMessage, shard: ShardID)] = [
+        let queries: [(message: any ClientMessage, shard: ShardID)] = [
             (WindowRequest(.cutOff(WindowID(3))), .directory),
             (ReportRequest(shard: ShardID(2), window: WindowID(1)), ShardID(2)),
         ]
-        for (message, shard) in questions {
+        for (message, shard) in queries {
             var writer = WireWriter()
             message.encode(into: &writer)
             let taken = world.core.call(

@@ -13,7 +13,7 @@ extension TimedProcesses {
     private static let longestIteration = 0.05
 
     /// The seconds of a load before an attack, and those in which it goes on. In the first second, connections are new.
-    private static let (calm, attacked) = (2...6, 7...13)
+    private static let (baseline, attacked) = (2...6, 7...13)
 
     /// Attacks node 1 beside a load, and expects that nobody but the attacker feels it.
     ///
@@ -31,7 +31,7 @@ extension TimedProcesses {
         try cluster.awaitPreferredLeaders()
         let memory = try cluster.memory()
         let load = try Load(cluster, rate: 1_000, seconds: 300)
-        try load.awaitSecond(Self.calm.upperBound)
+        try load.awaitSecond(Self.baseline.upperBound)
         let terms = try cluster.status().shards.map(\.term)
         var attackers: [Attackers] = []
         for second in Self.attacked {
@@ -47,11 +47,11 @@ extension TimedProcesses {
         func median(_ numbers: ClosedRange<Int>) -> Double {
             numbers.map { seconds[$0 - 1] }.sorted()[numbers.count / 2]
         }
-        let (calm, attacked) = (median(Self.calm), median(Self.attacked))
-        let ratio = (attacked / calm * 10).rounded() / 10
-        print("p99 of a steady second: \(calm) ms; of an attacked one: \(attacked) ms; ratio: \(ratio); all:", seconds)
+        let (baseline, attacked) = (median(Self.baseline), median(Self.attacked))
+        let ratio = (attacked / baseline * 10).rounded() / 10
+        print("p99 of a steady second: \(baseline) ms; of an attacked one: \(attacked) ms; ratio: \(ratio); all:", seconds)
         // The aim is a ratio of 2. Other work on the machine must not fail the test.
-        #expect(attacked < 4 * calm + 10)
+        #expect(attacked < 4 * baseline + 10)
         #expect(try cluster.status().shards.map(\.term) == terms, "\(cluster.log(of: 1).suffix(2_000))")
         for node in 1...3 {
             let longest = try #require(try cluster.metrics(of: node)["suanpan_loop_longest_iteration_seconds"])
@@ -145,9 +145,9 @@ extension TimedProcesses {
             }
         }
         #expect(cluster.log(of: 1).contains("changes its TLS keys"))
-        var question = WireWriter()
-        ClusterRequest().encode(request: 1, into: &question)
-        #expect(honest.isAnswered(question.bytes))
+        var query = WireWriter()
+        ClusterRequest().encode(request: 1, into: &query)
+        #expect(honest.isAnswered(query.bytes))
     }
 
     /// Ten connections that only sent the smallest request held the event loop for a second.
@@ -155,10 +155,10 @@ extension TimedProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
         let attacker = try Attacker(cluster)
-        var questions = WireWriter()
-        for request in 1...4_000 { ClusterRequest().encode(request: UInt64(request), into: &questions) }
+        var queries = WireWriter()
+        for request in 1...4_000 { ClusterRequest().encode(request: UInt64(request), into: &queries) }
         try expectCalm(cluster) {
-            let counts = try flood(attacker, questions.bytes)
+            let counts = try flood(attacker, queries.bytes)
             print("thousands of requests by connection:", counts.map { $0 * 4 })
             #expect(counts.count == 10 && counts.allSatisfy { $0 > 0 })
         }
@@ -170,10 +170,10 @@ extension TimedProcesses {
         let cluster = try LocalCluster.up(nodes: 3, shards: 4)
         defer { cluster.end() }
         let port = try cluster.node(1).adminPort
-        let questions = Array(String(repeating: "GET /metrics HTTP/1.1\r\n\r\n", count: 1_000).utf8)
+        let queries = Array(String(repeating: "GET /metrics HTTP/1.1\r\n\r\n", count: 1_000).utf8)
         try expectCalm(cluster) {
             let callers = try (0..<96).map { _ in try RawSocket(connectingTo: "127.0.0.1", port: port) }
-            for caller in callers.dropLast(32) { caller.send(questions) }
+            for caller in callers.dropLast(32) { caller.send(queries) }
             #expect(try HTTP.get("/healthz", port: port).status == 200)
             withExtendedLifetime(callers) {}
         }

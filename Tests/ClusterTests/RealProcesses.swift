@@ -21,8 +21,8 @@ struct RealProcesses {
         try cluster.awaitLeaders()
 
         // What the Tab key asks for after 'suanpan cluster kill '.
-        let question = ["---completion", "cluster", "kill", "--", "positional@0", "3", "0"]
-        let offered = try cluster.mustRun(question + ["suanpan", "cluster", "kill", ""])
+        let query = ["---completion", "cluster", "kill", "--", "positional@0", "3", "0"]
+        let offered = try cluster.mustRun(query + ["suanpan", "cluster", "kill", ""])
         #expect(offered.out == "1\n2\n3\nall\n", "\(offered)")
 
         let payment = Payment(debtor: 17, sequence: 42, creditor: 2, amount: 5_200)
