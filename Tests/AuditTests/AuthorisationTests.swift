@@ -32,7 +32,7 @@ struct AuthorisationTests {
     }
 
     /// A payment that gives the debtor's bank ten minutes.
-    private func question(_ cluster: AuditedCluster, _ shard: Int) -> Instruction {
+    private func authorisation(_ cluster: AuditedCluster, _ shard: Int) -> Instruction {
         let debtor = cluster.population.banks.map(\.participant).first {
             Int(cluster.topology.slots.route($0, sequence: 0).rawValue) == shard
         }!
@@ -93,7 +93,7 @@ struct AuthorisationTests {
 
     @Test func aPaymentThatWasReservedBeforeTheStartOfTheReplay() {
         let cluster = AuditedCluster(seed: 15, rounds: 60)
-        let asked = question(cluster, 1)
+        let asked = authorisation(cluster, 1)
         let first = cluster.commit(1) { $0.append(asked) }[0]
         cluster.expire()
         cluster.journal = []
@@ -108,7 +108,7 @@ struct AuthorisationTests {
 
     @Test func aDayClosesAfterItsLastReservation() {
         let cluster = AuditedCluster(seed: 16, rounds: 5)
-        let asked = question(cluster, 1)
+        let asked = authorisation(cluster, 1)
         func close() {
             cluster.commit(1) { builder in
                 let added = builder.add(Marker.closeDay(cluster.day))
@@ -119,7 +119,7 @@ struct AuthorisationTests {
         close()
         let no = cluster.commit(1) { $0.append(asked.rejecting(.accountBlocked)) }[0]
         close()
-        let late = cluster.commit(1) { $0.append(question(cluster, 1)) }[0]
+        let late = cluster.commit(1) { $0.append(authorisation(cluster, 1)) }[0]
         #expect(no.outcome == .accountBlocked && late.outcome == .dayClosed)
         cluster.checkpointEverywhere(1)
         cluster.expect(.valid)
@@ -127,7 +127,7 @@ struct AuthorisationTests {
 
     @Test func aReservationIsNoFinalOutcome() {
         let cluster = AuditedCluster(seed: 17, rounds: 5)
-        let asked = question(cluster, 2)
+        let asked = authorisation(cluster, 2)
         let reserved = cluster.commit(2) { $0.append(asked) }[0]
         cluster.journal(asked, reserved)
         // Another attempt has got no reply.
@@ -157,8 +157,8 @@ struct AuthorisationTests {
         let right = cluster.audit(notifications: results)
         #expect(right.verdict == .valid && right.notifications == UInt64(results.count), "\(right.table)")
 
-        let question = try #require(cluster.journal.first { $0.contains("\"reserved\"") })
-        let wrong = cluster.audit(notifications: results + [question])
+        let authorisation = try #require(cluster.journal.first { $0.contains("\"reserved\"") })
+        let wrong = cluster.audit(notifications: results + [authorisation])
         #expect(wrong.wrongNotifications == 1 && wrong.missingNotifications == 0, "\(wrong.table)")
     }
 }

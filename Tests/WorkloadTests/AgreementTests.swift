@@ -110,9 +110,9 @@ struct AgreementTests {
         func reason(_ kind: InstructionKind) -> Outcome? {
             var behaviour = BankBehaviour()
             behaviour.declines = [.init(.agreementMissing, share: 1)]
-            var question = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).withAuthorisation()
-            (question.debtorAccount, question.agreement) = (9, Agreement.earlierNumber(account: 9))
-            return behaviour.responses(to: question, at: 0).first?.reason
+            var authorisation = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).withAuthorisation()
+            (authorisation.debtorAccount, authorisation.agreement) = (9, Agreement.earlierNumber(account: 9))
+            return behaviour.responses(to: authorisation, at: 0).first?.reason
         }
         #expect(reason(.agreementDebit) == .agreementMissing && reason(.qrMerchantPresented) == nil)
     }

@@ -22,11 +22,11 @@ struct OpenSigningTests {
         let signing = Instruction.sign(
             payment(17, 1, 0, sequence: 42, instructing: 1).id, paying: 0, currency: 156, to: ParticipantID(1),
             maximumAmount: 0, validUntil: .none, timeout: 30)
-        guard case .decided(let question) = try client.submit([signing])[0].result else {
+        guard case .decided(let authorisation) = try client.submit([signing])[0].result else {
             return #expect(Bool(false), "the signing was not decided")
         }
         let path = directory.path + "/agreements.csv"
-        let agreement = Agreement(signing: signing, at: question)
+        let agreement = Agreement(signing: signing, at: authorisation)
         try AgreementBook(path: path).add(agreement)
 
         let bank = ClientIdentity(
