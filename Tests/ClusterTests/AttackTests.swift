@@ -49,7 +49,9 @@ extension TimedProcesses {
         }
         let (baseline, attacked) = (median(Self.baseline), median(Self.attacked))
         let ratio = (attacked / baseline * 10).rounded() / 10
-        print("p99 of a steady second: \(baseline) ms; of an attacked one: \(attacked) ms; ratio: \(ratio); all:", seconds)
+        print(
+            "p99 of a steady second: \(baseline) ms; of an attacked one: \(attacked) ms; ratio: \(ratio); all:", seconds
+        )
         // The aim is a ratio of 2. Other work on the machine must not fail the test.
         #expect(attacked < 4 * baseline + 10)
         #expect(try cluster.status().shards.map(\.term) == terms, "\(cluster.log(of: 1).suffix(2_000))")

@@ -102,7 +102,9 @@ extension RealProcesses {
             "m.csv", "instructing,debtors,kinds,maximumAmountMinorUnits\n1,18,payments,9000\n")
         try cluster.mustRun(["participants", "import", permission])
         let unauthorised = try submit(Payment(debtor: 18, sequence: 2, creditor: 2))
-        #expect(unauthorised.code == 1 && unauthorised.json["outcome"] as? String == "authorisationRequired", "\(unauthorised)")
+        #expect(
+            unauthorised.code == 1 && unauthorised.json["outcome"] as? String == "authorisationRequired",
+            "\(unauthorised)")
         #expect(try submit(Payment(debtor: 18, sequence: 3, creditor: 2), "--authorise", "--wait", "20s").code == 0)
     }
 }
