@@ -145,7 +145,8 @@ struct RestartTests {
         #expect(try net(of: creditor, in: cluster) == before)
         let report = cluster.expect(.valid)
         #expect(
-            report.notes.contains { $0.hasSuffix("corrects window 1: 0 added, 777 taken back") }, "\(report.table)")
+            report.notes.contains { $0.hasSuffix("corrects window 1: 0 minor units added, 777 taken back") },
+            "\(report.table)")
     }
 
     @Test func aPaymentThatTheCreditorsShardLostIsAddedAgain() throws {
@@ -165,6 +166,6 @@ struct RestartTests {
         cluster.rest()
         #expect(try net(of: creditor, in: cluster) == before + 777)
         let report = cluster.expect(.valid)
-        #expect(report.notes.contains { $0.contains("777 added, 0 taken back") }, "\(report.table)")
+        #expect(report.notes.contains { $0.contains("777 minor units added, 0 taken back") }, "\(report.table)")
     }
 }

@@ -89,7 +89,7 @@ extension RealProcesses {
         (["load", "--rate", "many"], 64, "many"), (["demo", "--rate", "0"], 64, "--rate 0: give 1 to"),
         (["demo", "--duration", "1s"], 64, "--duration '1s': give 3s to"),
         (["simulate", "bank", "--outage", "0s-5s"], 69, "cluster up"),
-        (["simulate", "bank", "--participants", "17,x"], 64, "--participants '17,x'"),
+        (["simulate", "bank", "--participants", "17,021"], 64, "--participants '021' is not a participant's id"),
         (["simulate", "bank", "--late", "2"], 64, "--late"),
         (["simulate", "bank", "--decline", "0.1:gift"], 64, "The reasons are accountInsufficientFunds, "),
         (["simulate", "bank", "--tail", "200ms"], 64, "--latency"),

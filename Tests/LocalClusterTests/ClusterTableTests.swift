@@ -54,7 +54,7 @@ struct ClusterTableTests {
 
     @Test(arguments: [
         (#"{"pid":1,"authorising":3000}"#, "authorising for 3000 participants"),
-        (#"{"pid":1,"authorising":null}"#, "starting"), (#"{"pid":1,"answering":0}"#, "waiting for participants"),
+        (#"{"pid":1,"authorising":null}"#, "starting"), (#"{"pid":1,"authorising":0}"#, "waiting for participants"),
         (#"{"pid":null,"authorising":0}"#, "stopped: suanpan cluster restart banks --dir /srv/pay"),
     ])
     func theBanksHaveARow(banks: String, text: String) throws {

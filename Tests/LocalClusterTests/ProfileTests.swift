@@ -33,7 +33,7 @@ struct ProfileTests {
         let written = DirectoryFile.csv(participants, profiles: profiles)
         #expect(try DirectoryFile(text: written, file: "p.csv").changes == records)
         // A combining mark forms one Character with the quote before it.
-        let odd = ParticipantProfile(participant: ParticipantID(1), name: "\u{301} \"\u{301} ")
+        let odd = ParticipantProfile(participant: ParticipantID(1), name: "\u{301} \"\u{301}")
         let file = try DirectoryFile(text: DirectoryFile.csv([participants[0]], profiles: [odd]), file: "p.csv")
         #expect(file.changes.last == .profile(odd))
     }

@@ -16,36 +16,36 @@ struct MutationTests {
     private static let bound: UInt64 = 2_000
 
     static let bugs = [
-        KnownBug(mutation: "skipLogMatching", seed: 50, foundBy: ["CommittedNeverChanges", "LogMatching"]),
+        KnownBug(mutation: "skipLogMatching", seed: 106, foundBy: ["CommittedNeverChanges", "LogMatching"]),
         KnownBug(mutation: "acknowledgeBeforeSync", seed: 10, foundBy: ["CommittedOnQuorum"]),
         KnownBug(mutation: "dropCreditCursor", seed: 2, foundBy: ["EqualStates"]),
         KnownBug(mutation: "trimUncommitted", seed: 10, foundBy: ["EqualStates", "LedgerModel"]),
         KnownBug(mutation: "forgetVote", seed: 1, foundBy: ["VoteOnce"]),
         KnownBug(
-            mutation: "repairTruncates", seed: 8,
+            mutation: "repairTruncates", seed: 16,
             foundBy: ["DurableRecords", "Liveness", "LeaderCompleteness", "RecoveryHasCause"]),
         KnownBug(
             mutation: "cutBelowSynced", seed: 69, foundBy: ["KeptOverRestarts", "NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "applyUncommitted", seed: 1, foundBy: ["CommittedOnQuorum"]),
-        KnownBug(mutation: "changeMembershipEarly", seed: 113, foundBy: ["MembershipAfterCommit"]),
+        KnownBug(mutation: "changeMembershipEarly", seed: 204, foundBy: ["MembershipAfterCommit"]),
         KnownBug(mutation: "trustNewDisk", seed: 3, foundBy: ["NothingGoesBack", "DurableRecords"]),
         KnownBug(mutation: "followClockLeaps", seed: 13, foundBy: ["DaysKeepTime"]),
         KnownBug(mutation: "notifyDuplicates", seed: 1, foundBy: ["NotifiedPayments"]),
         KnownBug(mutation: "acceptLate", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "restoreOlderSlot", seed: 1, foundBy: ["NodeStands"]),
         KnownBug(mutation: "closeWithoutStream", seed: 2, foundBy: ["LedgerModel"]),
-        KnownBug(mutation: "creditEarly", seed: 34, foundBy: ["LedgerModel"]),
+        KnownBug(mutation: "creditEarly", seed: 78, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "withdrawAvailable", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "forgetSponsored", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "forgetRefundSums", seed: 1, foundBy: ["EqualStates", "LedgerModel", "NodeStands"]),
-        KnownBug(mutation: "resumeReserved", seed: 2, foundBy: ["PaidOnce"]),
+        KnownBug(mutation: "resumeReserved", seed: 19, foundBy: ["PaidOnce"]),
         KnownBug(mutation: "acceptBlocked", seed: 2, foundBy: ["RightsAtAcceptance"]),
         KnownBug(mutation: "leakOutcomes", seed: 1, foundBy: ["OnlyPartiesLearn"]),
         KnownBug(mutation: "reserveWithoutCap", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "importEndsDefault", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "stopTimeouts", seed: 8, foundBy: ["TimeoutsRun", "Liveness"]),
         KnownBug(mutation: "trustClockAtStart", seed: 22, foundBy: ["DaysKeepTime"]),
-        KnownBug(mutation: "reuseIdentifiers", seed: 1, foundBy: ["IdentifiersStay"]),
+        KnownBug(mutation: "reuseIdentifiers", seed: 3, foundBy: ["IdentifiersStay"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

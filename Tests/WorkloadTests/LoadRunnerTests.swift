@@ -137,7 +137,7 @@ struct LoadRunnerTests {
         // The user learns that the load waits, and sees the last replies. The gap lasts from the beginning to the end.
         let wait = try #require(lines.firstIndex { $0.hasPrefix("waiting up to 1 s for ") }, "\(lines)")
         #expect(wait < lines.count - 1 && result.longestGapMs > 1_500, "\(lines) \(result)")
-        #expect(result.table.split(separator: "\n").contains { $0.hasPrefix("p50, ms") && $0.hasSuffix(" -") })
+        #expect(result.table.split(separator: "\n").contains { $0.hasPrefix("latency p50") && $0.hasSuffix(" -") })
     }
 
     @Test("a refused certificate is reported, and the banks are not blamed for it")
