@@ -82,7 +82,7 @@ struct ScenarioTests {
         for (at, node) in times(.pause, story) {
             let woken = at + 1_500_000
             let led = story.led(by: node, at: at)
-            let taken = story.lines("leader ").filter { $0.node != node && (at...woken).contains($0.at) }
+            let taken = story.lines(.leader).filter { $0.node != node && (at...woken).contains($0.at) }
             #expect(!led.isEmpty && led.allSatisfy { shard in taken.contains { $0.shard == shard } })
             #expect(story.led(by: node, at: woken + 100_000).allSatisfy { !led.contains($0) })
             refusals += story.refused(by: node, before: woken + 2_000_000) - story.refused(by: node, before: at)
@@ -102,7 +102,7 @@ struct ScenarioTests {
         ]
         let story = run(faults, seconds: 10) { $0.banks = 1 }
         expectValid(story)
-        #expect(checks("TimeoutsRun", story) > 500 && !story.lines("the clock is days ahead of the log").isEmpty)
+        #expect(checks("TimeoutsRun", story) > 500 && !story.lines(.clockAheadOfLog).isEmpty)
     }
 
     @Test("a crash at saturation leaves index and ledger alike (etcd 13766)")
@@ -128,12 +128,12 @@ struct ScenarioTests {
                 Fault(kind: .split, at: 11, lasts: 1, seed: seed),
             ], seed: seed)
         expectValid(story)
-        let replaced = story.lines("replica replaced ")
+        let replaced = story.lines(.replicaReplaced)
         // One a shard, and the directory's; a leader that falls right after the last step tells nobody.
         #expect((1...5).contains(replaced.count))
         // Elections between the step that takes the old replica out and the one that lets the new one vote.
-        let elections = story.lines("leader ").filter { election in
-            guard let begun = story.lines("membership ").first(where: { $0.shard == election.shard }),
+        let elections = story.lines(.leader).filter { election in
+            guard let begun = story.lines(.membership).first(where: { $0.shard == election.shard }),
                 let ended = replaced.first(where: { $0.shard == election.shard })
             else { return false }
             return (begun.at...ended.at).contains(election.at)
@@ -173,9 +173,9 @@ struct ScenarioTests {
             #expect(!flips.isEmpty)
             #expect(["stalePage", "misdirectedWrite", "unreadable"].allSatisfy { story.lines($0 + " in ").isEmpty })
             let nodes = Set(flips.map(\.node))
-            found += story.lines("damaged records ").filter { nodes.contains($0.node) }.count
+            found += story.lines(.damagedRecords).filter { nodes.contains($0.node) }.count
             // What the log still needs comes back from a peer.
-            repaired += story.lines("entries repaired ").filter { nodes.contains($0.node) }.count
+            repaired += story.lines(.entriesRepaired).filter { nodes.contains($0.node) }.count
             whole += checks("RepairCompletes", story)
         }
         #expect(found >= 5 && repaired >= 3 && whole > 0)
@@ -192,7 +192,7 @@ struct ScenarioTests {
         #expect(times(.slowNode, slow).count == 1 && times(.slowDisk, slow).count == 1)
         let begun = times(.slowNode, slow).first?.at ?? 0
         // Shards that others lead all the time, while it is slow.
-        let its = slow.lines("leader ", node: 2).compactMap(\.shard)
+        let its = slow.lines(.leader, node: 2).compactMap(\.shard)
         func latencies(_ story: Story) -> [UInt64] {
             story.received.filter {
                 (begun..<begun + 18_000_000).contains($0.sentAt) && !its.contains(story.shard(of: $0))
@@ -216,13 +216,13 @@ struct ScenarioTests {
         expectValid(story)
         let node = story.lines("wiped").first?.node ?? 0
         let old = "\(node).1"
-        let (replaced, members) = (story.lines("replica replaced "), story.lines("membership "))
+        let (replaced, members) = (story.lines(.replicaReplaced), story.lines(.membership))
         #expect(replaced.count == 5 && replaced.allSatisfy { $0["replica"] == "\(node).2" })
         // From the first step on the old replica is a member of nothing.
         #expect(!members.isEmpty && members.allSatisfy { !$0.text.contains(old) })
-        #expect(story.lines("replica halted ").isEmpty)
+        #expect(story.lines(.replicaHalted).isEmpty)
         // It came back empty, and again after the power cut with what it has now.
-        #expect(story.lines("recovered ", node: node).map { $0["replica"] } == [old[...], "\(node).2", "\(node).2"])
+        #expect(story.lines(.recovered, node: node).map { $0["replica"] } == [old[...], "\(node).2", "\(node).2"])
     }
 
     @Test("a leader behind a stalled disk steps down (etcd 13527)", arguments: [1, 2, 3])
@@ -232,9 +232,9 @@ struct ScenarioTests {
         let begun = times(.diskStall, story).first?.at ?? 0
         let led = story.led(by: node, at: begun)
         // It hands over after half a second, and steps down after one at the latest.
-        let lost = story.lines("leadership lost ", node: node).filter { (begun...begun + 1_200_000).contains($0.at) }
+        let lost = story.lines(.leadershipLost, node: node).filter { (begun...begun + 1_200_000).contains($0.at) }
         #expect(!led.isEmpty && Set(lost.map(\.shard)) == Set(led))
-        let taken = story.lines("leader ").filter { (begun...begun + 2_000_000).contains($0.at) && $0.node != node }
+        let taken = story.lines(.leader).filter { (begun...begun + 2_000_000).contains($0.at) && $0.node != node }
         #expect(led.allSatisfy { shard in taken.contains { $0.shard == shard } })
         #expect(story.led(by: node, at: begun + 8_000_000).isEmpty)
         // All tries, also those that nobody answered.
@@ -255,7 +255,7 @@ struct ScenarioTests {
             $0.schedule = 1
         }
         expectValid(story)
-        let (begun, installed) = (story.lines("snapshot begins "), story.lines("snapshot in force "))
+        let (begun, installed) = (story.lines(.snapshotBegins), story.lines(.snapshotApplied))
         #expect(Set(installed.map(\.node)) == [4, 5])
         // Both were on their way at one time.
         let transfers = installed.compactMap { end in
@@ -307,8 +307,8 @@ struct ScenarioTests {
             let story = Story(World(parameters: parameters))
             #expect(story.result.violation == nil, "\(story.result.violation.map { "\($0)" } ?? "")")
             // Apply stood in front of it, on a replica whose checkpoint was damaged too.
-            let holes = story.lines("committed entry unreadable ")
-            let states = story.lines("snapshot in force ")
+            let holes = story.lines(.committedEntryUnreadable)
+            let states = story.lines(.snapshotApplied)
             return holes.contains { hole in states.contains { $0.node == hole.node && $0.shard == hole.shard } }
         }
         #expect(happened)

@@ -36,7 +36,7 @@ struct SimScenarioTests {
         let run = try run(text)
         #expect(run.status == 0, "\(run.text)")
         #expect(!run.text.contains("found nothing to break"), "\(run.text)")
-        #expect(run.text.contains("load: 200 payments a second instead of 20000"))
+        #expect(run.text.contains("load: 200 TPS instead of 20000"))
         #expect(run.text.contains("fault 3: here the disks also lose what they have not synced"))
         #expect(run.hash != nil)
         #expect(try self.run(text, ["--seed", "1"]).hash == run.hash)

@@ -1,8 +1,9 @@
 import ClearingModel
 import Client
+import Engine
 import Simulation
 
-/// What a world told while it ran: its own lines, and what its clients heard.
+/// The trace of a world: its log lines, and the replies to its clients.
 final class Story {
     /// A fault, a start, a stop or a notice of an engine.
     struct Line {
@@ -33,7 +34,7 @@ final class Story {
         topology = world.topology
         var (lines, received): ([Line], [ObservedReply]) = ([], [])
         world.watch { [unowned world] text in
-            // "12.345678 node 1 notice leader shard=2 term=3"
+            // "12.345678 node 1 notice leader_elected shard=2 term=3"
             let words = text.split(separator: " ", maxSplits: 4)
             guard words.count == 5, let seconds = Double(words[0]), let node = Int(words[2]) else { return }
             let refused = world.metrics(of: node - 1)?.refused.reduce(0, +) ?? 0
@@ -52,12 +53,14 @@ final class Story {
         lines.filter { $0.text.hasPrefix(beginning) && (node ?? $0.node) == $0.node }
     }
 
+    func lines(_ event: EngineEvent.Kind, node: Int? = nil) -> [Line] { lines(event.rawValue + " ", node: node) }
+
     /// Shards that a node leads at a time, by what it said until then.
     func led(by node: Int, at time: UInt64) -> [Substring] {
         var led: [Substring] = []
         for line in lines where line.at <= time && line.node == node {
-            if line.text.hasPrefix("leader "), let shard = line.shard { led.append(shard) }
-            if line.text.hasPrefix("leadership lost ") { led.removeAll { $0 == line.shard } }
+            if line.text.hasPrefix(EngineEvent.Kind.leader.rawValue), let shard = line.shard { led.append(shard) }
+            if line.text.hasPrefix(EngineEvent.Kind.leadershipLost.rawValue) { led.removeAll { $0 == line.shard } }
         }
         return led
     }
@@ -86,8 +89,8 @@ extension ObservedReply {
     var isVoid: Bool {
         if case .submit(let instruction, _) = answer { instruction.kind == .queryOrVoid } else { false }
     }
-    /// For a day that does not open in these worlds. If it is recovering, "not open" is no last word: the caller waits
-    /// as long as it will.
+    /// For a day that does not open in these worlds. If the request is in doubt, "not open" is no last word: the caller
+    /// waits as long as it will.
     var isEarly: Bool { id.day > BusinessDay(rawValue: 20_780) }
     var took: UInt64 { at - sentAt }
 }
