@@ -132,8 +132,9 @@ struct ScenarioTests {
         // One a shard, and the directory's; a leader that falls right after the last step tells nobody.
         #expect((1...5).contains(replaced.count))
         // Elections between the step that takes the old replica out and the one that lets the new one vote.
+        let steps = (story.lines(.membership) + story.lines(.membershipChangeDeferred)).sorted { $0.at < $1.at }
         let elections = story.lines(.leader).filter { election in
-            guard let begun = story.lines(.membership).first(where: { $0.shard == election.shard }),
+            guard let begun = steps.first(where: { $0.shard == election.shard }),
                 let ended = replaced.first(where: { $0.shard == election.shard })
             else { return false }
             return (begun.at...ended.at).contains(election.at)
