@@ -40,7 +40,8 @@ public struct ParticipantNames: Sendable {
         // A name must not catch a BIC or member id that its owner has dropped.
         let mayBeName = !Self.isIdentifier(text)
         let matches = all.filter { one in
-            mayBeName && one.name.lowercased() == lower || one.identifiers.contains(identifier)
+            one.identifiers.contains(identifier)
+                || mayBeName && one.name.lowercased() == lower && !Self.isIdentifier(one.name)
         }
         guard matches.count < 2 else {
             throw FlagError("\(flag) '\(text)' is ambiguous: give the id of \(candidates(matches))")
@@ -79,6 +80,9 @@ extension ParticipantProfile {
     /// spreadsheet has damaged.
     public var inputError: String? {
         if let reason = Self.inputError(inName: name) { return reason }
+        if !name.isEmpty, name.allSatisfy({ $0.isASCII && $0.isNumber }) {
+            return "'\(name)' would be read as an id: add a word"
+        }
         let digits = memberID.utf8.map { Int($0) - 48 }
         let isNumber = digits.allSatisfy { (0...9).contains($0) }
         let advice = "a spreadsheet keeps it only in a column of text"
@@ -95,7 +99,7 @@ extension ParticipantProfile {
         return error?.message
     }
 
-    /// Why a name could pass for another name, for an id, or for a spreadsheet's formula; `nil` if it cannot.
+    /// Why a name could pass for another name, or for a spreadsheet's formula; `nil` if it cannot.
     static func inputError(inName name: String) -> String? {
         guard let first = name.first, let last = name.last else { return nil }
         // Persian and Indic scripts need the joiners U+200C and U+200D.
@@ -108,6 +112,6 @@ extension ParticipantProfile {
         if name.count > 1, "=+-@".contains(first) {
             return "'\(name)' would be a formula in a spreadsheet: begin it with another character"
         }
-        return name.allSatisfy { $0.isASCII && $0.isNumber } ? "'\(name)' would be read as an id: add a word" : nil
+        return nil
     }
 }

@@ -28,6 +28,11 @@ struct MerchantFileTests {
         }
     }
 
+    @Test func aNameMayBeANumberButNoFormula() {
+        #expect(errors(Self.short.replacing("Corner Bakery", with: "711")).isEmpty)
+        #expect(errors(Self.short.replacing("Corner Bakery", with: "=A1")).first?.contains("formula") == true)
+    }
+
     @Test func writtenAndReadAgain() throws {
         let file = try DirectoryFile(text: DirectoryFile.csv(merchants), file: "m.csv")
         #expect(file.hasMerchants && file.changes == merchants.map { .merchant($0) })

@@ -110,6 +110,7 @@ struct ProfileTests {
     func aNameCatchesNoIdentifier(text: String) {
         let names = ParticipantNames([ParticipantProfile(participant: ParticipantID(3), name: text)])
         #expect(throws: FlagError.self) { try names.participant(text, flag: "--creditor") }
+        #expect(throws: FlagError.self) { try names.participant(text.lowercased(), flag: "--creditor") }
     }
 
     @Test(arguments: [
