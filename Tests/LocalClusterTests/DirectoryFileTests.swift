@@ -1,6 +1,6 @@
 import ClearingModel
+import Configuration
 import LocalCluster
-import Settings
 import Testing
 import Wire
 

@@ -1,5 +1,5 @@
+import Configuration
 import LocalCluster
-import Settings
 import Testing
 
 /// `node.yaml`: the address of the metrics, and complaints with their line.

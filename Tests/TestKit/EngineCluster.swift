@@ -5,33 +5,33 @@ import Testing
 import Wire
 
 /// Engines on memory disks, joined by byte pipes, in one thread and on a clock that the test moves.
-public final class EngineCluster {
-    public final class Machine {
-        public fileprivate(set) var replica: ReplicaID
-        public var disk = MemoryDisk()
-        public fileprivate(set) var engine: Engine?
+package final class EngineCluster {
+    package final class Machine {
+        package fileprivate(set) var replica: ReplicaID
+        package var disk = MemoryDisk()
+        package fileprivate(set) var engine: Engine?
         /// Links by the other node, as connection ids of this engine.
-        public fileprivate(set) var links: [NodeID: ConnectionID] = [:]
+        package fileprivate(set) var links: [NodeID: ConnectionID] = [:]
         /// Clients by connection.
-        public var clients: [ConnectionID: TestClient] = [:]
+        package var clients: [ConnectionID: TestClient] = [:]
         /// While set, disk operations wait: a slow disk.
-        public var holdsDisk = false
-        public var heldOperations: [DiskOperation] = []
+        package var holdsDisk = false
+        package var heldOperations: [DiskOperation] = []
         /// Sets `holdsDisk` in front of the operation for which this is true.
-        public var stopsDisk: (DiskOperation.Kind) -> Bool = { _ in false }
-        public var log: [EngineEvent] = []
-        public var fatal: EngineFailure?
+        package var stopsDisk: (DiskOperation.Kind) -> Bool = { _ in false }
+        package var log: [EngineEvent] = []
+        package var fatal: EngineFailure?
         /// How far this node's wall clock is ahead of the true time.
-        public var daysAhead: UInt64 = 0
+        package var daysAhead: UInt64 = 0
 
         init(_ replica: ReplicaID) { self.replica = replica }
 
-        public var node: NodeID { replica.node }
-        public func has(_ kind: EngineEvent.Kind) -> Bool { log.contains { $0.kind == kind } }
+        package var node: NodeID { replica.node }
+        package func has(_ kind: EngineEvent.Kind) -> Bool { log.contains { $0.kind == kind } }
     }
 
     /// What happens in the cluster, reported at once.
-    public enum Event {
+    package enum Event {
         /// An engine was made and is about to recover.
         case started(Machine)
         case ended(Machine, powerLost: Bool)
@@ -43,25 +43,25 @@ public final class EngineCluster {
         case ran
     }
 
-    public let topology: ClusterTopology
-    public let machines: [Machine]
-    public private(set) var now = MonotonicTime(1_000_000_000)
+    package let topology: ClusterTopology
+    package let machines: [Machine]
+    package private(set) var now = MonotonicTime(1_000_000_000)
     /// 2026-11-23 12:00 in Beijing.
-    public private(set) var wall = WallTime(milliseconds: 1_795_406_400_000)
+    package private(set) var wall = WallTime(milliseconds: 1_795_406_400_000)
     /// By how many seconds all wall clocks are ahead of the true time.
-    public var secondsAhead: Int64 = 0
+    package var secondsAhead: Int64 = 0
     private var seed: UInt64
     /// Pairs of nodes that cannot reach each other.
-    public var partitions: Set<[NodeID]> = []
+    package var partitions: Set<[NodeID]> = []
     /// Pairs of nodes, smaller number first, between which everything is lost while their connection stands.
-    public var silent: Set<[NodeID]> = []
+    package var silent: Set<[NodeID]> = []
     /// Breaks the connection to a node once that many bytes have come to it since a peer began to send it a snapshot.
-    public var breaks: (to: NodeID, after: Int)?
+    package var breaks: (to: NodeID, after: Int)?
     /// Changes the configuration of every engine before it starts.
-    public var configure: (inout EngineConfiguration) -> Void
+    package var configure: (inout EngineConfiguration) -> Void
     private let watch: (Event, MonotonicTime) -> Void
 
-    public init(
+    package init(
         _ topology: ClusterTopology, seed: UInt64 = 1,
         configure: @escaping (inout EngineConfiguration) -> Void = { _ in },
         watch: @escaping (Event, MonotonicTime) -> Void = { _, _ in }
@@ -74,11 +74,11 @@ public final class EngineCluster {
         for machine in machines { start(machine.node) }
     }
 
-    public func machine(_ node: NodeID) -> Machine { machines[Int(node.rawValue) - 1] }
+    package func machine(_ node: NodeID) -> Machine { machines[Int(node.rawValue) - 1] }
 
     // MARK: - Processes
 
-    public func start(_ node: NodeID) {
+    package func start(_ node: NodeID) {
         let machine = machine(node)
         seed += 1
         var random = SeededRandom(seed: seed)
@@ -94,7 +94,7 @@ public final class EngineCluster {
     }
 
     /// kill -9: the process is gone, its sockets end without a goodbye, unsynced bytes survive in the page cache.
-    public func kill(_ node: NodeID, power: Bool = false) {
+    package func kill(_ node: NodeID, power: Bool = false) {
         let machine = machine(node)
         machine.engine = nil
         if power { machine.disk.losePower() }
@@ -106,7 +106,7 @@ public final class EngineCluster {
     }
 
     /// An empty disk, and the incarnation that such a one comes back with.
-    public func wipe(_ node: NodeID) {
+    package func wipe(_ node: NodeID) {
         precondition(machine(node).engine == nil, "kill it first")
         machine(node).disk = MemoryDisk()
         machine(node).replica.incarnation = Incarnation(machine(node).replica.incarnation.rawValue + 1)
@@ -115,7 +115,7 @@ public final class EngineCluster {
     // MARK: - Time
 
     /// Lets time pass in steps of 5 ms.
-    public func run(milliseconds: Int) {
+    package func run(milliseconds: Int) {
         for _ in 0..<max(1, milliseconds / 5) {
             now = now + .milliseconds(5)
             wall = WallTime(wall.rawValue + 5_000)
@@ -129,7 +129,7 @@ public final class EngineCluster {
     private static let dayMicros: UInt64 = 86_400_000_000
 
     /// Days pass while all machines sleep.
-    public func jump(days: Int) {
+    package func jump(days: Int) {
         wall = WallTime(wall.rawValue + UInt64(days) * Self.dayMicros)
         now = now + .seconds(UInt64(days) * 86_400)
     }
@@ -139,7 +139,7 @@ public final class EngineCluster {
     }
 
     /// Runs until `condition` holds; false if it does not within `milliseconds` of simulated time.
-    public func reaches(_ condition: @autoclosure () -> Bool, within milliseconds: Int = 5_000) -> Bool {
+    package func reaches(_ condition: @autoclosure () -> Bool, within milliseconds: Int = 5_000) -> Bool {
         for _ in 0..<milliseconds / 5 {
             if condition() { return true }
             run(milliseconds: 5)
@@ -148,7 +148,7 @@ public final class EngineCluster {
     }
 
     /// The same; it is an issue if `condition` does not hold in time.
-    public func expect(
+    package func expect(
         _ condition: @autoclosure () -> Bool, within milliseconds: Int = 5_000,
         _ comment: @autoclosure () -> Comment? = nil, sourceLocation: SourceLocation = #_sourceLocation
     ) {
@@ -157,7 +157,7 @@ public final class EngineCluster {
     }
 
     /// The same; the test ends if `condition` does not hold in time.
-    public func require(
+    package func require(
         _ condition: @autoclosure () -> Bool, within milliseconds: Int = 5_000,
         sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
@@ -168,7 +168,7 @@ public final class EngineCluster {
     // MARK: - Effects
 
     /// Ends loop iterations and carries out effects until nothing moves any more.
-    public func settle() {
+    package func settle() {
         var moved = true
         while moved {
             moved = false
@@ -204,7 +204,7 @@ public final class EngineCluster {
     }
 
     /// Performs what the disk held back so far.
-    public func releaseDisk(_ machine: Machine) {
+    package func releaseDisk(_ machine: Machine) {
         let operations = machine.heldOperations
         machine.heldOperations = []
         for (position, operation) in operations.enumerated() {
@@ -222,7 +222,7 @@ public final class EngineCluster {
     // MARK: - Connections
 
     /// Nodes that have just started meet their peers.
-    public func link() {
+    package func link() {
         connectAll()
         settle()
     }
@@ -272,7 +272,7 @@ public final class EngineCluster {
     }
 
     /// - Parameter hello: what the client says first; by default what every client does.
-    public func connect(_ client: TestClient, to node: NodeID, hello: Hello? = nil) {
+    package func connect(_ client: TestClient, to node: NodeID, hello: Hello? = nil) {
         guard let engine = machine(node).engine else { return }
         // A test that plays a node takes the place of that node's link. Only a connection of the larger id does so.
         let dialled = client.authority.node.flatMap { $0 < node ? $0 : nil }
@@ -284,7 +284,7 @@ public final class EngineCluster {
         send(writer.bytes, from: client)
     }
 
-    public func send(_ bytes: [UInt8], from client: TestClient) {
+    package func send(_ bytes: [UInt8], from client: TestClient) {
         guard let (node, id) = client.connection else { return }
         bytes.withUnsafeBytes { machine(node).engine?.received($0, on: id, now: now) }
     }

@@ -4,22 +4,22 @@ import LogStore
 import Raft
 
 /// The log of one node on a memory disk, with two lanes that are interleaved by a seed.
-public final class LogHarness {
-    public static let cluster = ClusterID(high: 0x1122_3344_5566_7788, low: 0x99AA_BBCC_DDEE_FF00)
-    public static let me = ReplicaID(node: NodeID(3), incarnation: Incarnation(1))
-    public static let shards = [ShardID(0), ShardID(1), ShardID(2)]
-    public static let membership = Membership(
+package final class LogHarness {
+    package static let cluster = ClusterID(high: 0x1122_3344_5566_7788, low: 0x99AA_BBCC_DDEE_FF00)
+    package static let me = ReplicaID(node: NodeID(3), incarnation: Incarnation(1))
+    package static let shards = [ShardID(0), ShardID(1), ShardID(2)]
+    package static let membership = Membership(
         voters: (1...3).map { ReplicaID(node: NodeID($0), incarnation: Incarnation(1)) })
 
-    public let disk = MemoryDisk()
-    public var log: NodeLog
-    public var random: SeededRandom
-    public var events: [LogEvent] = []
-    public var ops: [DiskOperation] = []
+    package let disk = MemoryDisk()
+    package var log: NodeLog
+    package var random: SeededRandom
+    package var events: [LogEvent] = []
+    package var ops: [DiskOperation] = []
     private var lanes: [[DiskOperation]] = [[], []]
     private var nextToken: UInt64 = 1
 
-    public init(
+    package init(
         seed: UInt64 = 1, segmentBytes: Int = 256 << 10, cluster: ClusterID = LogHarness.cluster,
         me: ReplicaID = LogHarness.me, shards: [ShardID] = LogHarness.shards
     ) {
@@ -34,7 +34,7 @@ public final class LogHarness {
         log = NodeLog(cluster: cluster, me: me, shards: shards, options: options)
     }
 
-    public var isIdle: Bool { ops.isEmpty && lanes[0].isEmpty && lanes[1].isEmpty }
+    package var isIdle: Bool { ops.isEmpty && lanes[0].isEmpty && lanes[1].isEmpty }
 
     private func collect() {
         for op in ops { lanes[op.lane == .write ? 0 : 1].append(op) }
@@ -43,7 +43,7 @@ public final class LogHarness {
 
     /// Performs one operation of either lane; false where there is none. A lane stands still before one that is held.
     @discardableResult
-    public func step(holding isHeld: (DiskOperation.Kind) -> Bool = { _ in false }) -> Bool {
+    package func step(holding isHeld: (DiskOperation.Kind) -> Bool = { _ in false }) -> Bool {
         collect()
         let busy = lanes.indices.filter { lanes[$0].first.map { !isHeld($0.kind) } ?? false }
         guard !busy.isEmpty else { return false }
@@ -54,30 +54,30 @@ public final class LogHarness {
     }
 
     /// Performs everything, flushing as a loop does at the end of each loop iteration.
-    public func settle(holding isHeld: (DiskOperation.Kind) -> Bool = { _ in false }) {
+    package func settle(holding isHeld: (DiskOperation.Kind) -> Bool = { _ in false }) {
         log.flush(&ops)
         while step(holding: isHeld) { log.flush(&ops) }
     }
 
     /// Appends to the log, and performs what follows.
-    public func write(_ change: (inout NodeLog) -> LogSequence) {
+    package func write(_ change: (inout NodeLog) -> LogSequence) {
         _ = change(&log)
         settle()
     }
 
     /// The log marks its end where nothing more comes.
-    public func closeIdle() {
+    package func closeIdle() {
         log.closeIdle(&ops)
         settle()
     }
 
-    public func takeEvents() -> [LogEvent] {
+    package func takeEvents() -> [LogEvent] {
         defer { events = [] }
         return events
     }
 
     /// Begins to recover from what the disk holds: a new generation of the log, by default of the same owner.
-    public func reopen(cluster: ClusterID? = nil, me: ReplicaID? = nil, shards: [ShardID]? = nil) {
+    package func reopen(cluster: ClusterID? = nil, me: ReplicaID? = nil, shards: [ShardID]? = nil) {
         log = NodeLog(
             cluster: cluster ?? log.cluster, me: me ?? log.me, shards: shards ?? log.shards, options: log.options)
         events = []
@@ -88,7 +88,7 @@ public final class LogHarness {
 
     /// Reopens and recovers; the recovered shards, or `nil` with the refusal left in `events`.
     @discardableResult
-    public func recover() -> [RecoveredShard]? {
+    package func recover() -> [RecoveredShard]? {
         reopen()
         settle()
         for case .recovered(let shards) in events { return shards }
@@ -96,7 +96,7 @@ public final class LogHarness {
     }
 
     /// Begins the log of every shard of a new disk.
-    public func begin(_ membership: Membership) {
+    package func begin(_ membership: Membership) {
         precondition(recover() != nil, "\(events)")
         for shard in log.shards { log.appendLogStart(shard: shard, index: .zero, term: .zero, membership: membership) }
         settle()
@@ -104,14 +104,14 @@ public final class LogHarness {
     }
 
     /// A log in which each shard has begun with the usual membership.
-    public static func fresh(seed: UInt64 = 1, segmentBytes: Int = 256 << 10) -> LogHarness {
+    package static func fresh(seed: UInt64 = 1, segmentBytes: Int = 256 << 10) -> LogHarness {
         let harness = LogHarness(seed: seed, segmentBytes: segmentBytes)
         harness.begin(membership)
         return harness
     }
 
     /// Writes a checkpoint. `term` is by default the one of the log's entry there.
-    public func checkpoint(
+    package func checkpoint(
         _ shard: ShardID, index: LogIndex, term: Term? = nil, _ content: CheckpointContent,
         membership: Membership = LogHarness.membership, isFull: Bool = false
     ) {
@@ -123,12 +123,12 @@ public final class LogHarness {
 
     // MARK: - Reading back
 
-    public func token() -> UInt64 {
+    package func token() -> UInt64 {
         defer { nextToken += 1 }
         return nextToken
     }
 
-    public func readAll(_ shard: ShardID, from: LogIndex, through: LogIndex) -> [RaftEntry]? {
+    package func readAll(_ shard: ShardID, from: LogIndex, through: LogIndex) -> [RaftEntry]? {
         var found: [RaftEntry] = []
         var next = from
         while next <= through {
@@ -146,14 +146,14 @@ public final class LogHarness {
         return found
     }
 
-    public func record(_ shard: ShardID, _ ordinal: UInt64, verify: Bool = false) -> StoredRecord? {
+    package func record(_ shard: ShardID, _ ordinal: UInt64, verify: Bool = false) -> StoredRecord? {
         let token = requestRecords(shard, [ordinal], verify: verify)
         settle()
         return takeEvents().records(token).first
     }
 
     /// Requests payments and returns the token of the result. Nothing is read yet.
-    public func requestRecords(_ shard: ShardID, _ ordinals: [UInt64], verify: Bool = false) -> UInt64 {
+    package func requestRecords(_ shard: ShardID, _ ordinals: [UInt64], verify: Bool = false) -> UInt64 {
         let token = token()
         log.readRecords(
             shard: shard, ordinals: ordinals.map { Ordinal($0) }[...], verify: verify, token: token, ops: &ops,
@@ -164,7 +164,7 @@ public final class LogHarness {
 
 extension [LogEvent] {
     /// The payments that the log gave for a token.
-    public func records(_ token: UInt64) -> [StoredRecord] {
+    package func records(_ token: UInt64) -> [StoredRecord] {
         for case .records(token, let records) in self { return records }
         return []
     }

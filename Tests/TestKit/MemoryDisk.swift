@@ -6,7 +6,7 @@ import Wire
 /// A data directory in memory with the manners of a real disk: what was not synced may be lost, sector by sector.
 ///
 /// It performs operations at once. A test can make them fail, cut the power, and change bytes behind the log's back.
-public final class MemoryDisk {
+package final class MemoryDisk {
     private static let sector = 512
 
     fileprivate final class File {
@@ -23,15 +23,15 @@ public final class MemoryDisk {
     /// Changes of names since the directory was synced, in order; `nil` for a name that went.
     private var unsyncedNames: [(name: FileName, file: File?)] = []
     /// Syncs of files, and bytes written, so far.
-    public private(set) var syncs = 0
-    public private(set) var written = 0
-    public var freeBytes: UInt64 = 1 << 40
+    package private(set) var syncs = 0
+    package private(set) var written = 0
+    package var freeBytes: UInt64 = 1 << 40
     /// The operations for which this gives an error fail with it.
-    public var fault: ((DiskOperation.Kind) -> DiskError?)?
+    package var fault: ((DiskOperation.Kind) -> DiskError?)?
 
-    public init() {}
+    package init() {}
 
-    public func perform(_ operation: DiskOperation) -> DiskCompletion {
+    package func perform(_ operation: DiskOperation) -> DiskCompletion {
         DiskCompletion(
             id: operation.id, result: fault?(operation.kind).map { .failed($0) } ?? result(of: operation.kind))
     }
@@ -95,14 +95,14 @@ public final class MemoryDisk {
     // MARK: - Power cuts
 
     /// The power fails: no byte that was not synced is left. Names are.
-    public func losePower() {
+    package func losePower() {
         for file in files.values { file.losePower(keeping: []) }
         durableFiles = files
         unsyncedNames = []
     }
 
     /// The power fails: of what was not synced, any sectors and any first part of the name changes survive.
-    public func losePower(_ random: inout SeededRandom) {
+    package func losePower(_ random: inout SeededRandom) {
         files = durableFiles
         for (name, file) in unsyncedNames.prefix(Int(random.below(UInt64(unsyncedNames.count + 1)))) {
             files[name] = file
@@ -123,13 +123,13 @@ public final class MemoryDisk {
     // MARK: - Injected damage
 
     /// In a fixed order.
-    public var names: [FileName] { files.keys.sorted { $0.description < $1.description } }
+    package var names: [FileName] { files.keys.sorted { $0.description < $1.description } }
 
     /// Empty for a file that does not exist.
-    public func bytes(_ name: FileName) -> [UInt8] { files[name]?.bytes ?? [] }
+    package func bytes(_ name: FileName) -> [UInt8] { files[name]?.bytes ?? [] }
 
     /// The contents of this moment, to be put back later: a disk that forgets.
-    public func copy() -> MemoryDisk {
+    package func copy() -> MemoryDisk {
         let copy = MemoryDisk()
         for (name, file) in files {
             let image = File()
@@ -141,7 +141,7 @@ public final class MemoryDisk {
     }
 
     /// Changes a file, durably, as no program of ours would.
-    public func edit(_ name: FileName, _ body: (inout [UInt8]) -> Void) {
+    package func edit(_ name: FileName, _ body: (inout [UInt8]) -> Void) {
         let file = files[name]!
         body(&file.bytes)
         file.durable = file.bytes
@@ -149,24 +149,24 @@ public final class MemoryDisk {
     }
 
     /// Puts other bytes in place of a file's, durably.
-    public func overwrite(_ name: FileName, at offset: Int, with new: some Collection<UInt8>) {
+    package func overwrite(_ name: FileName, at offset: Int, with new: some Collection<UInt8>) {
         edit(name) { $0.replaceSubrange(offset..<offset + new.count, with: new) }
     }
 
     /// Flips one bit; a negative offset counts from the file's end.
-    public func flip(_ name: FileName, at position: Int, bit: Int = 3) {
+    package func flip(_ name: FileName, at position: Int, bit: Int = 3) {
         edit(name) { $0[position < 0 ? $0.count + position : position] ^= 1 << UInt8(bit) }
     }
 
     /// Flips one bit of a payment's record where it first stands in a segment; false if it stands in none.
-    public func flip(_ id: TransactionID) -> Bool {
+    package func flip(_ id: TransactionID) -> Bool {
         guard let found = position(of: id) else { return false }
         flip(found.segment, at: found.offset + 40)
         return true
     }
 
     /// Whether a segment has a payment's record.
-    public func holds(_ id: TransactionID) -> Bool { position(of: id) != nil }
+    package func holds(_ id: TransactionID) -> Bool { position(of: id) != nil }
 
     /// Where a payment's record first stands in a segment.
     private func position(of id: TransactionID) -> (segment: FileName, offset: Int)? {
@@ -182,7 +182,7 @@ public final class MemoryDisk {
     }
 
     /// Removes a file durably.
-    public func delete(_ name: FileName) {
+    package func delete(_ name: FileName) {
         files[name] = nil
         durableFiles[name] = nil
     }
@@ -229,6 +229,6 @@ extension MemoryDisk.File {
 }
 
 extension DiskError {
-    public static let noSpace = DiskError(code: noSpaceCode, message: "no space")
-    public static let unreadable = DiskError(code: unreadableCode, message: "I/O error")
+    package static let noSpace = DiskError(code: noSpaceCode, message: "no space")
+    package static let unreadable = DiskError(code: unreadableCode, message: "I/O error")
 }

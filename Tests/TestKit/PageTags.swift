@@ -1,15 +1,15 @@
 /// The tags of a page or of a piece of it, and what is wrong with them.
-public struct PageTags {
-    public struct Tag {
-        public var name: String
-        public var attributes: [String: String] = [:]
+package struct PageTags {
+    package struct Tag {
+        package var name: String
+        package var attributes: [String: String] = [:]
     }
 
-    public private(set) var all: [Tag] = []
+    package private(set) var all: [Tag] = []
     /// Tags that are not closed, or close another one. Attributes of drawings that hold anything but numbers.
-    public private(set) var problems: [String] = []
+    package private(set) var problems: [String] = []
 
-    public init(_ html: String) {
+    package init(_ html: String) {
         var unclosed: [String] = []
         for part in html.split(separator: "<") {
             guard let end = part.firstIndex(of: ">") else {
@@ -35,7 +35,7 @@ public struct PageTags {
     }
 
     /// Why a report is not one file that works without a network. Empty = it is.
-    public static func problems(ofReport html: String) -> [String] {
+    package static func problems(ofReport html: String) -> [String] {
         let tags = PageTags(html)
         var problems = tags.problems
         let ids = Set(tags.all.compactMap { $0.attributes["id"] })

@@ -1,18 +1,18 @@
 import ClearingModel
 
 /// A day on which payments of these tests are made, and the middle of it in Beijing.
-public let testDay = BusinessDay(20_780)
-public let noon = WallTime(rawValue: testDay.start(offsetMinutes: 480).rawValue + 12 * 3_600_000_000)
+package let testDay = BusinessDay(20_780)
+package let noon = WallTime(rawValue: testDay.start(offsetMinutes: 480).rawValue + 12 * 3_600_000_000)
 
 /// The secret of clusters that tests make without leaders.
-public let testSecret = ClusterSecret(high: 0x0F1E_2D3C_4B5A_6978, low: 0x8796_A5B4_C3D2_E1F0)
+package let testSecret = ClusterSecret(high: 0x0F1E_2D3C_4B5A_6978, low: 0x8796_A5B4_C3D2_E1F0)
 
-public func bank(_ id: UInt32, netDebitCap: UInt64 = 1_000_000, status: ParticipantStatus = .active) -> Participant {
+package func bank(_ id: UInt32, netDebitCap: UInt64 = 1_000_000, status: ParticipantStatus = .active) -> Participant {
     Participant(id: ParticipantID(id), kind: .bank, status: status, currency: 156, netDebitCap: netDebitCap)
 }
 
 /// Participant 1, 2, … of those that a sponsor has.
-public func sponsored(
+package func sponsored(
     _ number: UInt32, by sponsor: UInt32, netDebitCap: UInt64 = 1_000_000, currency: UInt16 = 156
 ) -> Participant {
     Participant(
@@ -20,7 +20,7 @@ public func sponsored(
 }
 
 /// A merchant in the directory.
-public func merchant(
+package func merchant(
     _ id: UInt64, of acquirer: UInt32 = 1, name: String = "Corner Bakery", status: MerchantStatus = .active
 ) -> Merchant {
     Merchant(
@@ -28,7 +28,7 @@ public func merchant(
         name: name, city: "Hangzhou")
 }
 
-public func payment(
+package func payment(
     _ debtor: UInt32, _ creditor: UInt32, _ amount: UInt64, sequence: UInt64, instructing: UInt32? = nil,
     day: BusinessDay = testDay, kind: InstructionKind = .agreementDebit
 ) -> Instruction {
@@ -44,7 +44,7 @@ extension Instruction {
     /// - Parameters:
     ///   - party: the flag that names the authoriser.
     ///   - timeout: the authorisation timeout, in units of 100 ms.
-    public func withAuthorisation(_ party: UInt8 = Instruction.debtorAuthorises, timeout: UInt16 = 10) -> Instruction {
+    package func withAuthorisation(_ party: UInt8 = Instruction.debtorAuthorises, timeout: UInt16 = 10) -> Instruction {
         var payment = self
         payment.flags = party
         payment.timeoutOrReason = timeout
@@ -54,12 +54,12 @@ extension Instruction {
 
 extension ReplicaID {
     /// The first replica of a node.
-    public init(_ node: UInt32) { self.init(node: NodeID(node), incarnation: Incarnation(1)) }
+    package init(_ node: UInt32) { self.init(node: NodeID(node), incarnation: Incarnation(1)) }
 }
 
 extension ClusterTopology {
     /// Nodes in three cities; every group is on three of them, or on as many as given.
-    public static func sample(
+    package static func sample(
         nodes count: Int = 3, shards: Int = 2, replicas: Int? = nil, seed: UInt64 = 1,
         calendar: ClearingCalendar = ClearingCalendar()
     ) -> ClusterTopology {

@@ -4,14 +4,14 @@ import Testing
 import Wire
 
 /// A cluster of engines with some banks in its directory, a client that finds leaders, and payments by number.
-public final class Scenario {
-    public let cluster: EngineCluster
-    public let client: TestClient
-    public let operatorClient = TestClient([.operator("test")])
-    public let participants: [ParticipantID]
+package final class Scenario {
+    package let cluster: EngineCluster
+    package let client: TestClient
+    package let operatorClient = TestClient([.operator("test")])
+    package let participants: [ParticipantID]
     private var nextRequest: UInt64 = 1
 
-    public convenience init(
+    package convenience init(
         nodes: Int = 3, shards: Int = 2, seed: UInt64 = 1, calendar: ClearingCalendar = ClearingCalendar(),
         configure: @escaping (inout EngineConfiguration) -> Void = { _ in }
     ) throws {
@@ -20,7 +20,7 @@ public final class Scenario {
     }
 
     /// Waits until the cluster has leaders, its banks and open days.
-    public init(_ cluster: EngineCluster, netDebitCap: UInt64 = 1_000_000) throws {
+    package init(_ cluster: EngineCluster, netDebitCap: UInt64 = 1_000_000) throws {
         self.cluster = cluster
         participants = (1...12).map { ParticipantID($0) }
         client = TestClient(participants.map { .participant($0) })
@@ -29,9 +29,9 @@ public final class Scenario {
         try cluster.require(cluster.directoryReached(UInt64(participants.count)) && cluster.daysAreOpen)
     }
 
-    public var day: BusinessDay { cluster.topology.calendar.day(at: cluster.wall) }
+    package var day: BusinessDay { cluster.topology.calendar.day(at: cluster.wall) }
 
-    public func payment(_ number: UInt64, from debtor: Int, to creditor: Int, amount: UInt64 = 100) -> Instruction {
+    package func payment(_ number: UInt64, from debtor: Int, to creditor: Int, amount: UInt64 = 100) -> Instruction {
         TestKit.payment(
             participants[debtor].rawValue, participants[creditor].rawValue, amount, sequence: number, day: day,
             kind: .payout)
@@ -40,7 +40,7 @@ public final class Scenario {
     // MARK: - Payments that are decided
 
     /// Pays once per number and gives what was decided.
-    public func pay(_ numbers: ClosedRange<UInt64>) throws -> [(Instruction, Decision)] {
+    package func pay(_ numbers: ClosedRange<UInt64>) throws -> [(Instruction, Decision)] {
         try numbers.map { number in
             let payment = payment(number, from: 0, to: 1, amount: 1)
             return (payment, try #require(decide(payment)))
@@ -48,7 +48,7 @@ public final class Scenario {
     }
 
     /// Pays once more: every payment is known, with what was decided at first.
-    public func expectKnown(
+    package func expectKnown(
         _ decided: some Sequence<(Instruction, Decision)>, sourceLocation: SourceLocation = #_sourceLocation
     ) {
         for (payment, decision) in decided {
@@ -59,12 +59,12 @@ public final class Scenario {
     }
 
     /// Sends a request to the leader of the id's shard, following leadership, until there is a reply.
-    public func decide(_ instruction: Instruction, atMost milliseconds: Int = 5_000) -> Decision? {
+    package func decide(_ instruction: Instruction, atMost milliseconds: Int = 5_000) -> Decision? {
         sendRequest(cluster.topology.slots.route(instruction.id), atMost: milliseconds) { submit(instruction) }
     }
 
     /// What is known of an id, queried in the same way.
-    public func query(_ id: TransactionID) -> Decision? {
+    package func query(_ id: TransactionID) -> Decision? {
         let shard = cluster.topology.slots.route(id)
         return sendRequest(shard, atMost: 5_000) { send { Query.encode(request: $0, shard: shard, [id], into: &$1) } }
     }
@@ -95,7 +95,7 @@ public final class Scenario {
     // MARK: - Single requests
 
     /// What one attempt is refused with, if it is.
-    public func refusal(_ instruction: Instruction) -> RefusalCode? {
+    package func refusal(_ instruction: Instruction) -> RefusalCode? {
         guard let leader = cluster.leader(of: cluster.topology.slots.route(instruction.id)) else { return nil }
         cluster.connect(client, to: leader)
         let request = submit(instruction)
@@ -105,10 +105,10 @@ public final class Scenario {
 
     /// Sends a payment to the node that the client is connected to, and gives the request's number. No time passes.
     @discardableResult
-    public func submit(_ instruction: Instruction) -> UInt64 { submit([instruction]) }
+    package func submit(_ instruction: Instruction) -> UInt64 { submit([instruction]) }
 
     /// Sends payments of one shard in one request.
-    public func submit(_ instructions: [Instruction]) -> UInt64 {
+    package func submit(_ instructions: [Instruction]) -> UInt64 {
         let shard = cluster.topology.slots.route(instructions[0].id)
         return send { Submit.encode(request: $0, shard: shard, instructions, into: &$1) }
     }
@@ -123,7 +123,7 @@ public final class Scenario {
     }
 
     /// Credits posted to a participant, as its shard's leader says.
-    public func postedCredits(of participant: ParticipantID) -> Int128? {
+    package func postedCredits(of participant: ParticipantID) -> Int128? {
         let home = cluster.topology.slots.home(of: participant)
         guard let leader = cluster.leader(of: home) else { return nil }
         let reader = TestClient([.regulator("test")])
@@ -140,7 +140,7 @@ public final class Scenario {
     }
 
     /// The shard that decides what the first participant pays, and a participant that another one credits.
-    public func crossing() throws -> (source: ShardID, destination: ShardID, creditor: Int) {
+    package func crossing() throws -> (source: ShardID, destination: ShardID, creditor: Int) {
         let slots = cluster.topology.slots
         let source = slots.route(payment(1, from: 0, to: 1).id)
         let creditor = try #require(participants.indices.first { slots.home(of: participants[$0]) != source })
@@ -150,19 +150,19 @@ public final class Scenario {
     // MARK: - Windows
 
     /// Requests a window operation, and repeats it until there is a reply.
-    public func perform(_ operation: WindowOperation) -> WindowReply? {
+    package func perform(_ operation: WindowOperation) -> WindowReply? {
         reply(to: WindowRequest(operation), from: .directory)
     }
 
     /// Cuts off the first window and settles it. The days of its payments may be forgotten then.
-    public func settleFirstWindow() throws {
+    package func settleFirstWindow() throws {
         try #require(perform(.cutOff(WindowID(2)))?.result == .done)
         try #require(perform(.settled(WindowID(1), digest: 1))?.result == .done)
         cluster.run(milliseconds: 500)
     }
 
     /// What a shard reports of a window.
-    public func report(
+    package func report(
         of shard: ShardID, _ window: WindowID, as holder: CertificateHolder = .operator("test")
     ) -> ReportReply? {
         reply(to: ReportRequest(shard: shard, window: window), from: shard, as: holder)
@@ -191,10 +191,10 @@ public final class Scenario {
     // MARK: - Operators
 
     /// Sends a command to the leader of a group.
-    public func operate(_ operation: Operation, shard: ShardID) { perform(OperateRequest(operation), shard) }
+    package func operate(_ operation: Operation, shard: ShardID) { perform(OperateRequest(operation), shard) }
 
     /// Puts a machine with an empty disk in the place of its old replicas, and waits until it votes in every group.
-    public func replaceReplicas(
+    package func replaceReplicas(
         of machine: EngineCluster.Machine, sourceLocation: SourceLocation = #_sourceLocation
     ) throws {
         cluster.link()
@@ -205,7 +205,7 @@ public final class Scenario {
             sourceLocation: sourceLocation)
     }
 
-    public func change(_ changes: [DirectoryChange]) { perform(DirectoryChangeRequest(changes: changes), .directory) }
+    package func change(_ changes: [DirectoryChange]) { perform(DirectoryChangeRequest(changes: changes), .directory) }
 
     private func perform(_ message: some ClientMessage, _ shard: ShardID) {
         guard let leader = cluster.leader(of: shard) else { return }

@@ -1,27 +1,27 @@
 import ClearingModel
 
 /// Finds its way in a segment's bytes by docs/reference/log.md, so that tests can damage what they mean to damage.
-public struct SegmentAnatomy {
-    public struct Batch {
-        public var offset: Int
-        public var length: Int
-        public var records: [Record]
-        public var flags: Int
-        public var number: UInt64
-        public var synced: UInt64
+package struct SegmentAnatomy {
+    package struct Batch {
+        package var offset: Int
+        package var length: Int
+        package var records: [Record]
+        package var flags: Int
+        package var number: UInt64
+        package var synced: UInt64
     }
 
-    public struct Record {
+    package struct Record {
         /// Of the header.
-        public var offset: Int
-        public var kind: Int
-        public var shard: Int
-        public var index: UInt64
-        public var payloadOffset: Int
-        public var payloadLength: Int
+        package var offset: Int
+        package var kind: Int
+        package var shard: Int
+        package var index: UInt64
+        package var payloadOffset: Int
+        package var payloadLength: Int
     }
 
-    public private(set) var batches: [Batch] = []
+    package private(set) var batches: [Batch] = []
 
     init(_ bytes: [UInt8]) {
         func integer(_ at: Int, _ count: Int) -> UInt64 {
@@ -45,28 +45,28 @@ public struct SegmentAnatomy {
         }
     }
 
-    public var records: [Record] { batches.flatMap(\.records) }
+    package var records: [Record] { batches.flatMap(\.records) }
 
     /// The record of an entry.
-    public func entry(_ shard: ShardID, _ index: UInt64) -> Record? {
+    package func entry(_ shard: ShardID, _ index: UInt64) -> Record? {
         records.last { $0.kind == 1 && $0.shard == Int(shard.rawValue) && $0.index == index }
     }
 
-    public func batch(of record: Record) -> Batch {
+    package func batch(of record: Record) -> Batch {
         batches.first { $0.offset <= record.offset && record.offset < $0.offset + $0.length }!
     }
 }
 
 extension MemoryDisk {
-    public func anatomy(_ segment: UInt64 = 1) -> SegmentAnatomy { SegmentAnatomy(bytes(.segment(segment))) }
+    package func anatomy(_ segment: UInt64 = 1) -> SegmentAnatomy { SegmentAnatomy(bytes(.segment(segment))) }
 
     /// Ascending.
-    public var segmentNumbers: [UInt64] {
+    package var segmentNumbers: [UInt64] {
         names.compactMap { if case .segment(let number) = $0 { number } else { nil } }.sorted()
     }
 
     /// The newest batch of the log holds no record: a closing mark.
-    public var endsWithClosingMark: Bool {
+    package var endsWithClosingMark: Bool {
         guard let newest = segmentNumbers.last, let batch = anatomy(newest).batches.last else { return false }
         return batch.flags & 1 == 1
     }

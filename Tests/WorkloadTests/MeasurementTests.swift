@@ -1,7 +1,7 @@
 import ClearingModel
 import Client
-import ClientConnection
 import Glibc
+import SuanpanClient
 import Synchronization
 import TestKit
 import Testing

@@ -1,7 +1,7 @@
 import ClearingModel
 import Client
-import ClientConnection
 import NIOCore
+import SuanpanClient
 import TestKit
 import Testing
 import Workload

@@ -1,9 +1,9 @@
 import ClearingModel
 import Client
-import ClientConnection
 import Glibc
 import NIOCore
 import NIOPosix
+import SuanpanClient
 import TLS
 import TestKit
 import Testing

@@ -1,12 +1,12 @@
 /// The payload of a QR code, merchant-presented or consumer-presented.
-public enum Code: Hashable, Sendable {
+package enum Code: Hashable, Sendable {
     case merchant(MerchantCode)
     /// A merchant's code that only the wallets of other networks can pay.
     case foreign(PrintedCode)
     case payer(PayerCode)
 
     /// Parses a payload. Payers' codes have only digits.
-    public init(_ text: String) throws(CodeError) {
+    package init(_ text: String) throws(CodeError) {
         if text.isDigits {
             self = .payer(try PayerCode(text))
         } else {

@@ -2,7 +2,7 @@ import ClearingModel
 import Text
 
 /// Why a QR code cannot be paid. The description also says what the payer or the cashier can do.
-public enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
     // Merchant-presented QR codes. A payer scans them.
     case wrongChecksum
     /// In this case and in those below, the checksum is right. So it does not help to scan the code again.
@@ -25,7 +25,7 @@ public enum CodeError: Error, Hashable, Sendable, CustomStringConvertible {
     case wrongDigit
     case unknownWallet(prefix: Int)
 
-    public var description: String {
+    package var description: String {
         let another = "ask the merchant for another one"
         let warning = "do not pay with it, and tell the merchant"
         return switch self {

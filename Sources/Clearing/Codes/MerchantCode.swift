@@ -6,18 +6,18 @@ import Text
 /// One code is for all wallets: it has a field for each group of them. Each of these fields names the merchant by its
 /// number in the directory. The code also has a name and a city, because the specification wants them. But anybody can
 /// print a code with any name. So nothing here reads them: a wallet shows what the directory says.
-public struct MerchantCode: Hashable, Sendable {
-    public var merchant: MerchantID
-    public var currency: CurrencyCode
+package struct MerchantCode: Hashable, Sendable {
+    package var merchant: MerchantID
+    package var currency: CurrencyCode
     /// In minor units; `nil` = the payer says how much.
-    public var amount: UInt64?
+    package var amount: UInt64?
     /// The bill number; `nil` = none.
-    public var bill: UInt64?
+    package var bill: UInt64?
     /// Whether the code is dynamic: the merchant makes a new one for each purchase. Then a payer pays only once with
     /// it.
-    public var isForOnePurchase: Bool
+    package var isForOnePurchase: Bool
 
-    public init(merchant: MerchantID, currency: CurrencyCode, amount: UInt64? = nil, bill: UInt64? = nil) {
+    package init(merchant: MerchantID, currency: CurrencyCode, amount: UInt64? = nil, bill: UInt64? = nil) {
         self.merchant = merchant
         self.currency = currency
         self.amount = amount
@@ -28,7 +28,7 @@ public struct MerchantCode: Hashable, Sendable {
     /// The payload.
     ///
     /// - Parameter shop: what the directory says about the merchant of this code.
-    public func text(for shop: Merchant) -> String {
+    package func text(for shop: Merchant) -> String {
         var fields = [
             CodeField(0, "01"),
             CodeField(1, isForOnePurchase ? Self.onePurchase : "11"),
@@ -53,7 +53,7 @@ public struct MerchantCode: Hashable, Sendable {
     }
 
     /// Parses a payload.
-    public init(_ text: String) throws(CodeError) { try self.init(PrintedCode(text)) }
+    package init(_ text: String) throws(CodeError) { try self.init(PrintedCode(text)) }
 
     init(_ printed: PrintedCode) throws(CodeError) {
         merchant = try Self.merchant(printed)

@@ -7,17 +7,17 @@ import Text
 ///
 /// Only the wallet that has issued a code knows whose it is, and pays with no other codes. So nobody can learn an
 /// account from a code, or make a code for the account of somebody else.
-public struct PayerCode: Hashable, Sendable {
-    public let wallet: WalletGroup
+package struct PayerCode: Hashable, Sendable {
+    package let wallet: WalletGroup
     /// All digits.
-    public let text: String
+    package let text: String
 
     static let length = 24
 
     /// A new code.
     ///
     /// - Parameter random: a cryptographically secure generator.
-    public init(of wallet: WalletGroup, using random: inout some RandomNumberGenerator) {
+    package init(of wallet: WalletGroup, using random: inout some RandomNumberGenerator) {
         var digits = wallet.prefixes.lowerBound.zeroPadded(2)
         while digits.utf8.count < Self.length - 1 { digits += "\(Int.random(in: 0...9, using: &random))" }
         self.wallet = wallet
@@ -25,7 +25,7 @@ public struct PayerCode: Hashable, Sendable {
     }
 
     /// Reads a code. Only its wallet knows whether it was issued.
-    public init(_ text: String) throws(CodeError) {
+    package init(_ text: String) throws(CodeError) {
         guard text.isDigits, text.utf8.count == Self.length else { throw .wrongLength }
         guard "\(Self.checkDigit(text.dropLast()))" == text.suffix(1) else { throw .wrongDigit }
         let prefix = Int(text.prefix(2)) ?? 0

@@ -5,18 +5,18 @@ import Text
 ///
 /// Anybody can print a code with any name. So a wallet shows these words only if the directory of this network does not
 /// know the merchant.
-public struct PrintedCode: Hashable, Sendable {
+package struct PrintedCode: Hashable, Sendable {
     private let fields: [CodeField]
     /// The merchant account templates, one for each group of wallets. They have nested fields.
     private let templates: [[CodeField]]
-    public let currency: CurrencyCode
+    package let currency: CurrencyCode
     /// In minor units; `nil` = the payer says how much.
-    public let amount: UInt64?
+    package let amount: UInt64?
 
-    public var name: String { value(59) ?? "-" }
-    public var city: String { value(60) ?? "-" }
+    package var name: String { value(59) ?? "-" }
+    package var city: String { value(60) ?? "-" }
     /// The globally unique identifiers by which wallets find their templates. Empty = the code is only for cards.
-    public var wallets: [String] { templates.compactMap { $0.value(0) } }
+    package var wallets: [String] { templates.compactMap { $0.value(0) } }
     /// Whether the payer owes a tip or a fee besides the amount.
     var hasFee: Bool { fields.contains { (55...57).contains($0.id) } }
     /// The fields for the wallets of this network.

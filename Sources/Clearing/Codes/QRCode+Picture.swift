@@ -7,7 +7,7 @@ extension QRCode {
     ///
     /// - Parameter hasColours: sets black and white. Otherwise the dark modules have the colour of letters, so a dark
     ///   screen shows the code inverted.
-    public func picture(hasColours: Bool) -> String {
+    package func picture(hasColours: Bool) -> String {
         let places = -Self.border..<size + Self.border
         return stride(from: places.lowerBound, to: places.upperBound, by: 2).map { row -> String in
             let line: String = places.map { column -> String in
@@ -23,7 +23,7 @@ extension QRCode {
     }
 
     /// The code as SVG. It has no size of its own.
-    public var svg: String {
+    package var svg: String {
         let width = size + 2 * Self.border
         var path = ""
         for row in 0..<size {

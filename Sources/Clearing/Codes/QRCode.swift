@@ -1,18 +1,18 @@
 /// A QR code (ISO/IEC 18004): a square of dark and light modules that a camera can read.
-public struct QRCode: Hashable, Sendable {
+package struct QRCode: Hashable, Sendable {
     /// Modules on each side.
-    public let size: Int
+    package let size: Int
     /// Row by row; `true` = dark.
     private var modules: [Bool]
     /// The function modules, which hold no data. They are the same in all codes of this size.
     private var isFixed: [Bool]
 
-    public subscript(row: Int, column: Int) -> Bool { modules[row * size + column] }
+    package subscript(row: Int, column: Int) -> Bool { modules[row * size + column] }
 
     /// - Parameters:
     ///   - text: at most 560 bytes in UTF-8. With more, the result is `nil`.
     ///   - mask: 0 to 7, a pattern that inverts some of the data. `nil` = the pattern with the lowest penalty.
-    public init?(_ text: String, mask: Int? = nil) {
+    package init?(_ text: String, mask: Int? = nil) {
         let bytes = Array(text.utf8)
         guard let version = QRVersion.all.first(where: { bytes.count <= $0.capacity }) else { return nil }
         self.init(version)

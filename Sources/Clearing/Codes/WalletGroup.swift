@@ -4,9 +4,9 @@ import ClearingModel
 ///
 /// Real networks have few such groups, and each has codes of its own. Here three are simulated: they belong to the
 /// first three institutions of a generated cluster.
-public struct WalletGroup: Hashable, Sendable {
+package struct WalletGroup: Hashable, Sendable {
     /// It sends the payments of these wallets.
-    public let institution: ParticipantID
+    package let institution: ParticipantID
     /// The first two digits of the codes that payers show.
     let prefixes: ClosedRange<Int>
     /// The field for these wallets in a merchant's code.
@@ -15,14 +15,14 @@ public struct WalletGroup: Hashable, Sendable {
     /// The globally unique identifier by which a wallet finds its field in a merchant's code.
     var name: String { "example.wallet\(institution)" }
 
-    public static let all = [
+    package static let all = [
         WalletGroup(institution: ParticipantID(1), prefixes: 10...15, field: 26),
         WalletGroup(institution: ParticipantID(2), prefixes: 25...30, field: 27),
         WalletGroup(institution: ParticipantID(3), prefixes: 62...62, field: 28),
     ]
 
     /// `nil` if this institution runs no wallets.
-    public static func run(by institution: ParticipantID) -> WalletGroup? {
+    package static func run(by institution: ParticipantID) -> WalletGroup? {
         all.first { $0.institution == institution }
     }
 }

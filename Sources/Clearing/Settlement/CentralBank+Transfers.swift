@@ -8,24 +8,24 @@ import ClearingModel
 /// ```
 /// The id in the ledger is made from the number. So an interrupted deposit can be repeated, and is booked once.
 extension CentralBank {
-    public struct Transfer: Codable, Hashable, Sendable {
-        public enum State: String, Codable, Sendable {
+    package struct Transfer: Codable, Hashable, Sendable {
+        package enum State: String, Codable, Sendable {
             case open, done, refused
         }
 
-        public let number: UInt64
-        public let participant: UInt32
+        package let number: UInt64
+        package let participant: UInt32
         /// The settlement agent. With another one the id would be another too, and the ledger would book it again.
-        public let agent: UInt32
-        public let currency: UInt16
-        public let amount: UInt64
-        public let isWithdrawal: Bool
+        package let agent: UInt32
+        package let currency: UInt16
+        package let amount: UInt64
+        package let isWithdrawal: Bool
         /// The business day of the id.
-        public fileprivate(set) var day: UInt16
-        public fileprivate(set) var state = State.open
+        package fileprivate(set) var day: UInt16
+        package fileprivate(set) var state = State.open
 
         /// The record with which the settlement agent reports the transfer to the ledger.
-        public var record: Instruction {
+        package var record: Instruction {
             let id = TransactionID(
                 debtor: ParticipantID(participant), instructing: ParticipantID(agent), day: BusinessDay(day),
                 sequence: number)
@@ -39,7 +39,7 @@ extension CentralBank {
     ///
     /// The number is the time in milliseconds, or the next one that is free. So it is new for the ledger too, even if
     /// these books were lost or older ones were restored. Under a number that it knows, the ledger books nothing.
-    public mutating func open(
+    package mutating func open(
         _ amount: UInt64, of participant: Participant, by agent: ParticipantID, isWithdrawal: Bool,
         on day: BusinessDay, at time: WallTime
     ) throws(Refusal) -> Transfer {
@@ -60,13 +60,13 @@ extension CentralBank {
         return transfer
     }
 
-    public func transfer(_ number: UInt64) throws(Refusal) -> Transfer {
+    package func transfer(_ number: UInt64) throws(Refusal) -> Transfer {
         guard let transfer = transfers.first(where: { $0.number == number }) else { throw .unknownTransfer(number) }
         return transfer
     }
 
     /// The ledger has decided. Changes nothing if the transfer has ended before.
-    public mutating func end(_ number: UInt64, isAccepted: Bool) throws(Refusal) {
+    package mutating func end(_ number: UInt64, isAccepted: Bool) throws(Refusal) {
         let transfer = try transfer(number)
         guard transfer.state == .open, let index = transfers.firstIndex(of: transfer) else { return }
         transfers[index].state = isAccepted ? .done : .refused
@@ -82,7 +82,7 @@ extension CentralBank {
     /// booked it under that id, and would book it again under a third one.
     ///
     /// A transfer that was done can move too. Then the ledger has lost it with the disks of a shard, and books it anew.
-    public mutating func move(_ old: Transfer, to day: BusinessDay) throws(Refusal) -> Transfer {
+    package mutating func move(_ old: Transfer, to day: BusinessDay) throws(Refusal) -> Transfer {
         if let index = transfers.firstIndex(of: old) { transfers[index].day = day.rawValue }
         return try transfer(old.number)
     }

@@ -5,11 +5,11 @@ import Text
 ///
 /// A participant also has an account of its own at the central bank. The books do not show it. It is always full,
 /// unless the participant is `short`.
-public struct CentralBank: Codable, Hashable, Sendable {
-    public struct Account: Codable, Hashable, Sendable {
+package struct CentralBank: Codable, Hashable, Sendable {
+    package struct Account: Codable, Hashable, Sendable {
         /// A direct participant. Its account is also for those that it sponsors.
-        public let participant: UInt32
-        public let currency: UInt16
+        package let participant: UInt32
+        package let currency: UInt16
         private var held = TextAmount()
 
         fileprivate init(participant: ParticipantID, currency: UInt16) {
@@ -18,35 +18,35 @@ public struct CentralBank: Codable, Hashable, Sendable {
         }
 
         /// In minor units.
-        public fileprivate(set) var money: Int128 {
+        package fileprivate(set) var money: Int128 {
             get { held.units }
             set { held.units = newValue }
         }
     }
 
     /// A settled window.
-    public struct Booking: Codable, Hashable, Sendable {
-        public let window: UInt32
+    package struct Booking: Codable, Hashable, Sendable {
+        package let window: UInt32
         /// The digest as 16 hexadecimal digits.
-        public let digest: String
+        package let digest: String
         /// Microseconds since 1970.
-        public let time: UInt64
+        package let time: UInt64
         /// The participants that could not pay what was due. Their collateral has paid it.
-        public let inDefault: [UInt32]
+        package let inDefault: [UInt32]
     }
 
     /// How the simulated central bank behaves.
-    public struct Behaviour: Codable, Hashable, Sendable {
+    package struct Behaviour: Codable, Hashable, Sendable {
         /// How long it takes to reply.
-        public var delayMilliseconds = 0
+        package var delayMilliseconds = 0
         /// The percentage of replies that are lost. The central bank has booked the window nevertheless.
-        public var lostReplies = 0
+        package var lostReplies = 0
         /// These participants have no money of their own at the central bank.
-        public var short: [UInt32] = []
+        package var short: [UInt32] = []
     }
 
     /// Why the central bank books nothing.
-    public enum Refusal: Error, Hashable, Sendable, CustomStringConvertible {
+    package enum Refusal: Error, Hashable, Sendable, CustomStringConvertible {
         case otherDigest(WindowID, booked: String)
         case notNext(WindowID, last: UInt32)
         case overdrawn(ParticipantID, by: Money)
@@ -55,7 +55,7 @@ public struct CentralBank: Codable, Hashable, Sendable {
         case notFinished(UInt64)
         case unknownTransfer(UInt64)
 
-        public var description: String {
+        package var description: String {
             switch self {
             case .otherDigest(let window, let booked):
                 "it has booked window \(window) with other positions (digest \(booked)). Nothing was changed. "
@@ -78,20 +78,20 @@ public struct CentralBank: Codable, Hashable, Sendable {
     /// reports.
     private static let keptBookings = Limits.keptReports
 
-    public var behaviour = Behaviour()
+    package var behaviour = Behaviour()
     /// Ascending by participant.
-    public private(set) var accounts: [Account] = []
+    package private(set) var accounts: [Account] = []
     /// Ascending by window.
-    public private(set) var bookings: [Booking] = []
+    package private(set) var bookings: [Booking] = []
     /// Ascending by number.
-    public internal(set) var transfers: [Transfer] = []
+    package internal(set) var transfers: [Transfer] = []
     private var replies = 0
 
-    public init() {}
+    package init() {}
 
     /// Books the positions of a window, and collects what is due. It is idempotent: the same window with the same
     /// digest is booked once, and gets the same reply each time.
-    public mutating func settle(_ settlement: Settlement, at time: WallTime) throws(Refusal) -> Booking {
+    package mutating func settle(_ settlement: Settlement, at time: WallTime) throws(Refusal) -> Booking {
         if let earlier = bookings.last(where: { $0.window == settlement.window.rawValue }) {
             guard earlier.digest == settlement.digestText else {
                 throw .otherDigest(settlement.window, booked: earlier.digest)
@@ -119,7 +119,7 @@ public struct CentralBank: Codable, Hashable, Sendable {
     }
 
     /// Whether the next reply is lost. The lost ones are spread evenly, beginning with the first.
-    public mutating func losesReply() -> Bool {
+    package mutating func losesReply() -> Bool {
         defer { replies += 1 }
         return replies * behaviour.lostReplies % 100 < behaviour.lostReplies
     }

@@ -2,7 +2,7 @@ import ClearingModel
 
 extension ClearingCalendar {
     /// When the schedule cuts off next: at midnight, and then every so many seconds.
-    public func nextCutOff(after time: WallTime, every seconds: UInt32) -> WallTime {
+    package func nextCutOff(after time: WallTime, every seconds: UInt32) -> WallTime {
         let today = day(at: time)
         let (midnight, span) = (start(of: today).rawValue, UInt64(seconds) * 1_000_000)
         let next = midnight + ((time.rawValue - midnight) / span + 1) * span

@@ -1,8 +1,8 @@
 import ClearingModel
 
 /// An FX payment: the source leg pays the FX provider, and the destination leg pays the payee.
-public struct Exchange: Sendable {
-    public enum State: String, Sendable, CaseIterable {
+package struct Exchange: Sendable {
+    package enum State: String, Sendable, CaseIterable {
         /// The provider has got money, and the payee has nothing for it.
         case owed
         /// The payee has got money, and the provider has nothing for it.
@@ -16,16 +16,16 @@ public struct Exchange: Sendable {
     }
 
     /// One of the two payments.
-    public struct Leg: Sendable {
+    package struct Leg: Sendable {
         /// The last record of the payment.
-        public let payment: Instruction
-        public let outcome: Outcome
+        package let payment: Instruction
+        package let outcome: Outcome
         let decidedAt: WallTime
         /// How much of it was refunded.
-        public internal(set) var refunded: UInt64
+        package internal(set) var refunded: UInt64
 
         /// How much of it the creditor has.
-        public var rest: UInt64 { outcome == .accepted ? payment.amount - min(refunded, payment.amount) : 0 }
+        package var rest: UInt64 { outcome == .accepted ? payment.amount - min(refunded, payment.amount) : 0 }
 
         /// Whether the provider must respond now. After a timeout, the provider would count as offline, and get fewer
         /// authorisation requests.
@@ -38,9 +38,9 @@ public struct Exchange: Sendable {
     }
 
     /// `nil` = the provider was not notified of it. That is so if the payer has cancelled it.
-    public internal(set) var sourceLeg: Leg?
+    package internal(set) var sourceLeg: Leg?
     /// `nil` = the provider has not sent it.
-    public internal(set) var destinationLeg: Leg?
+    package internal(set) var destinationLeg: Leg?
     /// The next step comes no earlier.
     private(set) var nextStep = WallTime.zero
     /// The backoff before a step is retried, in microseconds.
@@ -53,11 +53,11 @@ public struct Exchange: Sendable {
     // MARK: - What is owed
 
     /// Who owes whom. `nil` = nobody owes anything.
-    public var debt: ExchangeDebt? {
+    package var debt: ExchangeDebt? {
         sourceLeg.flatMap { ExchangeDebt(sourceLeg: $0.payment, paid: $0.rest, delivered: destinationLeg?.rest ?? 0) }
     }
 
-    public var state: State {
+    package var state: State {
         let isDelivered = (destinationLeg?.rest ?? 0) > 0
         if let debt { return debt.debtor == sourceLeg?.payment.creditor ? .owed : .unpaid }
         if isDelivered { return sourceLeg == nil ? .unpaid : .done }

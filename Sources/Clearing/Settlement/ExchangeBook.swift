@@ -9,9 +9,9 @@ import Wire
 /// ```
 /// So the payer pays only when the money for the payee is reserved. The book needs no file: after a failure, the
 /// subscriptions replay everything.
-public struct ExchangeBook: Sendable {
+package struct ExchangeBook: Sendable {
     /// What a provider has to do.
-    public enum Step: Hashable, Sendable {
+    package enum Step: Hashable, Sendable {
         /// Send this record: a destination leg, or an authorisation response.
         case send(Instruction)
         /// Refund so much of this payment.
@@ -27,7 +27,7 @@ public struct ExchangeBook: Sendable {
     /// The currencies of the subscribed participants.
     private let currencies: [ParticipantID: UInt16]
     /// In the order of their first notifications.
-    public private(set) var exchanges: [Exchange] = []
+    package private(set) var exchanges: [Exchange] = []
     /// Indices into `exchanges`, by the ids of both legs.
     private var indices: [TransactionID: Int] = [:]
     /// How much of a payment was refunded, and by whom. A refund's notification may come before the payment's.
@@ -40,12 +40,12 @@ public struct ExchangeBook: Sendable {
     private var declines: [Instruction] = []
 
     /// - Parameter providers: the subscribed participants.
-    public init(providers: [Participant]) {
+    package init(providers: [Participant]) {
         currencies = Dictionary(uniqueKeysWithValues: providers.map { ($0.id, $0.currency) })
     }
 
     /// The steps that are due.
-    public mutating func takeSteps(at time: WallTime) -> [Step] {
+    package mutating func takeSteps(at time: WallTime) -> [Step] {
         var steps = declines.map { Step.send($0) }
         declines = []
         for index in open.sorted() where exchanges[index].nextStep <= time {
@@ -63,7 +63,7 @@ public struct ExchangeBook: Sendable {
     // MARK: - Notifications
 
     /// Subscriptions and replies may report the same outcome, in any order.
-    public mutating func receive(_ lines: [FeedLine]) {
+    package mutating func receive(_ lines: [FeedLine]) {
         for line in lines {
             let payment = line.payment
             // A newer version may have outcomes that this one does not know. And `dayNotOpen` is not final, because the
@@ -85,7 +85,7 @@ public struct ExchangeBook: Sendable {
 
     /// A record has decided nothing, because its shard no longer keeps the business day. Nobody can find out how this
     /// exchange has ended, so the provider leaves it as it is.
-    public mutating func markExpired(_ record: Instruction) {
+    package mutating func markExpired(_ record: Instruction) {
         if let index = indices[record.sourceLegID ?? record.id] { open.remove(index) }
     }
 

@@ -6,7 +6,7 @@ extension PositionReply {
     ///
     /// `nil` = the reply is not enough to compute it. The participant is indirect, or it sponsors others. Their
     /// payments count too, and are in other replies.
-    public var withdrawable: Int128? {
+    package var withdrawable: Int128? {
         if isInDefault { return 0 }
         let free = available - Int128(netDebitCap)
         var money = prefunded + settled

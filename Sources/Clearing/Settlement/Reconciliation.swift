@@ -4,12 +4,12 @@ import Text
 /// A participant's own list of the payments of a window: a CSV file with the column `id`, and either `amountMinorUnits`
 /// (5200) or `amountDecimal` (52.00). If it has the column `type` too, this says `debit` or `credit`. It may have other
 /// columns.
-public struct OwnPayments: Sendable {
+package struct OwnPayments: Sendable {
     /// The errors of a file.
-    public struct Errors: Error, Hashable, Sendable {
+    package struct Errors: Error, Hashable, Sendable {
         /// The first 20 errors.
-        public fileprivate(set) var list: [FileError] = []
-        public fileprivate(set) var count = 0
+        package fileprivate(set) var list: [FileError] = []
+        package fileprivate(set) var count = 0
 
         fileprivate mutating func add(_ error: FileError) {
             count += 1
@@ -18,14 +18,14 @@ public struct OwnPayments: Sendable {
     }
 
     /// In the order of a statement.
-    public let payments: [BookedPayment]
+    package let payments: [BookedPayment]
 
     private static let amountNames = ["amountMinorUnits", "amountDecimal"]
 
     /// - Parameters:
     ///   - participant: whose list it is.
     ///   - currency: that of the participant.
-    public init(
+    package init(
         csv bytes: UnsafeRawBufferPointer, of participant: ParticipantID, currency: CurrencyCode
     ) throws(Errors) {
         var lines = CSVLines(bytes)
@@ -111,9 +111,9 @@ public struct OwnPayments: Sendable {
 /// How a participant's own list differs from its statement: the findings, in the order of the ids.
 ///
 /// Each loop looks for them anew, and nobody keeps them: if the list is of another window, there are millions.
-public struct Reconciliation: Sequence, Sendable {
-    public struct Finding: Hashable, Sendable {
-        public enum Kind: String, Sendable, CaseIterable {
+package struct Reconciliation: Sequence, Sendable {
+    package struct Finding: Hashable, Sendable {
+        package enum Kind: String, Sendable, CaseIterable {
             /// The cluster has booked the payment, and the list does not have it.
             case missing
             /// The list has a payment that the cluster has not booked in this window.
@@ -126,12 +126,12 @@ public struct Reconciliation: Sequence, Sendable {
             case wrongDirection
         }
 
-        public let kind: Kind
-        public let id: TransactionID
+        package let kind: Kind
+        package let id: TransactionID
         /// The line in the participant's list.
-        public let line: UInt32?
-        public let ownAmount: UInt64?
-        public let bookedAmount: UInt64?
+        package let line: UInt32?
+        package let ownAmount: UInt64?
+        package let bookedAmount: UInt64?
 
         fileprivate init(_ kind: Kind, own: BookedPayment?, booked: BookedPayment?) {
             self.kind = kind
@@ -143,7 +143,7 @@ public struct Reconciliation: Sequence, Sendable {
     }
 
     /// Goes through both lists once, because they are in the same order.
-    public struct Iterator: IteratorProtocol {
+    package struct Iterator: IteratorProtocol {
         private let own: [BookedPayment]
         private let booked: [BookedPayment]
         private let participant: ParticipantID
@@ -156,7 +156,7 @@ public struct Reconciliation: Sequence, Sendable {
             participant = statement.participant
         }
 
-        public mutating func next() -> Finding? {
+        package mutating func next() -> Finding? {
             while ownIndex < own.count, bookedIndex < booked.count {
                 let (line, payment) = (own[ownIndex], booked[bookedIndex])
                 if line.key <= payment.key { ownIndex += 1 }
@@ -188,12 +188,12 @@ public struct Reconciliation: Sequence, Sendable {
     private let own: OwnPayments
     private let statement: Statement
 
-    public init(_ own: OwnPayments, _ statement: Statement) {
+    package init(_ own: OwnPayments, _ statement: Statement) {
         self.own = own
         self.statement = statement
     }
 
-    public func makeIterator() -> Iterator { Iterator(own, statement) }
+    package func makeIterator() -> Iterator { Iterator(own, statement) }
 
-    public func count(_ kind: Finding.Kind) -> Int { count(where: { $0.kind == kind }) }
+    package func count(_ kind: Finding.Kind) -> Int { count(where: { $0.kind == kind }) }
 }

@@ -9,16 +9,16 @@ import Wire
 ///
 /// A purchase counts once, for the bank and the reason of its first failure. Failures that nobody can repair do not
 /// count.
-public struct Recoveries: Sendable {
+package struct Recoveries: Sendable {
     /// The purchases whose first failure was at the same bank, and for the same reason.
-    public struct Row: Hashable, Sendable {
-        public var bank: ParticipantID
-        public var reason: Outcome
-        public var failed = 0
+    package struct Row: Hashable, Sendable {
+        package var bank: ParticipantID
+        package var reason: Outcome
+        package var failed = 0
         /// Those for which another payment was tried.
-        public var resumed = 0
+        package var resumed = 0
         /// Those that were paid.
-        public var recovered = 0
+        package var recovered = 0
     }
 
     private var failures: [(id: TransactionID, reason: Outcome)] = []
@@ -28,10 +28,10 @@ public struct Recoveries: Sendable {
     /// Nobody tries a purchase so often. Wrong notes may form a cycle.
     private static let longestChain = 1_000
 
-    public init() {}
+    package init() {}
 
     /// Takes a regulator's notifications of all payments, in any order of the shards.
-    public mutating func receive(_ lines: [FeedLine]) {
+    package mutating func receive(_ lines: [FeedLine]) {
         for line in lines where line.decision.outcomeCode != Outcome.accepted.rawValue {
             guard let outcome = line.decision.outcome else { continue }
             if outcome == .noted {
@@ -44,7 +44,7 @@ public struct Recoveries: Sendable {
     }
 
     /// The last payment for each purchase that was resumed. The caller queries their outcomes.
-    public var lastPayments: [TransactionID] {
+    package var lastPayments: [TransactionID] {
         failures.filter { !named.contains($0.id) && successors[$0.id] != nil }.map { lastPayment(after: $0.id) }
     }
 
@@ -60,7 +60,7 @@ public struct Recoveries: Sendable {
     /// The most frequent failures first.
     ///
     /// - Parameter accepted: those of `lastPayments` that are accepted.
-    public func rows(accepted: Set<TransactionID>) -> [Row] {
+    package func rows(accepted: Set<TransactionID>) -> [Row] {
         var rows: [Row] = []
         var indices: [UInt64: Int] = [:]
         for failure in failures where !named.contains(failure.id) {

@@ -11,7 +11,7 @@ extension Settlement {
     /// The settlement as CSV. At the end are the totals, one line for each currency.
     ///
     /// All replicas give the same bytes.
-    public var csv: String {
+    package var csv: String {
         var text = Self.columns.joined(separator: ",") + "\n"
         for row in rows { text += line("\(row.participant)", row) + ",\n" }
         for sum in closingSums { text += line(Self.sumName, sum) + ",\(digestText)\n" }
@@ -29,7 +29,7 @@ extension Settlement {
     }
 
     /// Reads a text that `csv` has written.
-    public init(csv text: String) throws(FileError) {
+    package init(csv text: String) throws(FileError) {
         var reader = SettlementReader()
         var number = 0
         for line in text.split(omittingEmptySubsequences: false, whereSeparator: { $0.isNewline }) {

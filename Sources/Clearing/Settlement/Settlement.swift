@@ -4,12 +4,12 @@ import Text
 import Wire
 
 /// The multilateral net positions of one closed window, over all shards.
-public struct Settlement: Hashable, Sendable {
-    public let window: WindowID
+package struct Settlement: Hashable, Sendable {
+    package let window: WindowID
     /// Identifies exactly these rows: the hash of the reports of all shards.
-    public let digest: UInt64
+    package let digest: UInt64
     /// Ascending by participant.
-    public let rows: [SettlementRow]
+    package let rows: [SettlementRow]
 
     /// Rows that were read from a file.
     init(window: WindowID, digest: UInt64, rows: [SettlementRow]) {
@@ -21,7 +21,7 @@ public struct Settlement: Hashable, Sendable {
     /// Joins the reports of all shards. Throws an error if a report is missing or wrong, or if a sum is not 0.
     ///
     /// - Parameter reports: what each shard has replied, in the order of the shards.
-    public init(_ window: WindowID, reports: [ReportReply], cluster: ClusterID) throws(SettlementError) {
+    package init(_ window: WindowID, reports: [ReportReply], cluster: ClusterID) throws(SettlementError) {
         if reports.contains(where: { $0.result == .forgotten }) { throw .forgotten(window) }
         let open = reports.filter { $0.result == .notClosed }
         guard open.isEmpty else {
@@ -48,10 +48,10 @@ public struct Settlement: Hashable, Sendable {
     }
 
     /// The digest as 16 hexadecimal digits.
-    public var digestText: String { digest.zeroPadded(16, radix: 16) }
+    package var digestText: String { digest.zeroPadded(16, radix: 16) }
 
     /// The sums of all rows: one for each currency, ascending. They name no participant.
-    public var sums: [SettlementRow] {
+    package var sums: [SettlementRow] {
         var sums: [SettlementRow] = []
         for row in rows {
             let index = sums.partitionPoint { $0.currency < row.currency }
@@ -64,7 +64,7 @@ public struct Settlement: Hashable, Sendable {
     }
 
     /// What each direct participant owes or is owed, ascending. A sponsor settles for those that it sponsors.
-    public var positions: [NetPosition] {
+    package var positions: [NetPosition] {
         var positions: [NetPosition] = []
         for row in rows {
             let id = row.participant.direct
@@ -90,15 +90,15 @@ extension SettlementRow {
 }
 
 /// What one direct participant owes all others for a window, or is owed by them.
-public struct NetPosition: Hashable, Sendable {
-    public let participant: ParticipantID
-    public let currency: UInt16
+package struct NetPosition: Hashable, Sendable {
+    package let participant: ParticipantID
+    package let currency: UInt16
     /// Positive: the participant is owed this. Negative: it owes this.
-    public fileprivate(set) var net: Int128
+    package fileprivate(set) var net: Int128
     /// What the central bank has to collect from the participant's own account.
-    public fileprivate(set) var due: UInt128
+    package fileprivate(set) var due: UInt128
 
-    public init(participant: ParticipantID, currency: UInt16, net: Int128 = 0, due: UInt128 = 0) {
+    package init(participant: ParticipantID, currency: UInt16, net: Int128 = 0, due: UInt128 = 0) {
         self.participant = participant
         self.currency = currency
         self.net = net
@@ -107,19 +107,19 @@ public struct NetPosition: Hashable, Sendable {
 }
 
 /// Why a window cannot be settled. Then nothing of it is.
-public enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A shard that has not closed the window.
-    public struct Wait: Hashable, Sendable, CustomStringConvertible {
-        public let shard: ShardID
+    package struct Wait: Hashable, Sendable, CustomStringConvertible {
+        package let shard: ShardID
         /// The shards whose credits it lacks. `nil` = it does not reply.
-        public let waitsFor: [ShardID]?
+        package let waitsFor: [ShardID]?
 
-        public init(shard: ShardID, waitsFor: [ShardID]?) {
+        package init(shard: ShardID, waitsFor: [ShardID]?) {
             self.shard = shard
             self.waitsFor = waitsFor
         }
 
-        public var description: String {
+        package var description: String {
             guard let waitsFor else { return "shard \(shard) has no leader" }
             if waitsFor.isEmpty { return "shard \(shard) has not applied the cut-off yet" }
             let shards = waitsFor.map(\.description).joined(separator: ", ")
@@ -134,7 +134,7 @@ public enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible 
     /// ISO 20022 names currencies by letters.
     case noLetters(currency: UInt16)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .notClosed(let window, let waits):
             // One shard can hold up all others.

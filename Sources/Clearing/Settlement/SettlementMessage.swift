@@ -6,18 +6,18 @@ import Text
 /// The settlement agent holds money for each participant. Who owes money pays it to the agent out of this money, and
 /// the agent pays it to those who are owed. What is due is not in the message: before these transfers, the central bank
 /// collects it from the participants' own accounts.
-public struct SettlementMessage: Hashable, Sendable {
-    public let window: WindowID
-    public let digest: UInt64
+package struct SettlementMessage: Hashable, Sendable {
+    package let window: WindowID
+    package let digest: UInt64
     /// When the central bank has booked the window, in whole milliseconds.
-    public let time: WallTime
+    package let time: WallTime
     /// The day of this booking, in the zone of the calendar.
-    public let day: BusinessDay
-    public let agent: ParticipantID
+    package let day: BusinessDay
+    package let agent: ParticipantID
     /// Ascending by participant. A message has neither dues nor positions of 0.
-    public let positions: [NetPosition]
+    package let positions: [NetPosition]
 
-    public init(_ settlement: Settlement, agent: ParticipantID, time: WallTime, _ calendar: ClearingCalendar) {
+    package init(_ settlement: Settlement, agent: ParticipantID, time: WallTime, _ calendar: ClearingCalendar) {
         window = settlement.window
         digest = settlement.digest
         self.time = WallTime(milliseconds: time.milliseconds)
@@ -31,7 +31,7 @@ public struct SettlementMessage: Hashable, Sendable {
     // MARK: - Writing
 
     /// The message. The same settlement always gives the same bytes.
-    public func xml() throws(SettlementError) -> String {
+    package func xml() throws(SettlementError) -> String {
         var transfers = ""
         var total = ControlSum()
         for position in positions {
@@ -92,7 +92,7 @@ public struct SettlementMessage: Hashable, Sendable {
     // MARK: - Reading
 
     /// Reads a text that `xml` has written.
-    public init(xml text: String) throws(FileError) {
+    package init(xml text: String) throws(FileError) {
         let message = try XMLReader.read(text).child("FICdtTrf")
         let header = try message.child("GrpHdr")
         let id = try header.child("MsgId")

@@ -3,11 +3,11 @@ import Text
 import Wire
 
 /// A payment in a statement, or in a participant's own list. It has 32 bytes, because there may be millions of them.
-public struct BookedPayment: Hashable, Sendable {
+package struct BookedPayment: Hashable, Sendable {
     /// The id as one number: debtor, instructing participant, day and sequence. Statements are in this order.
     let key: UInt128
     /// In minor units.
-    public let amount: UInt64
+    package let amount: UInt64
     /// Who was paid. A participant's own list only says whether it was this participant; `none` = it was not.
     let creditor: ParticipantID
     /// The line of a participant's own list, from 1.
@@ -22,7 +22,7 @@ public struct BookedPayment: Hashable, Sendable {
         self.line = line
     }
 
-    public var id: TransactionID {
+    package var id: TransactionID {
         let (parties, dayFirst) = (UInt64(truncatingIfNeeded: key >> 64), UInt64(truncatingIfNeeded: key))
         return TransactionID(
             debtor: ParticipantID(UInt32(parties >> 32)),
@@ -32,17 +32,17 @@ public struct BookedPayment: Hashable, Sendable {
 }
 
 /// What a participant has paid and received in one window.
-public struct Statement: Sendable {
-    public let participant: ParticipantID
+package struct Statement: Sendable {
+    package let participant: ParticipantID
     /// In the order of their ids.
-    public let payments: [BookedPayment]
+    package let payments: [BookedPayment]
 
     private static let chunkSize = 1 << 20
 
     /// CSV with a line for each payment, or a JSON object for each. All replicas give the same bytes.
     ///
     /// - Parameter write: gets the text in chunks of whole lines. So a long statement needs no memory for its text.
-    public func write(asJSON isJSON: Bool, to write: ([UInt8]) -> Void) {
+    package func write(asJSON isJSON: Bool, to write: ([UInt8]) -> Void) {
         var bytes: [UInt8] = []
         var ids = IDWriter()
         if !isJSON { bytes.append(contentsOf: "id,type,amountMinorUnits,creditor\n".utf8) }
@@ -71,21 +71,21 @@ public struct Statement: Sendable {
 ///
 /// The closed report of the participant's own shard has the same sums. It gets them in another way: from the accounts,
 /// and from the credits that other shards send.
-public struct StatementCollector: Sendable {
+package struct StatementCollector: Sendable {
     private let participant: ParticipantID
     private let window: WindowID
     private var payments: [BookedPayment] = []
     /// The sums of the payments received so far.
-    public private(set) var sums: SettlementRow
+    package private(set) var sums: SettlementRow
 
-    public init(participant: ParticipantID, window: WindowID) {
+    package init(participant: ParticipantID, window: WindowID) {
         self.participant = participant
         self.window = window
         sums = SettlementRow(participant: participant, currency: 0)
     }
 
     /// Takes the payments of this window. Deposits and withdrawals are in no window, and some signings pay nothing.
-    public mutating func receive(_ lines: [FeedLine]) {
+    package mutating func receive(_ lines: [FeedLine]) {
         for line in lines {
             guard line.decision.window == window, line.decision.outcomeCode == Outcome.accepted.rawValue,
                 line.payment.kind?.isPayment == true, line.payment.amount > 0
@@ -105,14 +105,14 @@ public struct StatementCollector: Sendable {
     /// Whether the payments so far are those of the closed report.
     ///
     /// - Parameter report: `nil` = the participant has no payments in this window.
-    public func isComplete(_ report: SettlementRow?) -> Bool {
+    package func isComplete(_ report: SettlementRow?) -> Bool {
         let report = report ?? SettlementRow(participant: participant, currency: 0)
         return sums.debits == report.debits && sums.credits == report.credits
             && sums.debitCount == report.debitCount && sums.creditCount == report.creditCount
     }
 
     /// The statement. The collector is empty afterwards.
-    public mutating func take() -> Statement {
+    package mutating func take() -> Statement {
         var all: [BookedPayment] = []
         swap(&all, &payments)
         all.sort { $0.key < $1.key }

@@ -3,7 +3,7 @@ import ClearingModel
 extension ClientCore {
     /// Why shards decide nothing at the moment, as texts for people. Looks at all routes, so call it once a second at
     /// most.
-    public func blockers(now: MonotonicTime) -> [String] {
+    package func blockers(now: MonotonicTime) -> [String] {
         var leaderless: [ShardID] = []
         var full: Set<NodeID> = []
         var crowded: Set<NodeID> = []

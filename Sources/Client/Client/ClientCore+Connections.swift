@@ -3,7 +3,7 @@ import Wire
 
 extension ClientCore {
     /// The connection is open, and its TLS handshake is done.
-    public mutating func connectionUp(_ connection: ConnectionID, now: MonotonicTime, _ out: inout ClientOutput) {
+    package mutating func connectionUp(_ connection: ConnectionID, now: MonotonicTime, _ out: inout ClientOutput) {
         let index = Int(connection.rawValue)
         guard connections[index].phase == .connecting else { return }
         connections[index].phase = .handshaking
@@ -14,7 +14,7 @@ extension ClientCore {
     }
 
     /// The connection ended or could not be opened.
-    public mutating func connectionDown(_ connection: ConnectionID, now: MonotonicTime, _ out: inout ClientOutput) {
+    package mutating func connectionDown(_ connection: ConnectionID, now: MonotonicTime, _ out: inout ClientOutput) {
         let index = Int(connection.rawValue)
         guard connections[index].phase != .idle else { return }
         forget(index, now, &out)
@@ -22,7 +22,7 @@ extension ClientCore {
     }
 
     /// Bytes arrived on a connection.
-    public mutating func received(
+    package mutating func received(
         _ bytes: UnsafeRawBufferPointer, on connection: ConnectionID, now: MonotonicTime, _ out: inout ClientOutput
     ) {
         let index = Int(connection.rawValue)

@@ -18,7 +18,7 @@ extension ClientCore {
     ///   - participant: `none` = all participants that the certificate names; for a regulator, everybody.
     ///   - cursor: where to begin.
     ///   - identity: the certificate with which to subscribe.
-    public mutating func subscribe(
+    package mutating func subscribe(
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
         token: UInt64, now: MonotonicTime, _ out: inout ClientOutput
     ) {

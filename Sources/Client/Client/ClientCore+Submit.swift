@@ -8,7 +8,7 @@ extension ClientCore {
     ///   - identity: the certificate with which to send it.
     ///   - deadline: when to stop waiting. The result may then be `unknown`.
     /// - Returns: `false` if `maximumPending` requests are pending. The instruction was then not accepted.
-    public mutating func submit(
+    package mutating func submit(
         _ instruction: Instruction, identity: Int = 0, deadline: MonotonicTime, token: UInt64, now: MonotonicTime,
         _ out: inout ClientOutput
     ) -> Bool {
@@ -26,7 +26,7 @@ extension ClientCore {
     ///
     /// - Returns: the number of accepted instructions, counted from the first one. It is smaller than the total only if
     ///   `maximumPending` is reached.
-    public mutating func submit(
+    package mutating func submit(
         _ instructions: UnsafeBufferPointer<Instruction>, identity: Int = 0, deadline: MonotonicTime, token: UInt64,
         now: MonotonicTime, _ out: inout ClientOutput
     ) -> Int {
@@ -55,7 +55,7 @@ extension ClientCore {
     ///
     /// - Parameter repeatable: whether it is idempotent, so that the client may send it again if it does not know
     ///   whether the first one arrived.
-    public mutating func call(
+    package mutating func call(
         _ type: FrameType, body: [UInt8], to target: CallTarget, identity: Int = 0, repeatable: Bool = true,
         deadline: MonotonicTime, token: UInt64, now: MonotonicTime, _ out: inout ClientOutput
     ) -> Bool {

@@ -3,7 +3,7 @@ import Wire
 
 extension ClientCore {
     /// Lets time pass. Call it every few milliseconds, even if nothing else happens.
-    public mutating func tick(now: MonotonicTime, _ out: inout ClientOutput) {
+    package mutating func tick(now: MonotonicTime, _ out: inout ClientOutput) {
         fired.removeAll(keepingCapacity: true)
         wheel.advance(to: now, &slab.entries, &fired)
         for slot in fired { timerFired(slot, now, &out) }

@@ -16,10 +16,10 @@ import Wire
 ///
 /// Use it from one thread only. Methods append effects to a `ClientOutput`; `flush` returns the bytes to send. After
 /// the buffers have grown to their working size, only `flush` allocates memory.
-public struct ClientCore {
-    public let topology: ClusterTopology
-    public let configuration: ClientConfiguration
-    public let identityCount: Int
+package struct ClientCore {
+    package let topology: ClusterTopology
+    package let configuration: ClientConfiguration
+    package let identityCount: Int
 
     let topologyDigest: TopologyDigest
     var slab: PendingSlab
@@ -48,10 +48,10 @@ public struct ClientCore {
     /// Decides which of an identity's connections to a node is tried first.
     var rotation = 0
     /// Requests that wait in all lanes.
-    public internal(set) var waitingRequests = 0
+    package internal(set) var waitingRequests = 0
 
     /// - Parameter identities: number of certificates of the owner. Each one gets its own connections.
-    public init(
+    package init(
         topology: ClusterTopology, identities: Int = 1, configuration: ClientConfiguration = ClientConfiguration(),
         now: MonotonicTime
     ) {
@@ -85,29 +85,29 @@ public struct ClientCore {
 
     // MARK: - State for the owner
 
-    public var pendingRequests: Int { slab.used }
-    public var hasRoom: Bool { slab.used < slab.capacity }
-    public var connectionCount: Int { connections.count }
+    package var pendingRequests: Int { slab.used }
+    package var hasRoom: Bool { slab.used < slab.capacity }
+    package var connectionCount: Int { connections.count }
 
     /// The number of the certificate that this connection uses.
-    public func identity(of connection: ConnectionID) -> Int { connections[Int(connection.rawValue)].identity }
-    public func node(of connection: ConnectionID) -> TopologyNode {
+    package func identity(of connection: ConnectionID) -> Int { connections[Int(connection.rawValue)].identity }
+    package func node(of connection: ConnectionID) -> TopologyNode {
         topology.nodes[connections[Int(connection.rawValue)].node]
     }
     /// Why nodes refuse this client's topology; `nil` = none does.
-    public var topologyMismatch: Refusal? { nodes.compactMap(\.mismatch).first }
+    package var topologyMismatch: Refusal? { nodes.compactMap(\.mismatch).first }
     /// Number of connections on which requests can be sent.
-    public var readyConnections: Int { connections.reduce(0) { $0 + ($1.phase == .ready ? 1 : 0) } }
+    package var readyConnections: Int { connections.reduce(0) { $0 + ($1.phase == .ready ? 1 : 0) } }
 
     /// Opens all connections before the first request needs them.
-    public mutating func start(now: MonotonicTime, _ out: inout ClientOutput) {
+    package mutating func start(now: MonotonicTime, _ out: inout ClientOutput) {
         for index in connections.indices { want(index, now, &out) }
     }
 
     // MARK: - Bytes to send
 
     /// Gives the caller the bytes to send: one array for each connection.
-    public mutating func flush(_ body: (ConnectionID, [UInt8]) -> Void) {
+    package mutating func flush(_ body: (ConnectionID, [UInt8]) -> Void) {
         for connection in dirty {
             let index = Int(connection.rawValue)
             connections[index].isDirty = false

@@ -2,52 +2,52 @@ import ClearingModel
 import Wire
 
 /// Limits and times of one client. The defaults suit a participant's gateway as well as a load generator.
-public struct ClientConfiguration: Sendable {
-    public typealias Span = MonotonicTime.Span
+package struct ClientConfiguration: Sendable {
+    package typealias Span = MonotonicTime.Span
 
     /// The program's name in the hello message.
-    public var name = "suanpan"
+    package var name = "suanpan"
     /// Maximum number of pending requests. Further ones are not accepted.
-    public var maximumPending = 262_144
+    package var maximumPending = 262_144
     /// Number of connections of each identity, spread over the nodes; `nil` = one to each node. There must be at least
     /// one to each node, because any node may lead.
-    public var connections: Int?
+    package var connections: Int?
     /// Keeps a connection to every node, so that a change of leader needs no handshake. Otherwise connects when needed.
-    public var keepAllConnected = true
+    package var keepAllConnected = true
     /// Limits of undecided requests and their bytes on one connection, below those at which a node stops reading.
-    public var maximumInflightRequests = Limits.connectionWindowRequests / 2
-    public var maximumInflightBytes = Limits.connectionWindowBytes * 3 / 4
+    package var maximumInflightRequests = Limits.connectionWindowRequests / 2
+    package var maximumInflightBytes = Limits.connectionWindowBytes * 3 / 4
     /// Maximum number of undecided requests of one shard. Further ones wait.
-    public var maximumInflightOfShard = Int.max
+    package var maximumInflightOfShard = Int.max
     /// If a connection is silent for this long although replies are due, the client probes other replicas for the
     /// leader. A distant node gets as much more as its messages need. The other nodes notice a silent leader at about
     /// this time.
-    public var silence = Span.milliseconds(150)
+    package var silence = Span.milliseconds(150)
     /// A connection that is silent for this long is closed and opened again.
-    public var giveUpSilent = Span.seconds(2)
+    package var giveUpSilent = Span.seconds(2)
     /// The same for a connection with subscriptions, on which something arrives every second.
-    public var silentFeed = Span.seconds(3)
+    package var silentFeed = Span.seconds(3)
     /// A request without a reply is sent again after this time if its shard has another leader by then.
-    public var resendAfter = Span.seconds(1)
+    package var resendAfter = Span.seconds(1)
     /// A request without a reply is always sent again after this time.
-    public var resendAlways = Span.seconds(8)
+    package var resendAlways = Span.seconds(8)
     /// First and longest backoff between two attempts to find a leader. Each attempt is one small request.
-    public var backoffMinimum = Span.milliseconds(10)
-    public var backoffMaximum = Span.milliseconds(50)
+    package var backoffMinimum = Span.milliseconds(10)
+    package var backoffMaximum = Span.milliseconds(50)
     /// Longest backoff between two attempts to connect.
-    public var reconnectMaximum = Span.milliseconds(500)
+    package var reconnectMaximum = Span.milliseconds(500)
     /// Seed for the jitter of backoffs.
-    public var seed: UInt64 = 1
+    package var seed: UInt64 = 1
 
-    public init() {}
+    package init() {}
 }
 
-public struct ConnectionID: Identifier {
-    public let rawValue: UInt32
-    @inlinable public init(rawValue: UInt32) { self.rawValue = rawValue }
+package struct ConnectionID: Identifier {
+    package let rawValue: UInt32
+    package init(rawValue: UInt32) { self.rawValue = rawValue }
 }
 
-public enum RecordResult: Hashable, Sendable {
+package enum RecordResult: Hashable, Sendable {
     /// The cluster decided the record. For a `duplicate`, outcome and log position are those of the earlier try. The
     /// outcome `reserved` is not final: a subscription delivers the final one.
     case decided(Decision)
@@ -63,21 +63,21 @@ public enum RecordResult: Hashable, Sendable {
 }
 
 /// The end of one record. Every submitted record ends exactly once.
-public struct Completion: Hashable, Sendable {
+package struct Completion: Hashable, Sendable {
     /// The token that the caller passed to `submit`.
-    public var token: UInt64
+    package var token: UInt64
     /// The record's position in that `submit`.
-    public var position: UInt32
-    public var id: TransactionID
-    public var result: RecordResult
+    package var position: UInt32
+    package var id: TransactionID
+    package var result: RecordResult
 }
 
-public enum CallTarget: Hashable, Sendable {
+package enum CallTarget: Hashable, Sendable {
     case leader(ShardID)
     case node(NodeID)
 }
 
-public enum CallResult: Sendable {
+package enum CallResult: Sendable {
     /// Type and body of the reply.
     case reply(FrameType, [UInt8])
     case refused(Refusal)
@@ -85,13 +85,13 @@ public enum CallResult: Sendable {
     case unknown
 }
 
-public struct CallCompletion: Sendable {
-    public var token: UInt64
-    public var result: CallResult
+package struct CallCompletion: Sendable {
+    package var token: UInt64
+    package var result: CallResult
 }
 
 /// What the owner of a `ClientCore` has to do.
-public enum ClientAction: Sendable {
+package enum ClientAction: Sendable {
     /// Open this connection, including TLS, and then call `connectionUp`. If that fails, call `connectionDown`.
     case connect(ConnectionID)
     /// Close this connection. Do not call `connectionDown` for it.
@@ -101,17 +101,17 @@ public enum ClientAction: Sendable {
 }
 
 /// The effects of a `ClientCore`. The owner acts on them, empties it and uses it again, so a payment allocates nothing.
-public struct ClientOutput: Sendable {
-    public var actions: [ClientAction] = []
-    public var completions: [Completion] = []
-    public var calls: [CallCompletion] = []
+package struct ClientOutput: Sendable {
+    package var actions: [ClientAction] = []
+    package var completions: [Completion] = []
+    package var calls: [CallCompletion] = []
     /// The events of subscriptions. The tokens are those of `subscribe`.
-    public var feeds: [(token: UInt64, event: FeedEvent)] = []
+    package var feeds: [(token: UInt64, event: FeedEvent)] = []
 
-    public init() {}
-    public var isEmpty: Bool { actions.isEmpty && completions.isEmpty && calls.isEmpty && feeds.isEmpty }
+    package init() {}
+    package var isEmpty: Bool { actions.isEmpty && completions.isEmpty && calls.isEmpty && feeds.isEmpty }
 
-    public mutating func removeAll() {
+    package mutating func removeAll() {
         actions.removeAll(keepingCapacity: true)
         completions.removeAll(keepingCapacity: true)
         calls.removeAll(keepingCapacity: true)

@@ -5,37 +5,37 @@ import Wire
 ///
 /// As text it is `CLUSTER:NUMBER.NUMBER.…`, with a number for each shard. `now` in place of a number means that only
 /// later payments of the shard are wanted.
-public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
-    public let cluster: ClusterID
+package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
+    package let cluster: ClusterID
     private var next: [Ordinal]
 
     /// The same position in every shard: `zero` = from the start, `Subscribe.now` = only what is decided later.
-    public init(_ topology: ClusterTopology, from next: Ordinal) {
+    package init(_ topology: ClusterTopology, from next: Ordinal) {
         cluster = topology.cluster
         self.next = Array(repeating: next, count: topology.shardCount)
     }
 
     /// The number of shards that the cursor knows.
-    public var shardCount: Int { next.count }
+    package var shardCount: Int { next.count }
 
     /// For a shard that the cursor does not know, the start.
-    public subscript(shard: ShardID) -> Ordinal {
+    package subscript(shard: ShardID) -> Ordinal {
         let position = Int(shard.rawValue) - 1
         return next.indices.contains(position) ? next[position] : .zero
     }
 
     /// Moves the cursor past what was received. Keep it together with what you have booked.
-    public mutating func pass(_ part: FeedPart) {
+    package mutating func pass(_ part: FeedPart) {
         let position = Int(part.shard.rawValue) - 1
         if next.indices.contains(position) { next[position] = part.next }
     }
 
-    public var description: String {
+    package var description: String {
         "\(cluster):" + next.map { $0 == Subscribe.now ? "now" : "\($0)" }.joined(separator: ".")
     }
 
     /// Reads the text form.
-    public init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 2, let cluster = ClusterID(String(parts[0])) else { return nil }
         var next: [Ordinal] = []
@@ -53,16 +53,16 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// What a subscription has received from one shard.
-public struct FeedPart: Sendable {
-    public var shard: ShardID
+package struct FeedPart: Sendable {
+    package var shard: ShardID
     /// In the order of the shard's log. Often empty: then the subscriber only learns how far the node has looked.
-    public var lines: [FeedLine]
+    package var lines: [FeedLine]
     /// Everything below this ordinal has been delivered.
-    public var next: Ordinal
+    package var next: Ordinal
     /// Payments below `next` may be missing, because the cluster no longer keeps their day.
-    public var isExpired: Bool
+    package var isExpired: Bool
 
-    public init(shard: ShardID, lines: [FeedLine], next: Ordinal, isExpired: Bool) {
+    package init(shard: ShardID, lines: [FeedLine], next: Ordinal, isExpired: Bool) {
         self.shard = shard
         self.lines = lines
         self.next = next
@@ -70,7 +70,7 @@ public struct FeedPart: Sendable {
     }
 }
 
-public enum FeedEvent: Sendable {
+package enum FeedEvent: Sendable {
     case received(FeedPart)
     /// The subscription has ended. It would be refused again.
     case refused(Refusal)

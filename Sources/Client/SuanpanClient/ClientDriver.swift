@@ -6,7 +6,7 @@ import TLS
 import Wire
 
 /// The user of a `ClientDriver`. All calls come on the driver's event loop.
-public protocol ClientDriverOwner: AnyObject {
+package protocol ClientDriverOwner: AnyObject {
     /// Called when requests have ended, or subscriptions have events. The driver empties `output` afterwards.
     func driver(_ driver: ClientDriver, ended output: ClientOutput)
     /// Called once in every loop iteration, before the driver sends. The owner can submit more requests here. `isTick`
@@ -18,9 +18,9 @@ public protocol ClientDriverOwner: AnyObject {
 ///
 /// The driver runs an iteration after it has received data. It passes the results to the owner, and the owner submits
 /// more requests. Then the driver sends all new requests, with one write for each connection.
-public final class ClientDriver {
-    public private(set) var core: ClientCore
-    public let loop: any EventLoop
+package final class ClientDriver {
+    package private(set) var core: ClientCore
+    package let loop: any EventLoop
     private var out = ClientOutput()
     private var identities: [IdentityContext]
     private let buffers = TLSBuffers()
@@ -35,14 +35,14 @@ public final class ClientDriver {
     private var isIterationScheduled = false
     private var isClosed = false
     /// The reasons why connections ended or were refused, as text. Each is listed once, the newest last.
-    public private(set) var errors: [String] = []
+    package private(set) var errors: [String] = []
     /// Why connections with one of the certificates are refused at the moment. `nil` = they are not.
-    public var refusal: String? {
+    package var refusal: String? {
         core.readyConnections == core.connectionCount ? nil : identities.compactMap(\.refusal).first
     }
 
     /// - Parameter names: looks up the addresses of nodes that have a host name.
-    public init(
+    package init(
         loop: any EventLoop, topology: ClusterTopology, identities: [ClientIdentity],
         configuration: ClientConfiguration, owner: any ClientDriverOwner, names: HostNames = .system
     ) throws {
@@ -56,13 +56,13 @@ public final class ClientDriver {
     }
 
     /// Starts the timer. Also connects to all nodes, if the configuration says so.
-    public func start() {
+    package func start() {
         if core.configuration.keepAllConnected { core.start(now: Clocks.monotonic(), &out) }
         tick()
     }
 
     /// Says goodbye on every connection, closes the connections, and stops.
-    public func close() {
+    package func close() {
         isClosed = true
         var goodbye = WireWriter()
         goodbye.frame(.goodbye, request: 0) { _ in }
@@ -75,13 +75,13 @@ public final class ClientDriver {
 
     // MARK: - What the owner submits
 
-    public func submit(
+    package func submit(
         _ instruction: Instruction, identity: Int, deadline: MonotonicTime, token: UInt64, now: MonotonicTime
     ) -> Bool {
         core.submit(instruction, identity: identity, deadline: deadline, token: token, now: now, &out)
     }
 
-    public func submit(
+    package func submit(
         _ instructions: [Instruction], identity: Int, deadline: MonotonicTime, token: UInt64, now: MonotonicTime
     ) -> Int {
         instructions.withUnsafeBufferPointer {
@@ -89,7 +89,7 @@ public final class ClientDriver {
         }
     }
 
-    public func call(
+    package func call(
         _ type: FrameType, body: [UInt8], to target: CallTarget, identity: Int = 0, repeatable: Bool = true,
         deadline: MonotonicTime, token: UInt64, now: MonotonicTime
     ) -> Bool {
@@ -98,7 +98,7 @@ public final class ClientDriver {
             token: token, now: now, &out)
     }
 
-    public func subscribe(
+    package func subscribe(
         to participant: ParticipantID, filter: FeedFilter, from cursor: FeedCursor, identity: Int = 0, token: UInt64,
         now: MonotonicTime
     ) {
@@ -117,7 +117,7 @@ public final class ClientDriver {
     }
 
     /// Runs an iteration after all ready sockets have been read.
-    public func scheduleIteration() {
+    package func scheduleIteration() {
         guard !isIterationScheduled else { return }
         isIterationScheduled = true
         let driver = NIOLoopBound(self, eventLoop: loop)
@@ -260,7 +260,7 @@ extension ClientDriver: SecureConnectionDelegate {
 
     private func isCurrent(_ link: SecureConnection) -> Bool { links[Int(link.token)] === link }
 
-    public func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
+    package func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
         guard isCurrent(connection) else { return }
         let id = ConnectionID(UInt32(connection.token))
         let node = core.node(of: id).id
@@ -273,16 +273,16 @@ extension ClientDriver: SecureConnectionDelegate {
         scheduleIteration()
     }
 
-    public func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
+    package func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
         guard isCurrent(connection) else { return }
         core.received(bytes, on: ConnectionID(UInt32(connection.token)), now: Clocks.monotonic(), &out)
     }
 
-    public func connectionReadComplete(_ connection: SecureConnection) { scheduleIteration() }
+    package func connectionReadComplete(_ connection: SecureConnection) { scheduleIteration() }
 
-    public func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
+    package func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
 
-    public func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd) {
+    package func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd) {
         let id = ConnectionID(UInt32(connection.token))
         // A node checks the certificate only after this side has finished its handshake. So its refusal may end a
         // connection that was established.

@@ -2,14 +2,14 @@ import ClearingModel
 import TLS
 
 /// A certificate, and the participants that the certificate names.
-public struct ClientIdentity: Sendable {
-    public var credentials: TLSCredentials
-    public var participants: [ParticipantID]
+package struct ClientIdentity: Sendable {
+    package var credentials: TLSCredentials
+    package var participants: [ParticipantID]
     /// Loads the credentials again, because somebody may have renewed the certificate, or the cluster may have a new
     /// authority. `nil` = they never change.
-    public var renew: (@Sendable () throws -> TLSCredentials)?
+    package var renew: (@Sendable () throws -> TLSCredentials)?
 
-    public init(
+    package init(
         credentials: TLSCredentials, participants: [ParticipantID] = [],
         renew: (@Sendable () throws -> TLSCredentials)? = nil
     ) {

@@ -1,7 +1,7 @@
 import CPlatform
 import ClearingModel
 
-public enum Clocks {
-    public static func monotonic() -> MonotonicTime { MonotonicTime(suanpan_monotonic_nanoseconds()) }
-    public static func wall() -> WallTime { WallTime(suanpan_wall_microseconds()) }
+package enum Clocks {
+    package static func monotonic() -> MonotonicTime { MonotonicTime(suanpan_monotonic_nanoseconds()) }
+    package static func wall() -> WallTime { WallTime(suanpan_wall_microseconds()) }
 }

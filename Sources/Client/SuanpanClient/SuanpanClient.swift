@@ -6,7 +6,7 @@ import TLS
 import Wire
 
 /// Why a call of `SuanpanClient` has no result.
-public enum ClientError: Error, Sendable, CustomStringConvertible {
+package enum ClientError: Error, Sendable, CustomStringConvertible {
     /// The cluster has refused the request. Nothing was decided or changed.
     case refused(Refusal)
     /// No reply came in time. The cluster may have carried out the request, so retry or query it.
@@ -15,7 +15,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
     /// The client has too many open requests, or it does not know the node.
     case notTaken
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .refused(let refusal): "refused: \(refusal.message.isEmpty ? refusal.code.reason : refusal.message)"
         case .noReply(let errors):
@@ -27,20 +27,20 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
 }
 
 /// The nodes refuse the client, because its topology is not the cluster's. Unlike a `ClientError`, this never passes.
-public struct TopologyMismatch: Error, Sendable, CustomStringConvertible {
-    public let description: String
+package struct TopologyMismatch: Error, Sendable, CustomStringConvertible {
+    package let description: String
 }
 
 /// A client for commands, with its own event loop. Each call blocks until its result arrives.
-public final class SuanpanClient: Sendable {
+package final class SuanpanClient: Sendable {
     private let group: MultiThreadedEventLoopGroup
     private let worker: NIOLoopBound<Worker>
     private let loop: any EventLoop
-    public let topology: ClusterTopology
+    package let topology: ClusterTopology
     /// The longest time that a call may take.
-    public let timeoutSeconds: Double
+    package let timeoutSeconds: Double
 
-    public convenience init(
+    package convenience init(
         topology: ClusterTopology, credentials: TLSCredentials, timeoutSeconds: Double = 10
     ) throws {
         try self.init(
@@ -48,7 +48,7 @@ public final class SuanpanClient: Sendable {
     }
 
     /// - Parameter identities: certificates for subscriptions. All other calls use the first one.
-    public init(topology: ClusterTopology, identities: [ClientIdentity], timeoutSeconds: Double = 10) throws {
+    package init(topology: ClusterTopology, identities: [ClientIdentity], timeoutSeconds: Double = 10) throws {
         self.timeoutSeconds = timeoutSeconds
         self.topology = topology
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -73,7 +73,7 @@ public final class SuanpanClient: Sendable {
     }
 
     /// Says goodbye to the nodes and ends the event loop. Call once, after all other calls.
-    public func close() {
+    package func close() {
         let worker = worker
         try? loop.submit { worker.value.driver.close() }.wait()
         try? group.syncShutdownGracefully()
@@ -82,7 +82,7 @@ public final class SuanpanClient: Sendable {
     // MARK: - Payments
 
     /// Submits payments. Returns one result for each, in the same order.
-    public func submit(_ instructions: [Instruction]) throws -> [Completion] {
+    package func submit(_ instructions: [Instruction]) throws -> [Completion] {
         if instructions.isEmpty { return [] }
         let (worker, span) = (worker, timeout())
         return try loop.flatSubmit { worker.value.submit(instructions, within: span) }.wait()
@@ -91,7 +91,7 @@ public final class SuanpanClient: Sendable {
     /// Queries the outcomes of payments. Returns them in the order of the ids. The ids may belong to different shards.
     ///
     /// - Parameter seconds: the longest time for each shard; `nil` = `timeoutSeconds`.
-    public func query(_ ids: [TransactionID], within seconds: Double? = nil) throws -> [Decision] {
+    package func query(_ ids: [TransactionID], within seconds: Double? = nil) throws -> [Decision] {
         var replies = [Decision?](repeating: nil, count: ids.count)
         let byShard = Dictionary(grouping: ids.indices) { topology.slots.route(ids[$0]) }
         for (shard, positions) in byShard.sorted(by: { $0.key < $1.key }) {
@@ -112,7 +112,7 @@ public final class SuanpanClient: Sendable {
         return replies.map { $0! }
     }
 
-    public func position(of participant: ParticipantID) throws -> PositionReply {
+    package func position(of participant: ParticipantID) throws -> PositionReply {
         try call(PositionRequest(participant: participant), to: .leader(topology.slots.home(of: participant)))
     }
 
@@ -120,13 +120,13 @@ public final class SuanpanClient: Sendable {
 
     /// Applies an operation to the settlement windows; without one, only queries their state. Operations are
     /// idempotent: a retry gets `done` again.
-    public func windows(_ operation: WindowOperation? = nil) throws -> WindowReply {
+    package func windows(_ operation: WindowOperation? = nil) throws -> WindowReply {
         try call(WindowRequest(operation), to: .leader(.directory))
     }
 
     /// A shard's report of a window, with all rows that the certificate may see. Window 0 only queries the shard's
     /// window state.
-    public func report(of shard: ShardID, window: WindowID) throws -> ReportReply {
+    package func report(of shard: ShardID, window: WindowID) throws -> ReportReply {
         var whole: ReportReply = try call(ReportRequest(shard: shard, window: window), to: .leader(shard))
         while whole.hasMore, let last = whole.rows.last {
             let page: ReportReply = try call(
@@ -143,7 +143,7 @@ public final class SuanpanClient: Sendable {
     /// seconds. All shards are queried at once.
     ///
     /// - Throws: `ClientError.refused` if a node has too many connections to take this client.
-    public func windowStatuses() throws -> [(shard: ShardID, reply: ReportReply?)] {
+    package func windowStatuses() throws -> [(shard: ShardID, reply: ReportReply?)] {
         let shards = topology.placements.map(\.shard).filter { !$0.isDirectory }
         let replies = shards.map { shard in
             var writer = WireWriter()
@@ -169,7 +169,7 @@ public final class SuanpanClient: Sendable {
     ///   - participant: `none` = all participants that the certificate names; for a regulator, everybody.
     ///   - identity: the position of the certificate with which to subscribe.
     ///   - handler: is called on the client's event loop. While it works, the client reads nothing more.
-    public func subscribe(
+    package func subscribe(
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
         _ handler: @escaping @Sendable (FeedEvent) -> Void
     ) {
@@ -182,26 +182,26 @@ public final class SuanpanClient: Sendable {
     // MARK: - The cluster
 
     /// Fetches one node's view of the cluster. Any node can reply; the client tries the leader of the directory first.
-    public func cluster() throws -> ClusterReply { try call(ClusterRequest(), to: .leader(.directory)) }
+    package func cluster() throws -> ClusterReply { try call(ClusterRequest(), to: .leader(.directory)) }
 
-    public func openDays(of shard: ShardID) throws -> ClosedRange<BusinessDay>? {
+    package func openDays(of shard: ShardID) throws -> ClosedRange<BusinessDay>? {
         let reply: ClusterReply = try call(ClusterRequest(), to: .leader(shard))
         return reply.groups.first { $0.shard == shard }?.openDays
     }
 
     /// The business day for a new payment in this shard: today, or the first open day if today was closed early.
-    public func payableDay(of shard: ShardID) throws -> BusinessDay {
+    package func payableDay(of shard: ShardID) throws -> BusinessDay {
         let today = topology.calendar.day(at: Clocks.wall())
         return max(today, try openDays(of: shard)?.lowerBound ?? today)
     }
 
-    public func cluster(node: NodeID) throws -> ClusterReply { try call(ClusterRequest(), to: .node(node)) }
+    package func cluster(node: NodeID) throws -> ClusterReply { try call(ClusterRequest(), to: .node(node)) }
 
     /// Sends changes to the directory, in order. Many changes need several requests, each of which is atomic. Nothing
     /// is sent after a refused one.
     ///
     /// - Returns: the last reply, whose failures have their positions in `changes`; and how many changes were applied.
-    public func change(_ changes: [DirectoryChange]) throws -> (reply: DirectoryChangeReply, applied: Int) {
+    package func change(_ changes: [DirectoryChange]) throws -> (reply: DirectoryChangeReply, applied: Int) {
         var reply = DirectoryChangeReply(version: .zero)
         var applied = 0
         for request in DirectoryChangeRequest.requests(for: changes) where reply.failures.isEmpty {
@@ -213,7 +213,7 @@ public final class SuanpanClient: Sendable {
     }
 
     /// Returns all items of one subject.
-    public func list(_ subject: DirectoryListRequest.Subject) throws -> [DirectoryChange] {
+    package func list(_ subject: DirectoryListRequest.Subject) throws -> [DirectoryChange] {
         var items: [DirectoryChange] = []
         var cursor: UInt64 = 0
         repeat {
@@ -226,12 +226,12 @@ public final class SuanpanClient: Sendable {
     }
 
     /// All profiles, in ascending order of their participants.
-    public func profiles() throws -> [ParticipantProfile] {
+    package func profiles() throws -> [ParticipantProfile] {
         try list(.profiles).compactMap { if case .profile(let one) = $0 { one } else { nil } }
     }
 
     /// The participant's profile; `nil` if the directory has none.
-    public func profile(of id: ParticipantID) throws -> ParticipantProfile? {
+    package func profile(of id: ParticipantID) throws -> ParticipantProfile? {
         guard id != .none else { return nil }
         let reply: DirectoryListReply = try call(
             DirectoryListRequest(.profiles, cursor: UInt64(id.rawValue) - 1, maximumItems: 1), to: .leader(.directory))
@@ -240,12 +240,12 @@ public final class SuanpanClient: Sendable {
     }
 
     /// All merchants, in ascending order of their ids.
-    public func merchants() throws -> [Merchant] {
+    package func merchants() throws -> [Merchant] {
         try list(.merchants).compactMap { if case .merchant(let one) = $0 { one } else { nil } }
     }
 
     /// The merchant with this number; `nil` if the directory has none.
-    public func merchant(_ id: MerchantID) throws -> Merchant? {
+    package func merchant(_ id: MerchantID) throws -> Merchant? {
         guard id != .zero else { return nil }
         let reply: DirectoryListReply = try call(
             DirectoryListRequest(.merchants, cursor: id.rawValue - 1, maximumItems: 1), to: .leader(.directory))
@@ -254,7 +254,7 @@ public final class SuanpanClient: Sendable {
     }
 
     /// Sends an operator's command. If the reply is lost, the command is not sent again.
-    public func operate(_ operation: Operation, at target: CallTarget) throws -> OperateReply {
+    package func operate(_ operation: Operation, at target: CallTarget) throws -> OperateReply {
         try call(OperateRequest(operation), to: target, repeatable: false)
     }
 

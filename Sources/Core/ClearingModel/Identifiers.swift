@@ -1,5 +1,5 @@
 /// Every id has a type of its own, so that no function takes a bare integer. The type only has to wrap its integer.
-public protocol Identifier: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
+public protocol Identifier: RawRepresentable, Hashable, Comparable, Sendable, Codable, CustomStringConvertible
 where RawValue: FixedWidthInteger & BitwiseCopyable & Sendable {
     init(rawValue: RawValue)
 }

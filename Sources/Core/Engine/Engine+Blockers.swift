@@ -11,7 +11,7 @@ extension Engine {
     private static let aheadTolerance: UInt64 = 2_000_000
 
     /// Empty if nothing does, or if this node does not lead the group. O(participants + reservations).
-    public func blockers(of shard: ShardID) -> [Blocker] {
+    package func blockers(of shard: ShardID) -> [Blocker] {
         guard let group = groups[shard], group.isReady else { return [] }
         // Everything else is only a consequence.
         if group.awaitsDate(in: self) { return [clockAheadOfLog(of: group)] }

@@ -5,53 +5,53 @@ import Wire
 
 /// The state of one group after a loop iteration, for checks from outside the engine. Contains only plain values, so
 /// that copying is fast.
-public struct GroupInspection: Equatable, Sendable {
-    public var shard: ShardID
-    public var raft: RaftInspection
+package struct GroupInspection: Equatable, Sendable {
+    package var shard: ShardID
+    package var raft: RaftInspection
     /// The last committed entry and the last applied entry.
-    public var commit: LogIndex
-    public var applied: LogIndex
+    package var commit: LogIndex
+    package var applied: LogIndex
     /// A hash over all applied entries (docs/reference/entries.md). 0 for the directory, which has no such hash.
-    public var runningHash: UInt64
+    package var runningHash: UInt64
     /// The directory version that the group has applied completely.
-    public var directoryVersion: DirectoryVersion
+    package var directoryVersion: DirectoryVersion
 }
 
 /// How much memory a node uses for everything that `Limits` restricts. Most values are the largest of their kind.
-public struct ResourceInspection: Hashable, Sendable {
-    public var unsyncedBytes = 0
-    public var cachedBytes = 0
-    public var queuedRecords = 0
-    public var proposedEntries = 0
-    public var uncommittedEntries = 0
-    public var waitingBatches = 0
-    public var unconfirmedBatches = 0
-    public var openDays = 0
-    public var connectionRequests = 0
-    public var postponedRefusals = 0
-    public var connectionBytes = 0
-    public var outputBytes = 0
-    public var recordInquiries = 0
-    public var originalReads = 0
-    public var reads = 0
-    public var groups = 0
+package struct ResourceInspection: Hashable, Sendable {
+    package var unsyncedBytes = 0
+    package var cachedBytes = 0
+    package var queuedRecords = 0
+    package var proposedEntries = 0
+    package var uncommittedEntries = 0
+    package var waitingBatches = 0
+    package var unconfirmedBatches = 0
+    package var openDays = 0
+    package var connectionRequests = 0
+    package var postponedRefusals = 0
+    package var connectionBytes = 0
+    package var outputBytes = 0
+    package var recordInquiries = 0
+    package var originalReads = 0
+    package var reads = 0
+    package var groups = 0
 }
 
 // Functions for checks from outside the engine. They change nothing.
 extension Engine {
     /// Number of groups on this node. During recovery the groups appear one after the other.
-    public var inspectedGroups: Int { groups.all.count }
+    package var inspectedGroups: Int { groups.all.count }
 
     /// 64 bits that change when the group changes. `position` is the group's position in shard order. O(1), so fast
     /// enough for every loop iteration.
-    public func inspectionStamp(_ position: Int) -> UInt64 {
+    package func inspectionStamp(_ position: Int) -> UInt64 {
         let group = groups.all[position]
         let indexes = group.applied.rawValue << 32 ^ group.commit.rawValue ^ UInt64(group.shard.rawValue) << 48
         return group.raft.inspectStamp() ^ (indexes &* 0xBF58_476D_1CE4_E5B9)
     }
 
     /// Returns the state of a group. `position` is the group's position in shard order. O(1).
-    public func inspectGroup(_ position: Int) -> GroupInspection {
+    package func inspectGroup(_ position: Int) -> GroupInspection {
         let group = groups.all[position]
         return GroupInspection(
             shard: group.shard, raft: group.raft.inspect(), commit: group.commit, applied: group.applied,
@@ -59,18 +59,18 @@ extension Engine {
     }
 
     /// The groups that this node leads, and that wait for an operator to confirm the date. O(groups).
-    public var shardsAwaitingDate: [ShardID] {
+    package var shardsAwaitingDate: [ShardID] {
         groups.all.filter { $0.isReady && $0.awaitsDate(in: self) }.map(\.shard)
     }
 
     /// The current membership of a group. Empty if this node has no replica of the group.
-    public func membership(of shard: ShardID) -> Membership { groups[shard]?.raft.inspectMembership() ?? .empty }
+    package func membership(of shard: ShardID) -> Membership { groups[shard]?.raft.inspectMembership() ?? .empty }
 
     /// The term of an entry in a replica's log; `nil` if the entry is not in the log.
-    public func term(of shard: ShardID, at index: LogIndex) -> Term? { groups[shard]?.raft.termInPlace(at: index) }
+    package func term(of shard: ShardID, at index: LogIndex) -> Term? { groups[shard]?.raft.termInPlace(at: index) }
 
     /// Calls `body` for every other shard, with the state of the credit streams to and from that shard. O(shards).
-    public func forEachStream(of shard: ShardID, _ body: (ShardID, StreamInspection) -> Void) {
+    package func forEachStream(of shard: ShardID, _ body: (ShardID, StreamInspection) -> Void) {
         guard let ledger = groups[shard]?.clearing?.ledger else { return }
         for other in 1..<UInt16(ledger.shardCount) + 1 where other != shard.rawValue {
             body(ShardID(other), ledger.inspectStream(with: ShardID(other)))
@@ -78,37 +78,37 @@ extension Engine {
     }
 
     /// The encoded state of a shard that clears payments. Equal states have equal encodings. O(state).
-    public func encodedState(of shard: ShardID) -> Slab? { groups[shard]?.clearing?.ledger.encodeState() }
+    package func encodedState(of shard: ShardID) -> Slab? { groups[shard]?.clearing?.ledger.encodeState() }
 
     /// The hash of a group's complete state. O(state).
-    public func stateHash(of shard: ShardID) -> UInt64? { groups[shard]?.ledger.stateHash }
+    package func stateHash(of shard: ShardID) -> UInt64? { groups[shard]?.ledger.stateHash }
 
     /// What a shard's index contains for an id, or `nil`.
-    public func indexHit(of id: TransactionID, in shard: ShardID) -> IndexHit? {
+    package func indexHit(of id: TransactionID, in shard: ShardID) -> IndexHit? {
         groups[shard]?.clearing?.ledger.lookup(id)
     }
 
     /// Whether a shard has no index for the id's business day, and so cannot tell whether the id was used.
-    public func isExpired(_ id: TransactionID, in shard: ShardID) -> Bool {
+    package func isExpired(_ id: TransactionID, in shard: ShardID) -> Bool {
         groups[shard]?.clearing?.ledger.isExpired(id.day) ?? false
     }
 
     /// Calls `body` for every participant of the shard, with the participant's available liquidity.
     /// O(participants).
-    public func forEachAvailable(in shard: ShardID, _ body: (ParticipantID, Int128) -> Void) {
+    package func forEachAvailable(in shard: ShardID, _ body: (ParticipantID, Int128) -> Void) {
         groups[shard]?.clearing?.ledger.forEachAvailable(body)
     }
 
     /// The last settlement window that a shard's replica has closed; 0 = none.
-    public func closedThrough(in shard: ShardID) -> WindowID { groups[shard]?.clearing?.ledger.closedThrough ?? .zero }
+    package func closedThrough(in shard: ShardID) -> WindowID { groups[shard]?.clearing?.ledger.closedThrough ?? .zero }
 
     /// A replica's report of a closed window; `nil` if it has none.
-    public func report(of window: WindowID, in shard: ShardID) -> (rows: [SettlementRow], hash: UInt64)? {
+    package func report(of window: WindowID, in shard: ShardID) -> (rows: [SettlementRow], hash: UInt64)? {
         groups[shard]?.clearing?.ledger.report(of: window)
     }
 
     /// Measures what the node keeps in memory. O(groups × shards + connections), so too slow for every loop iteration.
-    public func inspectResources() -> ResourceInspection {
+    package func inspectResources() -> ResourceInspection {
         var found = ResourceInspection(
             unsyncedBytes: log.unsyncedBytes, recordInquiries: duplicateCheck.inquiries.count,
             originalReads: duplicateCheck.readCount, reads: queries.ids.used, groups: groups.all.count)

@@ -3,7 +3,7 @@ import ClearingModel
 extension Engine {
     /// Why no other node may stop yet, one line for each reason, with what to do. Empty = this node is ready: it has
     /// all its replicas, and each of them votes, has heard from a leader in this process, and has caught up.
-    public var unreadiness: [String] {
+    package var unreadiness: [String] {
         guard isRunning else { return ["recovering or stopping"] }
         let replicas = groups.all.compactMap { group -> String? in
             let name = "\(group.shard.isDirectory ? "" : "shard ")\(group.shard)"

@@ -14,7 +14,7 @@ extension Engine {
 
     /// Why this node's replica of a shard is not voting: the others cannot rely on it for their quorum. `nil` = it
     /// votes, or this node has no replica of the shard.
-    public func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
+    package func notVoting(_ shard: ShardID) -> NodeStatus.NotVoting? {
         guard let group = groups[shard] else { return nil }
         let fence = group.raft.fence
         let anew = Self.newDisk(for: me.node)
@@ -70,19 +70,19 @@ extension Engine {
 
     /// The failover time of a shard that this node has taken over: from the previous leader's last message, until this
     /// node was ready. `nil` = there was no previous leader, or this node does not lead.
-    public func failoverTime(of shard: ShardID) -> MonotonicTime.Span? {
+    package func failoverTime(of shard: ShardID) -> MonotonicTime.Span? {
         groups[shard].flatMap { $0.isReady ? $0.failoverTime : nil }
     }
 
     /// By how many microseconds this node's wall clock is ahead of the median of its voters' clocks. If the shards that
     /// this node leads give different results, the result that is furthest from 0 counts. `nil` = this node leads no
     /// shard, or does not know the clocks yet.
-    public var clockOffsetMicros: Int64? {
+    package var clockOffsetMicros: Int64? {
         groups.all.compactMap { $0.raft.clockSkewMicros }.max { $0.magnitude < $1.magnitude }
     }
 
     /// The round-trip time to each connected node, as far as it is known.
-    public var roundTrips: [(node: NodeID, span: MonotonicTime.Span)] {
+    package var roundTrips: [(node: NodeID, span: MonotonicTime.Span)] {
         peers.filter(\.isConnected).compactMap { peer in peer.roundTrip.span.map { (node: peer.node, span: $0) } }
     }
 
@@ -109,7 +109,7 @@ extension Engine {
     }
 
     /// The state of every group as this node knows it. Used for the `cluster` message and for `/status`.
-    public func groupStatuses() -> [GroupStatus] {
+    package func groupStatuses() -> [GroupStatus] {
         configuration.topology.placements.map { placement in
             let known = leaders[placement.shard]
             guard let group = groups[placement.shard] else {

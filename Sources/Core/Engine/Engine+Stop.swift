@@ -2,7 +2,7 @@
 extension Engine {
     /// Stops accepting work and transfers the leadership of all groups to other nodes. `isDrained` shows when this is
     /// complete.
-    public func stop() {
+    package func stop() {
         guard phase == .running else { return }
         phase = .stopping
         for group in groups.all where group.isLeader {
@@ -10,13 +10,13 @@ extension Engine {
         }
     }
 
-    public var isDrained: Bool {
+    package var isDrained: Bool {
         phase != .stopping
             || groups.all.allSatisfy { !$0.isLeader || $0.raft.membership.voters.count == 1 } && log.unsyncedBytes == 0
     }
 
     /// Announces on every connection that this node closes it gracefully.
-    public func sayGoodbye() {
+    package func sayGoodbye() {
         for connection in connections.all where !connection.isClosing { sayGoodbye(to: connection) }
     }
 

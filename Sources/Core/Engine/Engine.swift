@@ -24,11 +24,11 @@ import Wire
 /// In each iteration of the event loop, the node passes on everything that has arrived, calls `endIteration`, and then
 /// carries out the `effects`. Nothing here waits. Each payment costs only a check, one copy, its decision and its
 /// reply.
-public final class Engine {
-    public let configuration: EngineConfiguration
-    public let me: ReplicaID
-    public internal(set) var effects = EngineEffects()
-    public internal(set) var metrics = EngineMetrics()
+package final class Engine {
+    package let configuration: EngineConfiguration
+    package let me: ReplicaID
+    package internal(set) var effects = EngineEffects()
+    package internal(set) var metrics = EngineMetrics()
 
     private(set) var now: MonotonicTime
     /// The time according to `clock`, which may differ from the node's wall clock.
@@ -52,9 +52,9 @@ public final class Engine {
     var logEnd = (position: LogSequence.zero, since: MonotonicTime(0))
     var isDiskFull = false
     /// Free bytes in the file system of the data directory, as last measured.
-    public internal(set) var freeBytes: UInt64?
+    package internal(set) var freeBytes: UInt64?
     /// The newest settlement windows that this node has heard of. See `learn`.
-    public internal(set) var windows = WindowState.first
+    package internal(set) var windows = WindowState.first
 
     // The groups.
     var groups: GroupTable
@@ -104,7 +104,7 @@ public final class Engine {
         case past(ClearingShard, PastRead)
     }
 
-    public init(configuration: EngineConfiguration, now: MonotonicTime, wall: WallTime) {
+    package init(configuration: EngineConfiguration, now: MonotonicTime, wall: WallTime) {
         Limits.check()
         self.configuration = configuration
         me = configuration.replica
@@ -129,15 +129,15 @@ public final class Engine {
             options: configuration.logOptions)
     }
 
-    public var isRunning: Bool { phase == .running }
+    package var isRunning: Bool { phase == .running }
 
     // MARK: Inputs
 
     /// Starts the recovery of the log. The engine accepts work when the recovery is complete.
-    public func start() { log.recover(&effects.disk) }
+    package func start() { log.recover(&effects.disk) }
 
     /// A disk operation has finished.
-    public func completed(_ completion: DiskCompletion, now: MonotonicTime) {
+    package func completed(_ completion: DiskCompletion, now: MonotonicTime) {
         advance(to: now)
         // After an internal error, the process ends at the end of this loop iteration. Until then the engine does
         // nothing more.
@@ -151,7 +151,7 @@ public final class Engine {
     /// healthy peers do not look silent.
     ///
     /// - Parameter hasReadSockets: if false, the engine suspects no peer. It only does what is due.
-    public func tick(now: MonotonicTime, wall: WallTime, hasReadSockets: Bool = true) {
+    package func tick(now: MonotonicTime, wall: WallTime, hasReadSockets: Bool = true) {
         observe(now, wall)
         if !hasReadSockets { linkWatch.holdFailureDetection(now) }
         if phase == .starting {
@@ -189,7 +189,7 @@ public final class Engine {
     }
 
     /// Ends an iteration of the event loop. Afterwards the node carries out the effects.
-    public func endIteration(now: MonotonicTime, wall: WallTime) {
+    package func endIteration(now: MonotonicTime, wall: WallTime) {
         observe(now, wall)
         iteration += 1
         guard phase == .running || phase == .stopping else { return }
@@ -228,27 +228,27 @@ public final class Engine {
 
     /// By how many seconds the wall clock is ahead of the time that this node uses. 0 while the node follows the wall
     /// clock.
-    public var clockJumpSeconds: Int { Int(clock.jumpMicros / 1_000_000) }
+    package var clockJumpSeconds: Int { Int(clock.jumpMicros / 1_000_000) }
 
-    public func takeCommitTimes() -> [MonotonicTime.Span] {
+    package func takeCommitTimes() -> [MonotonicTime.Span] {
         defer { commitTimes.removeAll(keepingCapacity: true) }
         return commitTimes
     }
 
-    public func takeFailoverTimes() -> [MonotonicTime.Span] {
+    package func takeFailoverTimes() -> [MonotonicTime.Span] {
         defer { failoverTimes.removeAll() }
         return failoverTimes
     }
 
     /// Returns the effects that were collected since the last call.
-    public func takeEffects() -> EngineEffects {
+    package func takeEffects() -> EngineEffects {
         var taken = EngineEffects()
         swap(&taken, &effects)
         return taken
     }
 
     /// Takes back effects that were carried out, so that the next effects can use their memory.
-    public func reuse(_ done: consuming EngineEffects) {
+    package func reuse(_ done: consuming EngineEffects) {
         guard effects.isEmpty else { return }
         done.clear()
         swap(&effects, &done)

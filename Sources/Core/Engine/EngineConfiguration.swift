@@ -3,35 +3,35 @@ import Ledger
 import LogStore
 
 /// The settings of an engine. They do not change after the start.
-public struct EngineConfiguration: Sendable {
-    public var replica: ReplicaID
-    public var topology: ClusterTopology
+package struct EngineConfiguration: Sendable {
+    package var replica: ReplicaID
+    package var topology: ClusterTopology
     /// Seed for all random choices, such as election timeouts.
-    public var seed: UInt64
+    package var seed: UInt64
     /// New random bits for this start. If this node is the first leader of a new cluster's directory, they become the
     /// cluster's secret. The node also uses them for its own hash tables.
-    public var secret: ClusterSecret
+    package var secret: ClusterSecret
     /// Sizes of the log's files. Tests use small sizes.
-    public var logOptions: NodeLog.Options
+    package var logOptions: NodeLog.Options
     /// How long days are retained, and how often checkpoints are taken. Must be the same on all nodes of a cluster.
-    public var ledgerOptions: LedgerOptions
+    package var ledgerOptions: LedgerOptions
     /// The maximum number of records in an entry. A single request may exceed it. Tests use a small value, so that
     /// entries must wait for the pipeline.
-    public var entryRecords = Limits.maximumRecords
+    package var entryRecords = Limits.maximumRecords
     /// Number of snapshot bytes in one frame.
-    public var snapshotChunkBytes = 512 << 10
+    package var snapshotChunkBytes = 512 << 10
     /// The maximum size of old entries in one reply to a peer. The first entry may exceed it.
-    public var repairReplyBytes = 512 << 10
+    package var repairReplyBytes = 512 << 10
     /// While this many bytes wait for a subscriber, it gets nothing more. Tests use small values.
-    public var feedWindowBytes = Limits.feedWindowBytes
+    package var feedWindowBytes = Limits.feedWindowBytes
     /// Number of old records that the node scans for subscribers in a tick. Tests use small values.
-    public var feedRecords = Limits.feedRecords
+    package var feedRecords = Limits.feedRecords
     /// If a group's newest checkpoint is this many segments old, the group takes a new checkpoint early. Otherwise the
     /// log could not delete its old segments.
-    public var checkpointLagSegments: UInt64 = 4
+    package var checkpointLagSegments: UInt64 = 4
 
     /// - Parameter ledgerOptions: with `nil`, the usual ones, with the topology's number of retained days.
-    public init(
+    package init(
         replica: ReplicaID, topology: ClusterTopology, seed: UInt64, secret: ClusterSecret,
         logOptions: NodeLog.Options = NodeLog.Options(), ledgerOptions: LedgerOptions? = nil
     ) {

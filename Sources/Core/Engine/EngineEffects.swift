@@ -3,29 +3,29 @@ import LogStore
 
 /// Identifies one TLS connection of this node. A new connection may use the slot of an old one, but gets another
 /// generation.
-public struct ConnectionID: Identifier {
-    public let rawValue: UInt64
-    public init(rawValue: UInt64) { self.rawValue = rawValue }
+package struct ConnectionID: Identifier {
+    package let rawValue: UInt64
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
     init(slot: Int, generation: UInt32) { self.init(rawValue: UInt64(generation) << 32 | UInt64(slot)) }
     var slot: Int { Int(rawValue & 0xFFFF_FFFF) }
 }
 
 /// The work that the engine has collected during an iteration of the event loop. The node carries it out after the loop
 /// iteration, in the order of these properties.
-public struct EngineEffects: Sendable {
+package struct EngineEffects: Sendable {
     /// In order. The log thread receives write operations in exactly this order.
-    public var disk: [DiskOperation] = []
+    package var disk: [DiskOperation] = []
     /// Connections that have output. The node fetches the output with `takeOutput`.
-    public var dirty: [ConnectionID] = []
+    package var dirty: [ConnectionID] = []
     /// Connections to close after their output is sent.
-    public var close: [ConnectionID] = []
+    package var close: [ConnectionID] = []
     /// Connections to end at once, because the other side does not respond.
-    public var abort: [ConnectionID] = []
-    public var events: [EngineEvent] = []
+    package var abort: [ConnectionID] = []
+    package var events: [EngineEvent] = []
     /// An internal error or an unusable data directory. The process prints this text and ends.
-    public var fatal: EngineFailure?
+    package var fatal: EngineFailure?
 
-    public var isEmpty: Bool {
+    package var isEmpty: Bool {
         disk.isEmpty && dirty.isEmpty && close.isEmpty && abort.isEmpty && events.isEmpty && fatal == nil
     }
 
@@ -41,14 +41,14 @@ public struct EngineEffects: Sendable {
 }
 
 /// Why a node cannot continue.
-public struct EngineFailure: Error, Sendable {
+package struct EngineFailure: Error, Sendable {
     /// True if the configuration or the data directory is wrong (exit code 78). False after an internal error (exit
     /// code 1).
-    public var isConfiguration: Bool
+    package var isConfiguration: Bool
     /// What is wrong, where, and what to do.
-    public var text: String
+    package var text: String
 
-    public init(isConfiguration: Bool, text: String) {
+    package init(isConfiguration: Bool, text: String) {
         self.isConfiguration = isConfiguration
         self.text = text
     }

@@ -1,23 +1,23 @@
 import ClearingModel
 
 /// Something that happened on a node and that its operator may want to know. `Engine.emit` reports events.
-public struct EngineEvent: Sendable {
-    public enum Severity: String, Sendable { case debug, info, notice, warning, error }
+package struct EngineEvent: Sendable {
+    package enum Severity: String, Sendable { case debug, info, notice, warning, error }
 
-    public let kind: Kind
-    public let severity: Severity
+    package let kind: Kind
+    package let severity: Severity
     /// The shard that the event concerns, or `nil`.
-    public let shard: ShardID?
+    package let shard: ShardID?
     /// More information, as names and values.
-    public let details: KeyValuePairs<String, String>
+    package let details: KeyValuePairs<String, String>
 
     /// All fields of the log line after the kind, in this order.
-    public var fields: [(name: String, value: String)] {
+    package var fields: [(name: String, value: String)] {
         (shard.map { [("shard", "\($0)")] } ?? []) + details.map { ($0.key, $0.value) }
     }
 
     /// All kinds of events. The raw value is the key in the node's log. Programs match on it, never on the message.
-    public enum Kind: String, CaseIterable, Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
         // The node
         case recovered = "recovery_complete"
         case clockJump = "clock_jump"
@@ -92,7 +92,7 @@ public struct EngineEvent: Sendable {
         case snapshotDropped = "snapshot_dropped"
 
         /// The usual severity, and the message for people.
-        public var definition: (severity: Severity, message: String) {
+        package var definition: (severity: Severity, message: String) {
             switch self {
             case .recovered: (.notice, "the node has recovered its state from disk")
             case .clockJump: (.error, "the wall clock jumped; payments and business days ignore the jump")

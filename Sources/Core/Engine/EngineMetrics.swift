@@ -1,36 +1,36 @@
 import ClearingModel
 
 /// Counters since the start of the engine. They only grow. Values that can also fall are read from the engine itself.
-public struct EngineMetrics: Sendable {
-    public internal(set) var connectionsOpened: UInt64 = 0
-    public internal(set) var connectionsClosed: UInt64 = 0
-    public internal(set) var bytesReceived: UInt64 = 0
-    public internal(set) var bytesSent: UInt64 = 0
-    public internal(set) var malformedFrames: UInt64 = 0
-    public internal(set) var truncatedFrames: UInt64 = 0
-    public internal(set) var submittedRecords: UInt64 = 0
-    public internal(set) var appliedRecords: UInt64 = 0
-    public internal(set) var duplicateChecks: UInt64 = 0
-    public internal(set) var elections: UInt64 = 0
-    public internal(set) var checkpoints: UInt64 = 0
-    public internal(set) var recordsFetched: UInt64 = 0
-    public internal(set) var snapshotsSent: UInt64 = 0
-    public internal(set) var snapshotsInstalled: UInt64 = 0
-    public internal(set) var damagedRecords: UInt64 = 0
-    public internal(set) var statesLost: UInt64 = 0
-    public internal(set) var repairRequests: UInt64 = 0
-    public internal(set) var repairedEntries: UInt64 = 0
-    public internal(set) var backfillRequests: UInt64 = 0
-    public internal(set) var backfilledEntries: UInt64 = 0
-    public internal(set) var stateHashMismatches: UInt64 = 0
-    public internal(set) var creditBatchesSent: UInt64 = 0
-    public internal(set) var notifications: UInt64 = 0
-    public internal(set) var expiredFrames: UInt64 = 0
+package struct EngineMetrics: Sendable {
+    package internal(set) var connectionsOpened: UInt64 = 0
+    package internal(set) var connectionsClosed: UInt64 = 0
+    package internal(set) var bytesReceived: UInt64 = 0
+    package internal(set) var bytesSent: UInt64 = 0
+    package internal(set) var malformedFrames: UInt64 = 0
+    package internal(set) var truncatedFrames: UInt64 = 0
+    package internal(set) var submittedRecords: UInt64 = 0
+    package internal(set) var appliedRecords: UInt64 = 0
+    package internal(set) var duplicateChecks: UInt64 = 0
+    package internal(set) var elections: UInt64 = 0
+    package internal(set) var checkpoints: UInt64 = 0
+    package internal(set) var recordsFetched: UInt64 = 0
+    package internal(set) var snapshotsSent: UInt64 = 0
+    package internal(set) var snapshotsInstalled: UInt64 = 0
+    package internal(set) var damagedRecords: UInt64 = 0
+    package internal(set) var statesLost: UInt64 = 0
+    package internal(set) var repairRequests: UInt64 = 0
+    package internal(set) var repairedEntries: UInt64 = 0
+    package internal(set) var backfillRequests: UInt64 = 0
+    package internal(set) var backfilledEntries: UInt64 = 0
+    package internal(set) var stateHashMismatches: UInt64 = 0
+    package internal(set) var creditBatchesSent: UInt64 = 0
+    package internal(set) var notifications: UInt64 = 0
+    package internal(set) var expiredFrames: UInt64 = 0
     /// Decisions by outcome code, and by status code. Each decision is counted in both lists.
-    public var outcomes = [UInt64](repeating: 0, count: 256)
-    public var statuses = [UInt64](repeating: 0, count: 256)
+    package var outcomes = [UInt64](repeating: 0, count: 256)
+    package var statuses = [UInt64](repeating: 0, count: 256)
     /// Refused requests, by `RefusalCode`.
-    public var refused = [UInt64](repeating: 0, count: 256)
+    package var refused = [UInt64](repeating: 0, count: 256)
 
     mutating func count(_ decisions: ArraySlice<Decision>) {
         for decision in decisions {

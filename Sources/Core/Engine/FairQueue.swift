@@ -2,28 +2,25 @@ import DequeModule
 
 /// Items that wait, each for an account. The accounts are served round-robin, so a long queue of one does not delay
 /// another.
-public struct FairQueue<Account: Hashable, Item> {
-    @usableFromInline var waiting: [Account: Deque<Item>] = [:]
+package struct FairQueue<Account: Hashable, Item> {
+    var waiting: [Account: Deque<Item>] = [:]
     /// The accounts that have waiting items.
-    @usableFromInline var order = Deque<Account>()
+    var order = Deque<Account>()
 
-    @inlinable public init() {}
+    package init() {}
 
-    @inlinable public var isEmpty: Bool { order.isEmpty }
+    package var isEmpty: Bool { order.isEmpty }
 
-    @inlinable
-    public mutating func join(_ item: Item, of account: Account) {
+    package mutating func join(_ item: Item, of account: Account) {
         if waiting[account] == nil { order.append(account) }
         waiting[account, default: []].append(item)
     }
 
     /// The next item of the next account. The account then goes to the end of the queue.
-    @inlinable
-    public mutating func next() -> Item? { next { _ in true } }
+    package mutating func next() -> Item? { next { _ in true } }
 
     /// The same, but without the items that nobody needs any more. They leave the queue.
-    @inlinable
-    public mutating func next(where isNeeded: (Item) -> Bool) -> Item? {
+    package mutating func next(where isNeeded: (Item) -> Bool) -> Item? {
         while let account = order.popFirst() {
             while let item = waiting[account]!.popFirst() {
                 guard isNeeded(item) else { continue }

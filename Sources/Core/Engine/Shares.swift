@@ -43,7 +43,7 @@ struct Shares {
 extension Engine {
     /// How full each shared limit of the engine is, from 0 to 1. The names are those of docs/reference/files.md.
     /// O(shards × accounts), so too slow for every loop iteration.
-    public var limitFills: [(name: String, fill: Double)] {
+    package var limitFills: [(name: String, fill: Double)] {
         [
             ("shard_queue", groups.clearing.map(\.queue.fill).max() ?? 0),
             ("query_ids", queries.ids.fill),

@@ -10,9 +10,9 @@ import Wire
 /// file.
 ///
 /// In the list of operations, the arrow shows the result of each operation (see `DiskCompletion`).
-public struct DiskOperation: Sendable {
+package struct DiskOperation: Sendable {
     /// The thread that performs an operation.
-    public enum Lane: Hashable, Sendable {
+    package enum Lane: Hashable, Sendable {
         /// The log thread. Acknowledgements wait for its operations.
         case write
         /// The read thread. Reads may have to wait for the disk, and must not delay the log.
@@ -22,7 +22,7 @@ public struct DiskOperation: Sendable {
         case background
     }
 
-    public enum Kind: Sendable {
+    package enum Kind: Sendable {
         /// Lists the names and sizes of the files. Leaves out names that `FileName` does not know. → `names`
         case list
         /// Opens a file. With `create`, creates the file if it does not exist. → `done`
@@ -52,11 +52,11 @@ public struct DiskOperation: Sendable {
         case close(FileName)
     }
 
-    public var id: UInt64
-    public var lane: Lane
-    public var kind: Kind
+    package var id: UInt64
+    package var lane: Lane
+    package var kind: Kind
 
-    public init(id: UInt64, lane: Lane, kind: Kind) {
+    package init(id: UInt64, lane: Lane, kind: Kind) {
         self.id = id
         self.lane = lane
         self.kind = kind
@@ -64,27 +64,27 @@ public struct DiskOperation: Sendable {
 }
 
 /// Why the operating system refused an operation.
-public struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The value of `errno`.
-    public var code: Int32
-    public var message: String
+    package var code: Int32
+    package var message: String
 
-    public init(code: Int32, message: String) {
+    package init(code: Int32, message: String) {
         self.code = code
         self.message = message
     }
 
     /// `ENOSPC` of Linux: the disk has no space.
-    public static let noSpaceCode: Int32 = 28
+    package static let noSpaceCode: Int32 = 28
     /// `EIO` of Linux: the device cannot read the sector. The log treats the content of the sector as damaged.
-    public static let unreadableCode: Int32 = 5
+    package static let unreadableCode: Int32 = 5
 
-    public var description: String { "\(message) (errno \(code))" }
+    package var description: String { "\(message) (errno \(code))" }
 }
 
 /// The result of an operation.
-public struct DiskCompletion: Sendable {
-    public enum Result: Sendable {
+package struct DiskCompletion: Sendable {
+    package enum Result: Sendable {
         case done
         case bytes(Slab)
         case names([FileEntry])
@@ -94,21 +94,21 @@ public struct DiskCompletion: Sendable {
         case failed(DiskError)
     }
 
-    public var id: UInt64
-    public var result: Result
+    package var id: UInt64
+    package var result: Result
 
-    public init(id: UInt64, result: Result) {
+    package init(id: UInt64, result: Result) {
         self.id = id
         self.result = result
     }
 }
 
 /// A file of the log's directory.
-public struct FileEntry: Hashable, Sendable {
-    public var name: FileName
-    public var size: UInt64
+package struct FileEntry: Hashable, Sendable {
+    package var name: FileName
+    package var size: UInt64
 
-    public init(name: FileName, size: UInt64) {
+    package init(name: FileName, size: UInt64) {
         self.name = name
         self.size = size
     }

@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// The name of a file in the log's directory.
-public enum FileName: Hashable, Sendable, CustomStringConvertible {
+package enum FileName: Hashable, Sendable, CustomStringConvertible {
     /// Which node the directory belongs to, and the log's generation.
     case identity
     case identityTemporary
@@ -16,14 +16,14 @@ public enum FileName: Hashable, Sendable, CustomStringConvertible {
     case snapshotIncoming(ShardID, LogIndex)
 
     /// Whether the file is a segment or the spare segment. These files are always written in whole blocks.
-    public var isSegment: Bool {
+    package var isSegment: Bool {
         switch self {
         case .segment, .spareSegment: true
         default: false
         }
     }
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .identity: "identity"
         case .identityTemporary: "identity.new"
@@ -38,7 +38,7 @@ public enum FileName: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Reads a name in the form of `description`. Returns `nil` for any other name.
-    public init?(_ text: String) {
+    package init?(_ text: String) {
         // A name has at most two numbers. Of all names with these numbers, look for the one that has this text.
         let numbers: [UInt64] = text.split { $0 == "-" || $0 == "." }.compactMap { UInt64($0) } + [0, 0]
         let shard = ShardID(UInt16(truncatingIfNeeded: numbers[0]))

@@ -4,84 +4,84 @@ import Wire
 
 /// A position in the node's log. The high 32 bits are the number of the segment, and the low 32 bits are the offset in
 /// this segment.
-public struct LogAddress: Identifier {
-    public let rawValue: UInt64
-    @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
+package struct LogAddress: Identifier {
+    package let rawValue: UInt64
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
 
-    @inlinable public init(segment: UInt64, offset: Int) { self.init(rawValue: segment << 32 | UInt64(offset)) }
-    @inlinable public var segment: UInt64 { rawValue >> 32 }
-    @inlinable public var offset: Int { Int(rawValue & 0xFFFF_FFFF) }
-    public var description: String { "\(segment)+\(offset)" }
+    package init(segment: UInt64, offset: Int) { self.init(rawValue: segment << 32 | UInt64(offset)) }
+    package var segment: UInt64 { rawValue >> 32 }
+    package var offset: Int { Int(rawValue & 0xFFFF_FFFF) }
+    package var description: String { "\(segment)+\(offset)" }
 }
 
 /// The number of a record in the node's log, counted over all shards. The records become durable in this order.
-public struct LogSequence: Identifier {
-    public let rawValue: UInt64
-    @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
+package struct LogSequence: Identifier {
+    package let rawValue: UInt64
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 /// A range of entries, both ends included.
-public struct IndexRange: Hashable, Sendable, CustomStringConvertible {
-    public var from: LogIndex
-    public var through: LogIndex
+package struct IndexRange: Hashable, Sendable, CustomStringConvertible {
+    package var from: LogIndex
+    package var through: LogIndex
 
-    public init(from: LogIndex, through: LogIndex) {
+    package init(from: LogIndex, through: LogIndex) {
         self.from = from
         self.through = through
     }
 
-    public var count: Int { through - from + 1 }
-    public func contains(_ index: LogIndex) -> Bool { from <= index && index <= through }
-    public var description: String { "\(from)...\(through)" }
+    package var count: Int { through - from + 1 }
+    package func contains(_ index: LogIndex) -> Bool { from <= index && index <= through }
+    package var description: String { "\(from)...\(through)" }
 }
 
 /// What the header of a checkpoint file says about the checkpoint.
-public struct CheckpointInfo: Hashable, Sendable {
-    public var shard: ShardID
+package struct CheckpointInfo: Hashable, Sendable {
+    package var shard: ShardID
     /// The checkpoint contains the state after this entry.
-    public var index: LogIndex
-    public var term: Term
-    public var membership: Membership
+    package var index: LogIndex
+    package var term: Term
+    package var membership: Membership
     /// The earlier checkpoint that this checkpoint continues. `nil` if this checkpoint needs no earlier one.
-    public var previous: LogIndex?
+    package var previous: LogIndex?
 
     var file: FileName { .checkpoint(shard, index) }
 }
 
 /// A checkpoint with everything that is needed to restore it.
-public struct LoadedCheckpoint: Sendable {
-    public var info: CheckpointInfo
+package struct LoadedCheckpoint: Sendable {
+    package var info: CheckpointInfo
     /// The whole state, without the index of payments: section 0 of the newest checkpoint.
-    public var state: Slab
+    package var state: Slab
     /// The index of payments, in parts: section 1 of every checkpoint in the chain, oldest first.
-    public var deltas: [Slab]
+    package var deltas: [Slab]
 }
 
 /// What recovery found about one shard.
-public struct RecoveredShard: Sendable {
-    public var shard: ShardID
-    public var raft: RecoveredState
+package struct RecoveredShard: Sendable {
+    package var shard: ShardID
+    package var raft: RecoveredState
     /// The checkpoints with a valid header, newest first. `loadCheckpoint` reads the newest checkpoint that is
     /// undamaged.
-    public var checkpoints: [CheckpointInfo]
+    package var checkpoints: [CheckpointInfo]
     /// The entries that cannot be read, in ascending order. Fetch them from a peer, and pass them to `appendRepair`.
-    public var holes: [IndexRange]
+    package var holes: [IndexRange]
 }
 
 /// A payment as it is in the log. The duplicate check compares a resubmitted payment with it.
-public struct StoredRecord: Hashable, Sendable {
-    public var index: LogIndex
+package struct StoredRecord: Hashable, Sendable {
+    package var index: LogIndex
     /// The position of the payment in its entry, from 0.
-    public var slot: Int
-    public var ledgerTime: WallTime
-    public var window: WindowID
-    public var instruction: Instruction
+    package var slot: Int
+    package var ledgerTime: WallTime
+    package var window: WindowID
+    package var instruction: Instruction
     /// Whether the log checked the checksum of the whole entry.
-    public var verified: Bool
+    package var verified: Bool
 }
 
 extension StoredRecord: WireValue {
-    public func encode(into writer: inout WireWriter) {
+    package func encode(into writer: inout WireWriter) {
         writer.id(index)
         writer.u32(UInt32(slot))
         writer.id(ledgerTime)
@@ -90,7 +90,7 @@ extension StoredRecord: WireValue {
     }
 
     /// Reads a record from a peer's reply. The peer has already compared the checksum.
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         index = try reader.id()
         slot = Int(try reader.u32())
         guard slot < Limits.maximumRecords else { throw .invalid(field: "record slot", value: UInt64(slot)) }
@@ -102,7 +102,7 @@ extension StoredRecord: WireValue {
 }
 
 /// Why a read brings no data.
-public enum ReadFailure: Hashable, Sendable {
+package enum ReadFailure: Hashable, Sendable {
     /// The log does not have the entry. Either the entry was removed together with its segment, or this node never had
     /// it.
     case notFound
@@ -113,7 +113,7 @@ public enum ReadFailure: Hashable, Sendable {
 }
 
 /// What the log reports to its owner.
-public enum LogEvent: Sendable {
+package enum LogEvent: Sendable {
     /// Recovery is finished, and everything that it found is durable. From now on the log takes appends. The array has
     /// one element for each shard, in the order of `init`.
     case recovered([RecoveredShard])
@@ -163,7 +163,7 @@ public enum LogEvent: Sendable {
 }
 
 /// Why the log cannot use a directory.
-public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     case foreignCluster(found: ClusterID, configured: ClusterID, file: FileName)
     case otherNode(found: NodeID, configured: NodeID, file: FileName)
     case otherIncarnation(found: Incarnation, configured: Incarnation, file: FileName)
@@ -173,7 +173,7 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Whether another start may succeed although nobody has repaired anything. For example, the device may respond
     /// again, or the disk may have space again.
-    public var mayPass: Bool {
+    package var mayPass: Bool {
         guard case .disk(let error, _) = self else { return false }
         return error.code == DiskError.noSpaceCode || error.code == DiskError.unreadableCode
     }
@@ -182,7 +182,7 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     private static let anew =
         "empty the data directory and start the node again; it then names the command that brings it back"
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .foreignCluster(let found, let configured, let file):
             "\(file) belongs to cluster \(found), this node to \(configured): point the node at its own data "

@@ -3,20 +3,20 @@ import Wire
 
 /// Which node a data directory belongs to. The directory gets this identity when it is prepared for the node. A node
 /// refuses a directory without an identity. So a node never takes an empty new disk for its old one.
-public struct NodeIdentity: Hashable, Sendable {
-    public var cluster: ClusterID
-    public var replica: ReplicaID
+package struct NodeIdentity: Hashable, Sendable {
+    package var cluster: ClusterID
+    package var replica: ReplicaID
 
-    public init(cluster: ClusterID, replica: ReplicaID) {
+    package init(cluster: ClusterID, replica: ReplicaID) {
         self.cluster = cluster
         self.replica = replica
     }
 
     /// The bytes of the identity file (`FileName.identity`) for a directory that no node has used yet.
-    public var encoded: [UInt8] { identityFile(generation: 0) }
+    package var encoded: [UInt8] { identityFile(generation: 0) }
 
     /// Reads an identity file. Returns `nil` if both copies in the file are damaged.
-    public init?(_ bytes: [UInt8]) {
+    package init?(_ bytes: [UInt8]) {
         guard let file = bytes.withUnsafeBytes({ FileHeader(identityFile: $0) }) else { return nil }
         self = file.owner
     }

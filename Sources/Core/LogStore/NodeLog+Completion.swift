@@ -3,7 +3,7 @@ import Wire
 extension NodeLog {
     /// Takes the result of an operation. The log may then emit further operations.
     /// - Precondition: each operation completes once, and the operations of one lane complete in order.
-    public mutating func complete(_ completion: DiskCompletion, ops: inout [DiskOperation], events: inout [LogEvent]) {
+    package mutating func complete(_ completion: DiskCompletion, ops: inout [DiskOperation], events: inout [LogEvent]) {
         defer { disk.drain(to: &ops) }
         let (waiter, lane) = disk.completed(completion.id)
         // After a failed write or sync, the log must not report anything as durable any more.

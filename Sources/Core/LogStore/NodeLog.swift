@@ -23,30 +23,30 @@ import Raft
 ///  append ──▶ ShardLog, StagedRecords ──▶ flush ──▶ WriteBatchesInFlight: write, sync ──▶ .durable(through:)
 /// ```
 /// docs/reference/log.md describes every byte. The log is not thread-safe, so only one thread may use it at a time.
-public struct NodeLog {
+package struct NodeLog {
     /// The version in the headers of all files. It changes with every format in the directory, also with
     /// `EntryHeader.schema`. Write batches have their own version.
-    public static let formatVersion: UInt32 = 6
+    package static let formatVersion: UInt32 = 6
 
     /// Limits and sizes. Tests use smaller ones.
-    public struct Options: Hashable, Sendable {
-        public var segmentBytes = Limits.segmentBytes
+    package struct Options: Hashable, Sendable {
+        package var segmentBytes = Limits.segmentBytes
         /// The largest size of a write batch. Only a batch with a single new record may be larger.
-        public var batchBytes = 4 << 20
-        public var diskReserveBytes = Limits.diskReserveBytes
+        package var batchBytes = 4 << 20
+        package var diskReserveBytes = Limits.diskReserveBytes
         /// The log queries the free space each time it has written this many bytes.
-        public var freeSpaceIntervalBytes = 16 << 20
+        package var freeSpaceIntervalBytes = 16 << 20
         /// How many tables stay in memory: those of the newest sealed segments, and those of older segments that were
         /// read.
-        public var recentTables = 4
-        public var loadedTables = 8
-        public init() {}
+        package var recentTables = 4
+        package var loadedTables = 8
+        package init() {}
     }
 
-    public let cluster: ClusterID
-    public let me: ReplicaID
-    public let shards: [ShardID]
-    public let options: Options
+    package let cluster: ClusterID
+    package let me: ReplicaID
+    package let shards: [ShardID]
+    package let options: Options
     let slots: ShardSlots
     var owner: NodeIdentity { NodeIdentity(cluster: cluster, replica: me) }
 
@@ -69,7 +69,7 @@ public struct NodeLog {
 
     /// Makes a log that has not used the disk yet. Call `recover` next.
     /// - Parameter shards: the shards that have a replica on this node.
-    public init(cluster: ClusterID, me: ReplicaID, shards: [ShardID], options: Options = Options()) {
+    package init(cluster: ClusterID, me: ReplicaID, shards: [ShardID], options: Options = Options()) {
         precondition(options.segmentBytes % Layout.alignment == 0 && options.segmentBytes >= 16 * Layout.alignment)
         precondition(options.segmentBytes <= 1 << 31 && options.batchBytes <= Layout.maximumBatchBytes / 2)
         precondition(shards.allSatisfy { Int($0.rawValue) < ShardSet.capacity })
@@ -86,25 +86,25 @@ public struct NodeLog {
 
     /// The size of all records that are not durable yet, including the staged records. The owner keeps this size below
     /// `Limits.maximumUnsyncedBytes`.
-    public var unsyncedBytes: Int { staged.bytes + batches.bytes }
+    package var unsyncedBytes: Int { staged.bytes + batches.bytes }
     /// The newest record that was appended.
-    public var appendedThrough: LogSequence { staged.through }
+    package var appendedThrough: LogSequence { staged.through }
     /// The newest record that is durable.
-    public var syncedThrough: LogSequence { batches.durableThrough }
+    package var syncedThrough: LogSequence { batches.durableThrough }
     /// The address of the next batch.
-    public var lastAddress: LogAddress { active.address }
+    package var lastAddress: LogAddress { active.address }
     /// Whether the disk has too little space for new work.
-    public var isDiskFull: Bool { space.isFull }
+    package var isDiskFull: Bool { space.isFull }
 
     /// The last entry of the shard's log, including staged entries.
-    public func lastIndex(of shard: ShardID) -> LogIndex { logs[slot(shard)].tail.last }
+    package func lastIndex(of shard: ShardID) -> LogIndex { logs[slot(shard)].tail.last }
 
     /// The term of an entry between the log's start and its end.
-    public func term(of shard: ShardID, at index: LogIndex) -> Term? { logs[slot(shard)].tail.term(at: index) }
+    package func term(of shard: ShardID, at index: LogIndex) -> Term? { logs[slot(shard)].tail.term(at: index) }
 
     /// The terms and memberships of a shard's log after all appends and repairs. They are exact if the log has no
     /// holes.
-    public func known(of shard: ShardID) -> RecoveredState {
+    package func known(of shard: ShardID) -> RecoveredState {
         let tail = logs[slot(shard)].tail
         let kept = lastKept(of: shard)
         let holes = holes(of: shard).filter { $0.from <= kept }.map {
@@ -114,7 +114,7 @@ public struct NodeLog {
     }
 
     /// The entries above the log's start that cannot be read, in ascending order.
-    public func holes(of shard: ShardID) -> [IndexRange] { logs[slot(shard)].holes }
+    package func holes(of shard: ShardID) -> [IndexRange] { logs[slot(shard)].holes }
 
     /// The last entry that no staged truncation removes. The written log may have holes above this entry. They do not
     /// matter, because the missing entries are truncated.
@@ -123,7 +123,7 @@ public struct NodeLog {
     }
 
     /// Returns those of a peer's entries that fill holes.
-    public func wanted(_ entries: [RaftEntry], of shard: ShardID) -> [RaftEntry] {
+    package func wanted(_ entries: [RaftEntry], of shard: ShardID) -> [RaftEntry] {
         let holes = holes(of: shard)
         let last = lastKept(of: shard)
         return entries.filter { entry in entry.index <= last && holes.contains { $0.contains(entry.index) } }
@@ -132,18 +132,18 @@ public struct NodeLog {
     /// The entries from `from` up to the log's start that no segment of this node contains, in ascending order. A
     /// snapshot skipped these entries, or they were damaged. They are committed, so `appendRepair` can take them from a
     /// peer. O(extents).
-    public func missing(of shard: ShardID, from: LogIndex) -> [IndexRange] {
+    package func missing(of shard: ShardID, from: LogIndex) -> [IndexRange] {
         let slot = slot(shard)
         return logs[slot].index.gaps(after: from.previous, through: logs[slot].written.start.index)
     }
 
     /// The first entry at or above `from` that can be read back. This entry may be below the log's start.
-    public func firstReadable(of shard: ShardID, from: LogIndex) -> LogIndex? {
+    package func firstReadable(of shard: ShardID, from: LogIndex) -> LogIndex? {
         logs[slot(shard)].index.first(from: from)
     }
 
     /// The last entry before the start of the written log, and its term.
-    public func start(of shard: ShardID) -> (index: LogIndex, term: Term) {
+    package func start(of shard: ShardID) -> (index: LogIndex, term: Term) {
         let start = logs[slot(shard)].written.start
         return (start.index, start.term)
     }

@@ -2,7 +2,7 @@ import ClearingModel
 import DequeModule
 
 /// How a leader sends to a follower.
-public enum FollowerState: Hashable, Sendable {
+package enum FollowerState: Hashable, Sendable {
     /// The leader does not know yet where the logs agree. It sends one message at a time.
     case probe
     /// The leader sends entries without waiting for replies.
@@ -14,16 +14,16 @@ public enum FollowerState: Hashable, Sendable {
 }
 
 /// The leader's status of one follower.
-public struct FollowerStatus: Hashable, Sendable {
-    public var replica: ReplicaID
-    public var state: FollowerState
+package struct FollowerStatus: Hashable, Sendable {
+    package var replica: ReplicaID
+    package var state: FollowerState
     /// Up to here the follower's log is durable and equal to the leader's.
-    public var match: LogIndex
+    package var match: LogIndex
     /// Number of entries that the follower has not acknowledged yet.
-    public var lag: Int
+    package var lag: Int
     /// When the leader last heard from the follower.
-    public var lastHeard: MonotonicTime
-    public var isVoter: Bool
+    package var lastHeard: MonotonicTime
+    package var isVoter: Bool
 }
 
 /// What the leader knows about one follower.

@@ -2,39 +2,39 @@ import ClearingModel
 import Wire
 
 /// The replicas of a group. A replica uses the newest membership in its log, committed or not (Raft §6).
-public struct Membership: WireValue, Hashable, CustomStringConvertible {
+package struct Membership: WireValue, Hashable, CustomStringConvertible {
     /// Replicas that vote and count for commits, in ascending order.
-    public let voters: [ReplicaID]
+    package let voters: [ReplicaID]
     /// Replicas that only receive the log, in ascending order.
-    public let learners: [ReplicaID]
+    package let learners: [ReplicaID]
 
-    public init(voters: [ReplicaID] = [], learners: [ReplicaID] = []) {
+    package init(voters: [ReplicaID] = [], learners: [ReplicaID] = []) {
         self.voters = voters.sorted()
         self.learners = learners.sorted()
     }
 
-    public static let empty = Membership()
+    package static let empty = Membership()
 
-    public func isVoter(_ replica: ReplicaID) -> Bool { voters.contains(replica) }
-    public func isLearner(_ replica: ReplicaID) -> Bool { learners.contains(replica) }
-    public func contains(_ replica: ReplicaID) -> Bool { isVoter(replica) || isLearner(replica) }
+    package func isVoter(_ replica: ReplicaID) -> Bool { voters.contains(replica) }
+    package func isLearner(_ replica: ReplicaID) -> Bool { learners.contains(replica) }
+    package func contains(_ replica: ReplicaID) -> Bool { isVoter(replica) || isLearner(replica) }
 
     /// The member on `node`, with any incarnation.
-    public func replica(on node: NodeID) -> ReplicaID? {
+    package func replica(on node: NodeID) -> ReplicaID? {
         voters.first { $0.node == node } ?? learners.first { $0.node == node }
     }
 
     /// The number of votes or acknowledgements that form a quorum.
-    public var quorum: Int { voters.count / 2 + 1 }
+    package var quorum: Int { voters.count / 2 + 1 }
 
-    public var description: String {
+    package var description: String {
         "voters [\(voters.map(\.description).joined(separator: " "))]"
             + (learners.isEmpty ? "" : " learners [\(learners.map(\.description).joined(separator: " "))]")
     }
 }
 
 /// One step of a membership change. Each step changes one replica (Raft thesis §4.1).
-public enum MembershipChange: Hashable, Sendable {
+package enum MembershipChange: Hashable, Sendable {
     case addLearner(ReplicaID)
     /// Makes a learner a voter after it has caught up.
     case promote(ReplicaID)
@@ -43,7 +43,7 @@ public enum MembershipChange: Hashable, Sendable {
 
 extension Membership {
     /// The membership after `change`. Does not check whether a leader may propose the change now.
-    public func applying(_ change: MembershipChange) throws(MembershipRefusal) -> Membership {
+    package func applying(_ change: MembershipChange) throws(MembershipRefusal) -> Membership {
         switch change {
         case .addLearner(let replica):
             if let present = self.replica(on: replica.node) { throw .nodeIsMember(present) }
@@ -61,7 +61,7 @@ extension Membership {
 }
 
 /// Why a membership change was not proposed.
-public enum MembershipRefusal: Error, Hashable, Sendable {
+package enum MembershipRefusal: Error, Hashable, Sendable {
     case notLeader(ReplicaID?)
     /// The leader has not committed an entry of its own term yet. Try again in a moment.
     case termNotCommitted
@@ -84,7 +84,7 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
 }
 
 /// The result of a proposed membership change.
-public enum MembershipProposal: Hashable, Sendable {
+package enum MembershipProposal: Hashable, Sendable {
     /// The change is in the log. It takes effect at once, and is final after `RaftEffect.membershipCommitted`.
     case accepted(LogIndex, Term)
     case refused(MembershipRefusal)
@@ -94,20 +94,20 @@ public enum MembershipProposal: Hashable, Sendable {
 
 extension Membership {
     /// Writes the number of voters and of learners (16 bits each), and then all voters and learners.
-    public func encode(into writer: inout WireWriter) {
+    package func encode(into writer: inout WireWriter) {
         writer.u16(UInt16(voters.count))
         writer.u16(UInt16(learners.count))
         for replica in voters + learners { writer.replica(replica) }
     }
 
     /// The payload of a configuration entry.
-    public func encoded() -> Slab {
+    package func encoded() -> Slab {
         var writer = WireWriter(reserving: 4 + 8 * (voters.count + learners.count))
         encode(into: &writer)
         return Slab(writer.bytes)
     }
 
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         let voterCount = try reader.u16()
         let learnerCount = try reader.u16()
         guard Int(voterCount) + Int(learnerCount) <= Limits.maximumReplicas else {
@@ -126,19 +126,19 @@ extension Membership {
     }
 
     /// Reads the payload of a configuration entry. The payload must not contain anything else.
-    public init(decoding payload: Slab) throws(WireError) { self = try Self.decode(payload.bytes) }
+    package init(decoding payload: Slab) throws(WireError) { self = try Self.decode(payload.bytes) }
 }
 
 extension WireWriter {
     /// A replica id: node and incarnation, 32 bits each.
-    public mutating func replica(_ replica: ReplicaID) {
+    package mutating func replica(_ replica: ReplicaID) {
         id(replica.node)
         id(replica.incarnation)
     }
 }
 
 extension WireReader {
-    public mutating func replica() throws(WireError) -> ReplicaID {
+    package mutating func replica() throws(WireError) -> ReplicaID {
         ReplicaID(node: try id(NodeID.self), incarnation: try id(Incarnation.self))
     }
 }

@@ -1,15 +1,15 @@
 import ClearingModel
 
 /// Finds quorums. Groups are small, so counting is faster than sorting and needs no memory.
-public enum Quorum {
-    public enum Outcome: Hashable, Sendable {
+package enum Quorum {
+    package enum Outcome: Hashable, Sendable {
         case won
         case lost
         case undecided
     }
 
     /// The highest value that a quorum of the voters has reached; `nil` if there are no voters.
-    public static func reached<Value: Comparable>(by members: Membership, _ value: (ReplicaID) -> Value) -> Value? {
+    package static func reached<Value: Comparable>(by members: Membership, _ value: (ReplicaID) -> Value) -> Value? {
         var best: Value?
         for voter in members.voters {
             let candidate = value(voter)
@@ -22,7 +22,7 @@ public enum Quorum {
     }
 
     /// The state of a vote. `vote` returns `nil` for a voter that has not replied. Without voters nobody is elected.
-    public static func outcome(of members: Membership, _ vote: (ReplicaID) -> Bool?) -> Outcome {
+    package static func outcome(of members: Membership, _ vote: (ReplicaID) -> Bool?) -> Outcome {
         let granted = members.voters.count(where: { vote($0) == true })
         let open = members.voters.count(where: { vote($0) == nil })
         if granted >= members.quorum { return .won }

@@ -5,7 +5,7 @@ import ClearingModel
 /// The caller appends the `persist…` effects of one replica to the node's log in exactly the order in which they come.
 /// It calls `RaftReplica.persisted(through:)` when all of them up to a sequence are durable. No other effect has to
 /// wait for the disk: the replica itself holds back every message that must not leave earlier.
-public enum RaftEffect: Hashable, Sendable {
+package enum RaftEffect: Hashable, Sendable {
     /// Append these consecutive entries to the log. The first one follows the last entry that is still in the log.
     case persistEntries([RaftEntry], PersistSequence)
     /// Record that the entries from this index on are removed. Comes before the entries that replace them.
@@ -41,7 +41,7 @@ public enum RaftEffect: Hashable, Sendable {
 }
 
 /// The contradictions that stop a replica. None of them can follow from faults that Raft tolerates.
-public enum HaltReason: Hashable, Sendable {
+package enum HaltReason: Hashable, Sendable {
     /// A leader sent a different entry for an index that was already committed here.
     case committedConflict(LogIndex)
     /// One term had two leaders. This is the second one.
@@ -51,7 +51,7 @@ public enum HaltReason: Hashable, Sendable {
 }
 
 /// The result of a proposal.
-public enum Proposal: Hashable, Sendable {
+package enum Proposal: Hashable, Sendable {
     /// The leader's log has the entry at this index. It is committed if the entry committed there has this term.
     case accepted(LogIndex, Term)
     /// This replica does not lead. Try the named one, if one is known.
@@ -64,7 +64,7 @@ public enum Proposal: Hashable, Sendable {
     case clockUnverified
 }
 
-public enum RaftRole: Hashable, Sendable {
+package enum RaftRole: Hashable, Sendable {
     case follower
     /// Runs a pre-vote, to learn whether it could win an election.
     case preCandidate

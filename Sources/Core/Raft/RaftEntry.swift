@@ -2,7 +2,7 @@ import ClearingModel
 import Wire
 
 /// What the payload of a log entry is. The log and the wire contain the raw values, so they never change.
-public enum EntryKind: UInt8, Sendable, CaseIterable {
+package enum EntryKind: UInt8, Sendable, CaseIterable {
     /// An empty entry. Every term starts with one, so that the leader can commit in its term (Raft §5.4.2, §8).
     case noop = 0
     /// An entry of the shard's ledger. Raft does not read it.
@@ -12,14 +12,14 @@ public enum EntryKind: UInt8, Sendable, CaseIterable {
 }
 
 /// One entry of a shard's log.
-public struct RaftEntry: Hashable, Sendable {
-    public var index: LogIndex
-    public var term: Term
-    public var kind: EntryKind
+package struct RaftEntry: Hashable, Sendable {
+    package var index: LogIndex
+    package var term: Term
+    package var kind: EntryKind
     /// Log thread, followers and apply share these bytes; nobody copies them.
-    public var payload: Slab
+    package var payload: Slab
 
-    public init(index: LogIndex, term: Term, kind: EntryKind, payload: Slab) {
+    package init(index: LogIndex, term: Term, kind: EntryKind, payload: Slab) {
         self.index = index
         self.term = term
         self.kind = kind
@@ -27,72 +27,72 @@ public struct RaftEntry: Hashable, Sendable {
     }
 
     /// Entries of one log with the same index and term are the same entry (log matching, Raft §5.3).
-    public func hash(into hasher: inout Hasher) {
+    package func hash(into hasher: inout Hasher) {
         hasher.combine(index)
         hasher.combine(term)
     }
 }
 
 /// What a replica must remember after a restart, besides its log.
-public struct HardState: Hashable, Sendable, CustomStringConvertible {
-    public var term: Term
+package struct HardState: Hashable, Sendable, CustomStringConvertible {
+    package var term: Term
     /// The candidate that the replica voted for in `term`.
-    public var vote: ReplicaID?
+    package var vote: ReplicaID?
     /// A hint that is saved now and then: everything up to here was committed when it was written.
-    public var commit: LogIndex
+    package var commit: LogIndex
 
-    public init(term: Term, vote: ReplicaID?, commit: LogIndex) {
+    package init(term: Term, vote: ReplicaID?, commit: LogIndex) {
         self.term = term
         self.vote = vote
         self.commit = commit
     }
 
-    public static let initial = HardState(term: .zero, vote: nil, commit: .zero)
+    package static let initial = HardState(term: .zero, vote: nil, commit: .zero)
 
-    public var description: String { "term \(term) vote \(vote.map(\.description) ?? "none") commit \(commit)" }
+    package var description: String { "term \(term) vote \(vote.map(\.description) ?? "none") commit \(commit)" }
 }
 
 /// Consecutive log entries with the same term. The run starts at `firstIndex` and ends before the next run.
-public struct TermRun: Hashable, Sendable {
-    public var firstIndex: LogIndex
-    public var term: Term
+package struct TermRun: Hashable, Sendable {
+    package var firstIndex: LogIndex
+    package var term: Term
 
-    public init(firstIndex: LogIndex, term: Term) {
+    package init(firstIndex: LogIndex, term: Term) {
         self.firstIndex = firstIndex
         self.term = term
     }
 }
 
 /// The number of a write that one replica requested. The disk completes writes in this order.
-public struct PersistSequence: Identifier {
-    public let rawValue: UInt64
-    @inlinable public init(rawValue: UInt64) { self.rawValue = rawValue }
+package struct PersistSequence: Identifier {
+    package let rawValue: UInt64
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 /// What a replica must not do because its disk or its history cannot be trusted.
-public struct Fence: OptionSet, Hashable, Sendable {
-    public let rawValue: UInt8
-    public init(rawValue: UInt8) { self.rawValue = rawValue }
+package struct Fence: OptionSet, Hashable, Sendable {
+    package let rawValue: UInt8
+    package init(rawValue: UInt8) { self.rawValue = rawValue }
 
     /// The log has a hole. Until `RaftReplica.holeRepaired` the replica does not campaign, and does not acknowledge the
     /// hole or anything after it.
-    public static let noCampaign = Fence(rawValue: 1)
+    package static let noCampaign = Fence(rawValue: 1)
     /// The hard state or the end of the log may be lost. The replica is *recovering*: it does not vote, campaign or
     /// acknowledge until it has a leader's recovery grant (see RaftReplica+Recovering.swift).
-    public static let noVote = Fence(rawValue: 2)
+    package static let noVote = Fence(rawValue: 2)
     /// The log ends before entries that this replica had acknowledged, for example because an older disk image was
     /// restored. The replica takes no part any more. The node has to come back with a new incarnation.
-    public static let quarantined = Fence(rawValue: 4)
+    package static let quarantined = Fence(rawValue: 4)
     /// No undamaged checkpoint reaches the log's start. The log itself is complete, so the replica votes and
     /// acknowledges. But it can apply nothing, so it does not campaign until `stateRestored` or `snapshotInstalled`.
-    public static let noState = Fence(rawValue: 8)
+    package static let noState = Fence(rawValue: 8)
     /// Recovery finds these conditions again at every start, so they are not saved.
-    public static let evident: Fence = [.noCampaign, .noState]
+    package static let evident: Fence = [.noCampaign, .noState]
 }
 
 extension Fence: CustomStringConvertible {
     /// The names of the conditions, for a log line.
-    public var description: String {
+    package var description: String {
         let names: [(condition: Fence, name: String)] = [
             (.noCampaign, "noCampaign"), (.noVote, "noVote"), (.quarantined, "quarantined"), (.noState, "noState"),
         ]
@@ -102,28 +102,28 @@ extension Fence: CustomStringConvertible {
 
 /// What the node's log knows about one replica when the process starts, and after repairs. Everything is exact except
 /// in holes.
-public struct RecoveredState: Sendable {
+package struct RecoveredState: Sendable {
     /// Its commit index may come from a checkpoint: whatever a checkpoint covers was applied, so it was committed.
-    public var hardState: HardState
+    package var hardState: HardState
     /// The membership at `snapshotIndex`. Empty for a replica that does not know yet that it belongs to the group.
-    public var membership: Membership
+    package var membership: Membership
     /// The last entry that the newest checkpoint covers; the log may start after it. Zero without a checkpoint.
-    public var snapshotIndex: LogIndex
-    public var snapshotTerm: Term
+    package var snapshotIndex: LogIndex
+    package var snapshotTerm: Term
     /// Terms of the entries up to `lastIndex`, in ascending order. Runs below the snapshot are ignored. If the log's
     /// term at `snapshotIndex` is not `snapshotTerm`, the snapshot has replaced the whole log, and the log is dropped.
-    public var termRuns: [TermRun]
+    package var termRuns: [TermRun]
     /// Last entry of the log; equal to `snapshotIndex` if the log is empty.
-    public var lastIndex: LogIndex
+    package var lastIndex: LogIndex
     /// Membership entries of the log after the snapshot, in ascending order.
-    public var configurationEntries: [(LogIndex, Membership)]
-    public var fence: Fence
+    package var configurationEntries: [(LogIndex, Membership)]
+    package var fence: Fence
     /// First index whose entry cannot be read, if `fence` contains `.noCampaign`.
-    public var holeIndex: LogIndex?
+    package var holeIndex: LogIndex?
     /// Entries in holes, whose terms are guesses. The term of the entry right after each range is exact.
-    public var guessed: [Range<LogIndex>]
+    package var guessed: [Range<LogIndex>]
 
-    public init(
+    package init(
         hardState: HardState = .initial, membership: Membership, snapshotIndex: LogIndex = .zero,
         snapshotTerm: Term = .zero, termRuns: [TermRun] = [], lastIndex: LogIndex = .zero,
         configurationEntries: [(LogIndex, Membership)] = [], fence: Fence = [], holeIndex: LogIndex? = nil,

@@ -52,7 +52,7 @@ extension RaftMessage {
         }
     }
 
-    public var encodedSize: Int {
+    package var encodedSize: Int {
         let fields =
             switch body {
             case .preVote, .vote: 16
@@ -69,14 +69,14 @@ extension RaftMessage {
     }
 
     /// Appends the wire form: fields are copied, entry payloads go by reference.
-    public func encode(into queue: inout OutputQueue) {
+    package func encode(into queue: inout OutputQueue) {
         queue.write { encodeFields(into: &$0) }
         guard case .append(let append) = body else { return }
         for entry in append.entries where entry.payload.count > 0 { queue.write(entry.payload) }
     }
 
     /// Appends everything but the payloads of entries: the whole message where it has none.
-    public func encodeFields(into writer: inout WireWriter) {
+    package func encodeFields(into writer: inout WireWriter) {
         let (kind, flag) = tag
         let hasGrant = if case .heartbeat(let heartbeat) = body { heartbeat.grant != nil } else { false }
         writer.u32(UInt32(encodedSize))
@@ -143,7 +143,7 @@ extension RaftMessage {
     // MARK: - Decoding
 
     /// Reads the next of several messages. Copies the payloads and checks them against the CRC that came with them.
-    public static func decode(_ reader: inout WireReader) throws(WireError) -> RaftMessage {
+    package static func decode(_ reader: inout WireReader) throws(WireError) -> RaftMessage {
         let length = Int(try reader.u32())
         guard length >= headerSize, length <= Limits.maximumFrameBytes else {
             throw .invalid(field: "raft message length", value: UInt64(length))

@@ -1,15 +1,15 @@
 import ClearingModel
 
 /// A message between two replicas of a group. The network may lose, repeat, delay and reorder messages.
-public struct RaftMessage: Hashable, Sendable {
-    public var group: ShardID
-    public var from: ReplicaID
-    public var to: ReplicaID
+package struct RaftMessage: Hashable, Sendable {
+    package var group: ShardID
+    package var from: ReplicaID
+    package var to: ReplicaID
     /// The sender's term. For a pre-vote and its granted reply it is the term in which the candidate would campaign.
-    public var term: Term
-    public var body: Body
+    package var term: Term
+    package var body: Body
 
-    public init(group: ShardID, from: ReplicaID, to: ReplicaID, term: Term, body: Body) {
+    package init(group: ShardID, from: ReplicaID, to: ReplicaID, term: Term, body: Body) {
         self.group = group
         self.from = from
         self.to = to
@@ -17,7 +17,7 @@ public struct RaftMessage: Hashable, Sendable {
         self.body = body
     }
 
-    public enum Body: Hashable, Sendable {
+    package enum Body: Hashable, Sendable {
         /// Pre-vote: could the sender win an election? Changes nothing at the receiver (Raft thesis §9.6).
         case preVote(Candidacy)
         case preVoteReply(granted: Bool)
@@ -43,31 +43,31 @@ public struct RaftMessage: Hashable, Sendable {
         case allDisksNew(RecoveryNonce)
     }
 
-    public struct Candidacy: Hashable, Sendable {
-        public var lastIndex: LogIndex
-        public var lastTerm: Term
+    package struct Candidacy: Hashable, Sendable {
+        package var lastIndex: LogIndex
+        package var lastTerm: Term
         /// True if the election is part of a leadership transfer. Then a live leader is no reason to refuse the vote.
-        public var transfer: Bool
+        package var transfer: Bool
 
-        public init(lastIndex: LogIndex, lastTerm: Term, transfer: Bool) {
+        package init(lastIndex: LogIndex, lastTerm: Term, transfer: Bool) {
             self.lastIndex = lastIndex
             self.lastTerm = lastTerm
             self.transfer = transfer
         }
     }
 
-    public struct Append: Hashable, Sendable {
+    package struct Append: Hashable, Sendable {
         /// Numbers the leader's messages in its term. Replies contain the highest one that the follower has received.
-        public var sequence: UInt64
-        public var previousIndex: LogIndex
-        public var previousTerm: Term
-        public var commit: LogIndex
+        package var sequence: UInt64
+        package var previousIndex: LogIndex
+        package var previousTerm: Term
+        package var commit: LogIndex
         /// The leader does not know yet where the logs agree. So the receiver replies before the entries are durable.
-        public var probe: Bool
+        package var probe: Bool
         /// Consecutive entries, starting at `previousIndex + 1`.
-        public var entries: [RaftEntry]
+        package var entries: [RaftEntry]
 
-        public init(
+        package init(
             sequence: UInt64, previousIndex: LogIndex, previousTerm: Term, commit: LogIndex, probe: Bool,
             entries: [RaftEntry]
         ) {
@@ -80,32 +80,32 @@ public struct RaftMessage: Hashable, Sendable {
         }
     }
 
-    public struct AppendReject: Hashable, Sendable {
+    package struct AppendReject: Hashable, Sendable {
         /// `previousIndex` of the rejected message.
-        public var previousIndex: LogIndex
+        package var previousIndex: LogIndex
         /// The highest index at which the logs may agree, and the term of the sender's entry there.
-        public var hintIndex: LogIndex
-        public var hintTerm: Term
+        package var hintIndex: LogIndex
+        package var hintTerm: Term
 
-        public init(previousIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term) {
+        package init(previousIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term) {
             self.previousIndex = previousIndex
             self.hintIndex = hintIndex
             self.hintTerm = hintTerm
         }
     }
 
-    public struct Heartbeat: Hashable, Sendable {
-        public var sequence: UInt64
-        public var commit: LogIndex
+    package struct Heartbeat: Hashable, Sendable {
+        package var sequence: UInt64
+        package var commit: LogIndex
         /// What the receiver has acknowledged in this term. The receiver may advance its commit index only up to here,
         /// or as far as it knows itself that the logs agree.
-        public var match: LogIndex
+        package var match: LogIndex
         /// The receiver's log is shorter than what it had acknowledged.
-        public var quarantined: Bool
+        package var quarantined: Bool
         /// Ends the receiver's recovery, as soon as its log agrees with the leader's up to an index.
-        public var grant: RecoveryGrant?
+        package var grant: RecoveryGrant?
 
-        public init(
+        package init(
             sequence: UInt64, commit: LogIndex, match: LogIndex, quarantined: Bool, grant: RecoveryGrant? = nil
         ) {
             self.sequence = sequence
@@ -118,35 +118,35 @@ public struct RaftMessage: Hashable, Sendable {
 
     /// Lets a recovering replica vote again: the votes and acknowledgements that it forgot can no longer decide
     /// anything (see RaftReplica+Recovering.swift).
-    public struct RecoveryGrant: Hashable, Sendable {
-        public var nonce: RecoveryNonce
+    package struct RecoveryGrant: Hashable, Sendable {
+        package var nonce: RecoveryNonce
         /// When the replica's log agrees with the leader's up to here, it has everything that it may have acknowledged.
-        public var index: LogIndex
+        package var index: LogIndex
 
-        public init(nonce: RecoveryNonce, index: LogIndex) {
+        package init(nonce: RecoveryNonce, index: LogIndex) {
             self.nonce = nonce
             self.index = index
         }
     }
 
     /// Identifies one run of a recovering replica (`Fence.noVote`). Every run has another nonce.
-    public struct RecoveryNonce: Hashable, Sendable {
-        public var rawValue: UInt64
-        public init(rawValue: UInt64) { self.rawValue = rawValue }
+    package struct RecoveryNonce: Hashable, Sendable {
+        package var rawValue: UInt64
+        package init(rawValue: UInt64) { self.rawValue = rawValue }
     }
 
     /// The follower's state, which every reply to a leader carries.
-    public struct FollowerReport: Hashable, Sendable {
+    package struct FollowerReport: Hashable, Sendable {
         /// The highest sequence that the sender had received from the leader when it replied.
-        public var sequence: UInt64
+        package var sequence: UInt64
         /// Up to here the sender's log agrees with the leader's in this term. These entries may not be durable yet.
-        public var matched: LogIndex
+        package var matched: LogIndex
         /// The last entry of the sender's log, durable or not.
-        public var lastIndex: LogIndex
+        package var lastIndex: LogIndex
         /// Set while the sender is recovering. It neither votes nor acknowledges until it has a recovery grant.
-        public var nonce: RecoveryNonce?
+        package var nonce: RecoveryNonce?
 
-        public init(sequence: UInt64, matched: LogIndex, lastIndex: LogIndex, nonce: RecoveryNonce? = nil) {
+        package init(sequence: UInt64, matched: LogIndex, lastIndex: LogIndex, nonce: RecoveryNonce? = nil) {
             self.sequence = sequence
             self.matched = matched
             self.lastIndex = lastIndex

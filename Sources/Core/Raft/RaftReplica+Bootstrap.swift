@@ -78,7 +78,7 @@ extension RaftReplica {
     private var otherVoters: [ReplicaID] { memberships.current.voters.filter { $0 != me } }
 
     /// The voters from which this replica must still hear before the group can start.
-    public var awaitedForBootstrap: [ReplicaID] {
+    package var awaitedForBootstrap: [ReplicaID] {
         guard fence.contains(.noVote), isBlank, memberships.current.isVoter(me) else { return [] }
         return otherVoters.filter { !bootstrap.hasHeard($0) }
     }

@@ -62,7 +62,7 @@ extension RaftReplica {
     /// replicas, and while fewer than a quorum of the clocks are known.
     ///
     /// With an even number of clocks, the nearer one of the two middle clocks counts: one of them may be wrong.
-    public var clockSkewMicros: Int64? {
+    package var clockSkewMicros: Int64? {
         guard let (low, high) = middleClocks else { return nil }
         return low.magnitude <= high.magnitude ? -low : -high
     }
@@ -74,18 +74,18 @@ extension RaftReplica {
     }
 
     /// This leader's clock is too far from its voters' clocks. It refuses proposals with `.clockUnverified`.
-    public var isClockSkewed: Bool { if case .skewed = clock { true } else { false } }
+    package var isClockSkewed: Bool { if case .skewed = clock { true } else { false } }
 
     /// Whether this replica may propose an entry with this wall clock now.
     ///
     /// O(1). The function is `mutating` only to avoid a copy of the replica: the engine calls it after every loop
     /// iteration.
-    public mutating func mayPropose(now: MonotonicTime, wall: WallTime) -> Bool {
+    package mutating func mayPropose(now: MonotonicTime, wall: WallTime) -> Bool {
         role == .leader && transfer == nil && !isFull && clock.stands(now: now, wall: wall)
     }
 
     /// Whether this wall clock may become the time of an entry: it was compared in this term and has not jumped since.
-    public func mayStamp(now: MonotonicTime, wall: WallTime) -> Bool {
+    package func mayStamp(now: MonotonicTime, wall: WallTime) -> Bool {
         role == .leader && clock.stands(now: now, wall: wall)
     }
 

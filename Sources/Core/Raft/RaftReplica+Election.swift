@@ -49,7 +49,7 @@ extension RaftReplica {
     private var mayVote: Bool { fence.isDisjoint(with: [.noVote, .quarantined]) }
 
     /// Whether this replica leads, or has heard from the leader within the shortest election timeout.
-    public var leaderIsLive: Bool {
+    package var leaderIsLive: Bool {
         if role == .leader { return true }
         guard leader != nil, let leaderHeardAt else { return false }
         return now - leaderHeardAt < Limits.electionTimeoutMinimum
@@ -275,7 +275,7 @@ extension RaftReplica {
 
     /// The connection to a node ended without a goodbye, so its process may be dead. Also for a follower whose leader's
     /// node is silent.
-    public mutating func peerLost(_ node: NodeID, now: MonotonicTime, _ effects: inout [RaftEffect]) {
+    package mutating func peerLost(_ node: NodeID, now: MonotonicTime, _ effects: inout [RaftEffect]) {
         guard halted == nil else { return }
         observe(now, wall)
         if role == .leader {

@@ -39,7 +39,7 @@ extension RaftReplica {
     }
 
     /// A damaged entry was found. This replica does not acknowledge it or later ones any more, and does not lead.
-    public mutating func holeFound(at index: LogIndex, _ effects: inout [RaftEffect]) {
+    package mutating func holeFound(at index: LogIndex, _ effects: inout [RaftEffect]) {
         guard halted == nil, index > log.startIndex else { return }
         holeIndex = min(holeIndex ?? index, index)
         fence.insert(.noCampaign)
@@ -51,14 +51,14 @@ extension RaftReplica {
     /// All damaged entries were repaired from peers, so the replica takes full part again.
     ///
     /// - Parameter known: terms and memberships in the repaired log. They replace the guesses of recovery.
-    public mutating func holeRepaired(_ known: RecoveredState, _ effects: inout [RaftEffect]) {
+    package mutating func holeRepaired(_ known: RecoveredState, _ effects: inout [RaftEffect]) {
         guard halted == nil else { return }
         correct(known)
         liftHole(&effects)
     }
 
     /// Replaces the guesses of recovery by what the log knows now.
-    public mutating func correct(_ known: RecoveredState) {
+    package mutating func correct(_ known: RecoveredState) {
         log.correct(known.termRuns, through: known.lastIndex)
         guessed = fence.contains(.noCampaign) ? known.guessed : []
         memberships.correct(known.configurationEntries, through: known.lastIndex)

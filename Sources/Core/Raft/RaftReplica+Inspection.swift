@@ -1,30 +1,30 @@
 import ClearingModel
 
 /// The values that an outside check compares after every step of a replica. They are copied without an allocation.
-public struct RaftInspection: Equatable, Sendable {
-    public var role: RaftRole
-    public var fence: Fence
-    public var isHalted: Bool
-    public var term: Term
+package struct RaftInspection: Equatable, Sendable {
+    package var role: RaftRole
+    package var fence: Fence
+    package var isHalted: Bool
+    package var term: Term
     /// The candidate that the replica voted for in `term`, durable or not.
-    public var vote: ReplicaID?
-    public var leader: ReplicaID?
-    public var commit: LogIndex
-    public var applied: LogIndex
+    package var vote: ReplicaID?
+    package var leader: ReplicaID?
+    package var commit: LogIndex
+    package var applied: LogIndex
     /// The last entry before the log's start. A snapshot covers it.
-    public var start: LogIndex
-    public var lastIndex: LogIndex
-    public var lastTerm: Term
-    public var durableIndex: LogIndex
-    public var hole: LogIndex?
-    public var membershipIndex: LogIndex
+    package var start: LogIndex
+    package var lastIndex: LogIndex
+    package var lastTerm: Term
+    package var durableIndex: LogIndex
+    package var hole: LogIndex?
+    package var membershipIndex: LogIndex
 }
 
 extension RaftReplica {
     /// The current values of this replica, for checks from outside. O(1).
     ///
     /// It is `mutating` only to avoid a copy, like `termInPlace(at:)`.
-    public mutating func inspect() -> RaftInspection {
+    package mutating func inspect() -> RaftInspection {
         RaftInspection(
             role: role, fence: fence, isHalted: halted != nil, term: term, vote: vote, leader: leader, commit: commit,
             applied: applied, start: log.startIndex, lastIndex: log.lastIndex, lastTerm: log.lastTerm,
@@ -32,7 +32,7 @@ extension RaftReplica {
     }
 
     /// Combines everything that `inspect` shows into 64 bits. They change whenever the inspection changes.
-    public mutating func inspectStamp() -> UInt64 {
+    package mutating func inspectStamp() -> UInt64 {
         var (stamp, factor) = (term.rawValue, UInt64(1))
         // A polynomial of the values that may change. It is cheap, and changes of two values do not cancel out in
         // practice. The powers are constants, so the products do not wait for each other.
@@ -59,11 +59,11 @@ extension RaftReplica {
     }
 
     /// The same as `membership`, without a copy.
-    public mutating func inspectMembership() -> Membership { memberships.current }
+    package mutating func inspectMembership() -> Membership { memberships.current }
 
     /// Number of entries that this leader proposed in its term and that are not committed yet; 0 on other replicas.
     /// Uncommitted entries of earlier leaders are not counted, because no limit applies to them.
-    public mutating func inspectProposals() -> Int {
+    package mutating func inspectProposals() -> Int {
         role == .leader ? log.lastIndex - min(log.lastIndex, max(commit, firstIndexOfTerm.previous)) : 0
     }
 }

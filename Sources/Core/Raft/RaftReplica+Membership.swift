@@ -3,7 +3,7 @@ import ClearingModel
 // Membership changes replace one replica at a time (Raft §6, thesis §4.1 to §4.2). A membership is in force as soon as
 // it is in the log. A leader proposes a change only after the previous change and an entry of its term are committed.
 extension RaftReplica {
-    public mutating func propose(membership change: MembershipChange, _ effects: inout [RaftEffect])
+    package mutating func propose(membership change: MembershipChange, _ effects: inout [RaftEffect])
         -> MembershipProposal
     {
         guard role == .leader, halted == nil else { return .refused(.notLeader(leader)) }

@@ -23,7 +23,7 @@ extension RaftReplica {
     /// before.
     ///
     /// The result is `readReady` or, if this replica does not lead, `readFailed`. It has the same token.
-    public mutating func read(token: UInt64, now: MonotonicTime, _ effects: inout [RaftEffect]) {
+    package mutating func read(token: UInt64, now: MonotonicTime, _ effects: inout [RaftEffect]) {
         guard role == .leader, halted == nil else {
             effects.append(.readFailed(token: token))
             return

@@ -82,7 +82,7 @@ extension RaftReplica {
     // MARK: - Proposals
 
     /// Appends an entry of the shard's ledger to the log, sends it and requests the write.
-    public mutating func propose(_ payload: Slab, _ effects: inout [RaftEffect]) -> Proposal {
+    package mutating func propose(_ payload: Slab, _ effects: inout [RaftEffect]) -> Proposal {
         precondition(payload.count <= Limits.maximumEntryBytes, "an entry above the limit")
         guard role == .leader, halted == nil else { return .notLeader(leader) }
         if transfer != nil { return .transferring }
@@ -92,14 +92,14 @@ extension RaftReplica {
     }
 
     /// Whether the log has as many uncommitted entries as allowed.
-    public var isFull: Bool { log.lastIndex - commit >= Limits.maximumUncommittedEntries }
+    package var isFull: Bool { log.lastIndex - commit >= Limits.maximumUncommittedEntries }
 
     /// Appends an empty entry to the log. With it the checkpoints of an idle group can move on. Otherwise they would
     /// hold back the start of the log, which all groups of a node share.
     /// - Returns: false if this leader has not committed in its term, transfers leadership, or has too many uncommitted
     ///   entries.
     @discardableResult
-    public mutating func proposeEmptyEntry(_ effects: inout [RaftEffect]) -> Bool {
+    package mutating func proposeEmptyEntry(_ effects: inout [RaftEffect]) -> Bool {
         guard hasCommittedInTerm, halted == nil, transfer == nil, !isFull else { return false }
         appendOwn(.noop, .empty, &effects)
         return true
@@ -171,7 +171,7 @@ extension RaftReplica {
     }
 
     /// The result of `RaftEffect.loadEntries`: consecutive entries from the requested index, or none after an error.
-    public mutating func entriesLoaded(
+    package mutating func entriesLoaded(
         for replica: ReplicaID, _ entries: [RaftEntry], now: MonotonicTime, _ effects: inout [RaftEffect]
     ) {
         guard halted == nil else { return }
@@ -205,7 +205,7 @@ extension RaftReplica {
 
     /// Sends the commit index to the followers, if no later entry will carry it. Without this they, and their
     /// subscribers, would have to wait for the next heartbeat. Call this after `tick`.
-    public mutating func broadcastCommit(_ effects: inout [RaftEffect]) {
+    package mutating func broadcastCommit(_ effects: inout [RaftEffect]) {
         if role == .leader, commit > broadcastCommitIndex, commit == log.lastIndex { sendHeartbeats(&effects) }
     }
 

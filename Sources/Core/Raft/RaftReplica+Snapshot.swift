@@ -13,7 +13,7 @@ extension RaftReplica {
     }
 
     /// A durable checkpoint covers the log up to `index`, so the log may drop these entries.
-    public mutating func compact(through index: LogIndex) {
+    package mutating func compact(through index: LogIndex) {
         precondition(index <= commit, "only what is committed may be compacted")
         guard index > log.startIndex else { return }
         log.compact(through: index)
@@ -26,7 +26,7 @@ extension RaftReplica {
 
     /// The state up to `index` was restored. These entries are committed, and the log after `index` stays.
     /// - Parameter hole: the first entry after `index` that cannot be read.
-    public mutating func stateRestored(
+    package mutating func stateRestored(
         through index: LogIndex, membership: Membership, hole: LogIndex?, _ effects: inout [RaftEffect]
     ) {
         guard halted == nil else { return }
@@ -40,7 +40,7 @@ extension RaftReplica {
     }
 
     /// A follower said that it has lost its state. For some seconds the leader does not transfer leadership to it.
-    public mutating func noteLostState(at replica: ReplicaID) {
+    package mutating func noteLostState(at replica: ReplicaID) {
         guard let position = followers.firstIndex(where: { $0.replica == replica }) else { return }
         followers[position].stateWantedAt = now
     }
@@ -52,7 +52,7 @@ extension RaftReplica {
     /// - Parameter hole: the first entry after `index` that cannot be read, if the log's later entries stay.
     /// - Returns: false if this replica leads, or has already committed up to `index`. The snapshot is then ignored.
     @discardableResult
-    public mutating func snapshotInstalled(
+    package mutating func snapshotInstalled(
         index: LogIndex, term snapshotTerm: Term, membership: Membership, hole: LogIndex? = nil, now: MonotonicTime,
         _ effects: inout [RaftEffect]
     ) -> Bool {

@@ -2,41 +2,41 @@ import ClearingModel
 
 // The values of a replica that others may read.
 extension RaftReplica {
-    public var lastIndex: LogIndex { log.lastIndex }
-    public var lastTerm: Term { log.lastTerm }
+    package var lastIndex: LogIndex { log.lastIndex }
+    package var lastTerm: Term { log.lastTerm }
     /// The first entry that is still in the log; `lastIndex + 1` if the log is empty.
-    public var firstIndex: LogIndex { log.startIndex.next }
+    package var firstIndex: LogIndex { log.startIndex.next }
     /// The membership in force: the newest one in the log, committed or not.
-    public var membership: Membership { memberships.current }
-    public var committedMembership: Membership { memberships.committed }
-    public var durableIndex: LogIndex { durability.index }
+    package var membership: Membership { memberships.current }
+    package var committedMembership: Membership { memberships.committed }
+    package var durableIndex: LogIndex { durability.index }
     /// Term, vote and commit index. Every new log segment starts with them.
-    public var hardState: HardState { HardState(term: term, vote: vote, commit: commit) }
+    package var hardState: HardState { HardState(term: term, vote: vote, commit: commit) }
     /// Whether this leader has committed an entry of its term. Only then it may serve reads and change the membership.
-    public var hasCommittedInTerm: Bool { role == .leader && commit >= firstIndexOfTerm }
+    package var hasCommittedInTerm: Bool { role == .leader && commit >= firstIndexOfTerm }
     /// Thesis §4.1, as corrected in 2015: an earlier change could conflict with the change of a previous leader.
-    public var mayChangeMembership: Bool {
+    package var mayChangeMembership: Bool {
         #if SUANPAN_MUTATIONS
             if Mutation.active == .changeMembershipEarly { return role == .leader }
         #endif
         return hasCommittedInTerm
     }
-    public var cachedBytes: Int { log.cacheBytes }
+    package var cachedBytes: Int { log.cacheBytes }
 
     /// The term of an entry; `nil` outside `firstIndex - 1 ... lastIndex`.
-    public func term(at index: LogIndex) -> Term? { log.term(at: index) }
+    package func term(at index: LogIndex) -> Term? { log.term(at: index) }
 
     /// The entry if it is in memory; otherwise read the log. Entries that wait to be applied are in memory, unless they
     /// were there before the last start, or the replica has a hole or no state.
-    public func entry(at index: LogIndex) -> RaftEntry? { log.entry(at: index) }
+    package func entry(at index: LogIndex) -> RaftEntry? { log.entry(at: index) }
 
     // The same, for frequent calls. They are `mutating` only to avoid a copy: a getter that is called through a
     // property of a class first copies the whole replica.
-    public mutating func termInPlace(at index: LogIndex) -> Term? { log.term(at: index) }
-    public mutating func entryInPlace(at index: LogIndex) -> RaftEntry? { log.entry(at: index) }
+    package mutating func termInPlace(at index: LogIndex) -> Term? { log.term(at: index) }
+    package mutating func entryInPlace(at index: LogIndex) -> RaftEntry? { log.entry(at: index) }
 
     /// The members to which the leader sends, always in the same order; empty on other replicas.
-    public var followerStatus: [FollowerStatus] {
+    package var followerStatus: [FollowerStatus] {
         followers.filter { $0.departing == nil }.map {
             FollowerStatus(
                 replica: $0.replica, state: $0.state, match: $0.match, lag: max(0, log.lastIndex - $0.match),

@@ -10,7 +10,7 @@ struct Transfer: Sendable {
     var hasSentTimeoutNow = false
 }
 
-public enum TransferStart: Hashable, Sendable {
+package enum TransferStart: Hashable, Sendable {
     /// The transfer to this replica has started. `becameFollower` follows if it succeeds.
     case started(ReplicaID)
     case notLeader(ReplicaID?)
@@ -22,7 +22,7 @@ public enum TransferStart: Hashable, Sendable {
 extension RaftReplica {
     /// Transfers the leadership to `target`, or to the voter that has most of the log if `target` is `nil`.
     @discardableResult
-    public mutating func transferLeadership(
+    package mutating func transferLeadership(
         to target: ReplicaID?, now: MonotonicTime, _ effects: inout [RaftEffect]
     ) -> TransferStart {
         guard role == .leader, halted == nil else { return .notLeader(leader) }
@@ -37,7 +37,7 @@ extension RaftReplica {
 
     /// The replica that should lead because its node is preferred, after it has been up to date for
     /// `Limits.preferredLeaderStable`. The caller decides when to transfer, and how many shards at once.
-    public var wantsPreferredTransfer: ReplicaID? {
+    package var wantsPreferredTransfer: ReplicaID? {
         guard role == .leader, transfer == nil, let since = preferredStableSince,
             now - since >= Limits.preferredLeaderStable
         else { return nil }
@@ -106,7 +106,7 @@ extension RaftReplica {
     /// Reports the age of the node's oldest write that is not durable yet. Call it about as often as `tick`.
     ///
     /// Above 500 ms a leader transfers leadership, and other replicas do not campaign. At 1 s a leader steps down.
-    public mutating func logSyncAge(_ age: MonotonicTime.Span, now: MonotonicTime, _ effects: inout [RaftEffect]) {
+    package mutating func logSyncAge(_ age: MonotonicTime.Span, now: MonotonicTime, _ effects: inout [RaftEffect]) {
         guard halted == nil else { return }
         observe(now, wall)
         syncAge = age

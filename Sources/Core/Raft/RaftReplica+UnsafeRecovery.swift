@@ -3,7 +3,7 @@ import ClearingModel
 // Unsafe recovery lets a group continue when its quorum is lost for ever. This breaks a guarantee of Raft: entries that
 // only the lost replicas had are gone, although they may have been acknowledged. Only an operator can decide that.
 extension RaftReplica {
-    public enum RecoveryRefusal: String, Error, Sendable {
+    package enum RecoveryRefusal: String, Error, Sendable {
         case hasLeader = "the shard has a leader"
         case halted = "this replica is halted: its log contradicts what was committed"
         case damaged = "this replica's log or state is damaged"
@@ -15,7 +15,7 @@ extension RaftReplica {
     /// lost nodes: each node has to come back with exactly this incarnation. Older ones are ignored for ever.
     ///
     /// The new membership is an ordinary log entry in a new term, so it is still in force after a restart.
-    public mutating func recoverUnsafely(learners: [ReplicaID], _ effects: inout [RaftEffect]) -> RecoveryRefusal? {
+    package mutating func recoverUnsafely(learners: [ReplicaID], _ effects: inout [RaftEffect]) -> RecoveryRefusal? {
         if halted != nil { return .halted }
         if leaderIsLive { return .hasLeader }
         // `.noVote` protects only promises to replicas that are lost now.

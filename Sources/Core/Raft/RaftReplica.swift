@@ -26,19 +26,19 @@ import ClearingModel
 /// - A follower acknowledges entries when the entries and the term in which it received them are durable.
 /// - A leader sends entries at once. It counts itself for a commit when the entries are durable on its own disk.
 /// - Heartbeats never wait.
-public struct RaftReplica: Sendable {
-    public let group: ShardID
-    public let me: ReplicaID
+package struct RaftReplica: Sendable {
+    package let group: ShardID
+    package let me: ReplicaID
     /// The node that should lead whenever possible; see `wantsPreferredTransfer`.
-    public var preferred: NodeID?
+    package var preferred: NodeID?
 
     // The Raft paper calls this "state on all servers".
-    public internal(set) var role = RaftRole.follower
-    public internal(set) var term: Term
+    package internal(set) var role = RaftRole.follower
+    package internal(set) var term: Term
     var vote: ReplicaID?
     /// The leader of `term`, if this replica knows it.
-    public internal(set) var leader: ReplicaID?
-    public internal(set) var commit: LogIndex
+    package internal(set) var leader: ReplicaID?
+    package internal(set) var commit: LogIndex
     var log: RaftLog
     var memberships: MembershipHistory
     var applied: LogIndex
@@ -66,7 +66,7 @@ public struct RaftReplica: Sendable {
     var suspectAfter: MonotonicTime
     var electionDeadline: MonotonicTime
     /// When this replica last heard from a leader, or last led itself. It stays when the leader is lost.
-    public internal(set) var leaderHeardAt: MonotonicTime?
+    package internal(set) var leaderHeardAt: MonotonicTime?
     /// Number of short election rounds that are left after the leader's connection ended.
     var quickRounds = 0
     /// The last pre-vote that this replica has refused because it still heard the leader.
@@ -75,8 +75,8 @@ public struct RaftReplica: Sendable {
     var syncAge = MonotonicTime.Span(nanoseconds: 0)
 
     // Trust
-    public internal(set) var fence: Fence
-    public internal(set) var holeIndex: LogIndex?
+    package internal(set) var fence: Fence
+    package internal(set) var holeIndex: LogIndex?
     /// Entries in holes. Recovery guessed their terms, so nothing may depend on them (see RaftReplica+Holes.swift).
     var guessed: [Range<LogIndex>]
     /// The recovery nonce of this run, used while `fence` contains `.noVote`.
@@ -84,7 +84,7 @@ public struct RaftReplica: Sendable {
     /// Whether the disk was new at this start; see RaftReplica+Bootstrap.swift.
     let isOnNewDisk: Bool
     var bootstrap: Bootstrap
-    public internal(set) var halted: HaltReason?
+    package internal(set) var halted: HaltReason?
     /// The newest known incarnation of every node.
     var incarnations: [ReplicaID] = []
 
@@ -121,7 +121,7 @@ public struct RaftReplica: Sendable {
 
     /// Starts a replica with the state that its node's log recovered.
     /// - Parameter seed: for the election timeouts. Use another seed for every replica and every start.
-    public init(
+    package init(
         group: ShardID, me: ReplicaID, recovered: RecoveredState, preferred: NodeID?, seed: UInt64, now: MonotonicTime
     ) {
         let start = recovered.snapshotIndex
@@ -190,7 +190,7 @@ public struct RaftReplica: Sendable {
     // MARK: - Inputs of every role
 
     /// Lets time pass. Call it every 5 to 10 ms, and never later because a disk is slow.
-    public mutating func tick(now: MonotonicTime, wall: WallTime, _ effects: inout [RaftEffect]) {
+    package mutating func tick(now: MonotonicTime, wall: WallTime, _ effects: inout [RaftEffect]) {
         guard halted == nil else { return }
         observe(now, wall)
         watchOwnClock()
@@ -205,12 +205,12 @@ public struct RaftReplica: Sendable {
     }
 
     /// Suspects no other replica of failure at this moment, because their messages may still be unread.
-    public mutating func holdFailureDetection(_ now: MonotonicTime) {
+    package mutating func holdFailureDetection(_ now: MonotonicTime) {
         suspectAfter = max(suspectAfter, now + MonotonicTime.Span(nanoseconds: 1))
     }
 
     /// Handles a message of another replica. Messages may arrive in any order and more than once.
-    public mutating func step(_ message: RaftMessage, now: MonotonicTime, wall: WallTime, _ effects: inout [RaftEffect])
+    package mutating func step(_ message: RaftMessage, now: MonotonicTime, wall: WallTime, _ effects: inout [RaftEffect])
     {
         guard halted == nil, message.group == group, message.to == me, message.from.node != me.node else { return }
         guard noteIncarnation(message.from) else { return }
@@ -247,7 +247,7 @@ public struct RaftReplica: Sendable {
     }
 
     /// All writes up to `sequence` are durable. Releases everything that waited for them.
-    public mutating func persisted(through sequence: PersistSequence, now: MonotonicTime, _ effects: inout [RaftEffect])
+    package mutating func persisted(through sequence: PersistSequence, now: MonotonicTime, _ effects: inout [RaftEffect])
     {
         durability.complete(through: sequence)
         guard halted == nil else { return }
@@ -262,7 +262,7 @@ public struct RaftReplica: Sendable {
     }
 
     /// Entries up to `index` are applied, so they may leave memory.
-    public mutating func applied(through index: LogIndex) {
+    package mutating func applied(through index: LogIndex) {
         precondition(index <= commit, "an entry was applied before it was committed")
         applied = max(applied, index)
         trimCache()

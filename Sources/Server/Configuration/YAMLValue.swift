@@ -3,14 +3,14 @@ import Yams
 /// One value of a YAML file. The value knows its line and column, for error messages.
 ///
 /// Reads texts, numbers, lists and blocks. The files that use this do not need anchors, aliases, tags and merges.
-public struct YAMLValue {
+package struct YAMLValue {
     let file: String
     let node: Node
 
     /// Reads a whole file, which must have version 1 and the keys in `required`.
     ///
     /// - Parameter example: the text of a small file. The user sees it if something is missing.
-    public static func top(
+    package static func top(
         _ text: String, file: String, _ what: String, required: [String], optional: [String], example: String
     ) throws(ConfigurationError) -> YAMLBlock {
         guard let value = try parse(text, file: file) else {
@@ -32,7 +32,7 @@ public struct YAMLValue {
     }
 
     /// Reads a text, and accepts any keys. Returns `nil` if the text is empty, or has only comments.
-    public static func parse(_ text: String, file: String) throws(ConfigurationError) -> YAMLValue? {
+    package static func parse(_ text: String, file: String) throws(ConfigurationError) -> YAMLValue? {
         let remedy = "mend the YAML there"
         do {
             return try Yams.compose(yaml: text).map { YAMLValue(file: file, node: $0) }
@@ -50,13 +50,13 @@ public struct YAMLValue {
     }
 
     /// Makes an error with the position of this value.
-    public func error(_ problem: String, _ remedy: String) -> ConfigurationError {
+    package func error(_ problem: String, _ remedy: String) -> ConfigurationError {
         ConfigurationError(
             file: file, line: node.mark?.line, column: node.mark?.column, problem: problem, remedy: remedy)
     }
 
     /// Reads the value as a block of keys. A key that is not in `known` is an error.
-    public func block(_ what: String, keys known: [String]) throws(ConfigurationError) -> YAMLBlock {
+    package func block(_ what: String, keys known: [String]) throws(ConfigurationError) -> YAMLBlock {
         guard case .mapping(let mapping) = node else {
             throw error("\(what) should be a block of keys", "write it as 'key: value' lines")
         }
@@ -75,24 +75,24 @@ public struct YAMLValue {
     }
 
     /// The keys of a block, in the order of the file. `nil` = the value is no block.
-    public var keys: [YAMLValue]? { node.mapping?.map { YAMLValue(file: file, node: $0.key) } }
+    package var keys: [YAMLValue]? { node.mapping?.map { YAMLValue(file: file, node: $0.key) } }
 
     /// The values of a list. `nil` = the value is no list.
-    public var items: [YAMLValue]? { node.sequence?.map { YAMLValue(file: file, node: $0) } }
+    package var items: [YAMLValue]? { node.sequence?.map { YAMLValue(file: file, node: $0) } }
 
-    public func list(_ what: String) throws(ConfigurationError) -> [YAMLValue] {
+    package func list(_ what: String) throws(ConfigurationError) -> [YAMLValue] {
         guard let items else { throw error("\(what) should be a list", "write one '- …' line for each, or [a, b]") }
         return items
     }
 
-    public func text(_ what: String) throws(ConfigurationError) -> String {
+    package func text(_ what: String) throws(ConfigurationError) -> String {
         guard case .scalar(let scalar) = node, !scalar.string.isEmpty else {
             throw error("\(what) should be a text", "write it behind the colon")
         }
         return scalar.string
     }
 
-    public func number<T: FixedWidthInteger>(_ what: String, in range: ClosedRange<T>) throws(ConfigurationError) -> T {
+    package func number<T: FixedWidthInteger>(_ what: String, in range: ClosedRange<T>) throws(ConfigurationError) -> T {
         guard case .scalar(let scalar) = node, let value = T(scalar.string), range.contains(value) else {
             let found = node.scalar.map { "'\($0.string)'" } ?? "something else"
             throw error("\(what) is \(found)", "give a whole number from \(range.lowerBound) to \(range.upperBound)")
@@ -100,7 +100,7 @@ public struct YAMLValue {
         return value
     }
 
-    public func flag(_ what: String) throws(ConfigurationError) -> Bool {
+    package func flag(_ what: String) throws(ConfigurationError) -> Bool {
         switch node.scalar?.string {
         case "true": return true
         case "false": return false
@@ -121,15 +121,15 @@ public struct YAMLValue {
 }
 
 /// A block of a YAML file. All its keys are allowed.
-public struct YAMLBlock {
+package struct YAMLBlock {
     let what: String
     /// The block itself, for errors that concern no single key.
-    public let whole: YAMLValue
+    package let whole: YAMLValue
     let values: [String: YAMLValue]
 
-    public subscript(key: String) -> YAMLValue? { values[key] }
+    package subscript(key: String) -> YAMLValue? { values[key] }
 
-    public func required(_ key: String) throws(ConfigurationError) -> YAMLValue {
+    package func required(_ key: String) throws(ConfigurationError) -> YAMLValue {
         guard let value = values[key] else { throw whole.error("\(what) has no '\(key)'", "add '\(key): …'") }
         return value
     }

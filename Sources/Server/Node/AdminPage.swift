@@ -2,24 +2,24 @@ import Foundation
 import NIOCore
 
 /// The response of the admin server to one request.
-public struct AdminPage: Sendable {
+package struct AdminPage: Sendable {
     /// 200, or an error: 503 means that the node is not ready.
-    public var status = 200
-    public var contentType: String
-    public var body: [UInt8]
+    package var status = 200
+    package var contentType: String
+    package var body: [UInt8]
 
-    public static func metrics(_ metrics: MetricsText) -> AdminPage {
+    package static func metrics(_ metrics: MetricsText) -> AdminPage {
         AdminPage(contentType: MetricsText.contentType, body: Array(metrics.text.utf8))
     }
 
-    public static func json(_ value: some Encodable) -> AdminPage {
+    package static func json(_ value: some Encodable) -> AdminPage {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         guard let data = try? encoder.encode(value) else { preconditionFailure("numbers and texts always encode") }
         return AdminPage(contentType: "application/json", body: data + [10])
     }
 
-    public static func text(status: Int = 200, _ text: String) -> AdminPage {
+    package static func text(status: Int = 200, _ text: String) -> AdminPage {
         AdminPage(status: status, contentType: "text/plain; charset=utf-8", body: Array(text.utf8))
     }
 

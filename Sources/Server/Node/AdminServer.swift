@@ -6,7 +6,7 @@ import TLS
 /// The node's event loop has more important work. So the server works in rounds, and the work of a round is limited
 /// whatever the callers do: the server accepts a few connections, reads each connection once, and makes each page once.
 /// All requests that wait for the same page get the same bytes.
-public final class AdminServer {
+package final class AdminServer {
     private static let round = TimeAmount.milliseconds(100)
     private static let maximumConnections = 32
 
@@ -19,7 +19,7 @@ public final class AdminServer {
     /// Whether the server has made pages in this round.
     private var hasResponded = false
 
-    public var port: Int { listener?.port ?? 0 }
+    package var port: Int { listener?.port ?? 0 }
     /// The utilisation of the connection limit.
     var fill: Double { Double(connections.count) / Double(Self.maximumConnections) }
 
@@ -33,7 +33,7 @@ public final class AdminServer {
     /// - Parameters:
     ///   - timeout: the time that a whole request may take, and the time that a caller may leave its response unread.
     ///   - pages: has a function for each path, which makes the page.
-    public static func bind(
+    package static func bind(
         on loop: any EventLoop, address: String, port: Int, timeout: TimeAmount = .seconds(10),
         pages: [String: () -> AdminPage], done: @escaping (Result<AdminServer, SocketError>) -> Void
     ) {
@@ -61,7 +61,7 @@ public final class AdminServer {
     }
 
     /// Closes the listener and all connections.
-    public func close() {
+    package func close() {
         rounds?.cancel()
         listener?.close()
         for connection in connections { connection.close() }

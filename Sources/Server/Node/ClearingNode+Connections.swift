@@ -5,15 +5,15 @@ import TLS
 
 /// Passes bytes and events from the TLS connections to the engine.
 extension ClearingNode: SecureConnectionDelegate {
-    public func mayReceive(_ connection: SecureConnection) -> Bool {
+    package func mayReceive(_ connection: SecureConnection) -> Bool {
         scheduler.mayReceive(connection, now: clock.monotonic)
     }
 
-    public func mayReadMuch(_ connection: SecureConnection) -> Bool {
+    package func mayReadMuch(_ connection: SecureConnection) -> Bool {
         scheduler.isOpen(to: connection, now: clock.monotonic)
     }
 
-    public func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
+    package func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity) {
         _ = connectionLimits.end(connection)
         let authority = peer.authority(in: cluster)
         guard !authority.isEmpty else {
@@ -48,21 +48,21 @@ extension ClearingNode: SecureConnectionDelegate {
         scheduleIteration()
     }
 
-    public func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
+    package func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
         let id = ConnectionID(connection.token)
         let bytes = throughGate(bytes, from: id)
         // The engine must not take a partitioned link for one on which something arrives.
         if !bytes.isEmpty { engine.received(bytes, on: id, now: clock.monotonic) }
     }
 
-    public func connectionReadComplete(_ connection: SecureConnection) {
+    package func connectionReadComplete(_ connection: SecureConnection) {
         scheduleIteration()
         if connection.isQueued { endLongIteration() }
     }
 
-    public func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
+    package func connectionInputEnded(_ connection: SecureConnection) { connection.close() }
 
-    public func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd) {
+    package func connectionClosed(_ connection: SecureConnection, reason: ConnectionEnd) {
         let dial = dials.first { $0.connection === connection }
         if connectionLimits.end(connection) {
             refusedHandshakes += 1

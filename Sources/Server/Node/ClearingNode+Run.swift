@@ -9,11 +9,11 @@ import TLS
 import Text
 
 /// Why a node cannot start, or why it stopped without a signal.
-public struct NodeFailure: Error, Sendable, CustomStringConvertible {
+package struct NodeFailure: Error, Sendable, CustomStringConvertible {
     /// True if somebody has to correct the data directory, certificates, addresses or topology (exit code 78). All
     /// other failures may go away by themselves (exit code 1), so systemd starts the node again.
-    public var isConfiguration: Bool
-    public var description: String
+    package var isConfiguration: Bool
+    package var description: String
 }
 
 extension NodeFailure {
@@ -35,7 +35,7 @@ extension ClearingNode {
     ///
     /// - Parameter configure: reads the configuration. If it cannot be read, the node's log says why, as it does for
     ///   every `NodeFailure`.
-    public static func run(
+    package static func run(
         _ node: NodeID, logLevel: Logger.Level, logFormat: LogFormat, _ configure: () throws -> NodeConfiguration
     ) throws {
         signal(SIGPIPE, SIG_IGN)

@@ -13,7 +13,7 @@ import Wire
 /// ```
 /// In each loop iteration, NIO reads every socket that is ready, and then `endIteration` runs once. All code of this
 /// class runs on the event loop.
-public final class ClearingNode {
+package final class ClearingNode {
     let configuration: NodeConfiguration
     let loop: any EventLoop
     let log: EventLog

@@ -8,7 +8,7 @@ import TLS
 /// Until its TLS handshake is complete, a caller is not authenticated. If there are too many handshakes, the node
 /// closes the oldest one of the machines that have most. So callers that stay silent cannot keep others out. Handshakes
 /// from the address of a node are closed last.
-public struct ConnectionLimits {
+package struct ConnectionLimits {
     private struct Handshake {
         var connection: SecureConnection
         var sequence: UInt64
@@ -16,7 +16,7 @@ public struct ConnectionLimits {
     }
 
     let clients: Int
-    public let handshakes: Int
+    package let handshakes: Int
     private var waiting: [ObjectIdentifier: Handshake] = [:]
     private var handshakeCount: UInt64 = 0
     /// Clients above the limit that are being sent a refusal, the oldest first.
@@ -39,7 +39,7 @@ public struct ConnectionLimits {
     private static let perNode = 4
 
     /// - Parameter descriptors: how many files and sockets the process may have open.
-    public init(descriptors: Int, nodes: Int) {
+    package init(descriptors: Int, nodes: Int) {
         let free = max(Self.fewest, descriptors - Self.reserved - Self.perNode * nodes)
         handshakes = min(Self.maximumHandshakes, free / 4)
         clients = free - handshakes - Limits.operatorConnections
@@ -48,7 +48,7 @@ public struct ConnectionLimits {
     /// Adds a connection whose handshake begins.
     ///
     /// - Returns: an earlier handshake that must be closed now, if there are too many.
-    public mutating func begin(_ connection: SecureConnection, isFromNode: Bool) -> SecureConnection? {
+    package mutating func begin(_ connection: SecureConnection, isFromNode: Bool) -> SecureConnection? {
         // Never the new one: it is not in its channel yet, so it could not close the socket.
         let closed = waiting.count < handshakes ? nil : leastWanted
         handshakeCount += 1
@@ -76,7 +76,7 @@ public struct ConnectionLimits {
     }
 
     /// Call this when the handshake succeeds, and when the connection closes. Returns whether the handshake was open.
-    public mutating func end(_ connection: SecureConnection) -> Bool {
+    package mutating func end(_ connection: SecureConnection) -> Bool {
         waiting.removeValue(forKey: ObjectIdentifier(connection)) != nil
     }
 }

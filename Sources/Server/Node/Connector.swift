@@ -8,14 +8,14 @@ import TLS
 ///
 ///     idle ──want()──▶ connecting ──▶ connected ──ended()──▶ waiting ──▶ connecting …
 ///                          └── failed ──▶ waiting
-public final class Connector {
+package final class Connector {
     /// The pause after the first failure. The pause doubles with each further failure.
     private static let firstPause = TimeAmount.milliseconds(10)
     private static let longestPause = TimeAmount.milliseconds(500)
     /// A connection that lasted this long was a success. After it, the pauses start again from `firstPause`.
     private static let steady = TimeAmount.seconds(2)
 
-    public enum State: Hashable, Sendable {
+    package enum State: Hashable, Sendable {
         case idle
         case connecting
         /// The socket is connected. The TLS handshake may not be complete yet.
@@ -23,7 +23,7 @@ public final class Connector {
         case waiting
     }
 
-    public private(set) var state = State.idle
+    package private(set) var state = State.idle
     private var isWanted = false
     /// Failures since the last successful connection.
     private(set) var failures = 0
@@ -48,7 +48,7 @@ public final class Connector {
     ///   - isNeeded: called after each pause. While it returns false, the connector only pauses again.
     ///   - make: makes the TLS connection for each attempt that reached the other node.
     ///   - failed: called after each attempt that reached nobody. The connector tries again by itself.
-    public init(
+    package init(
         on loop: any EventLoop, address: String, port: Int, from localAddress: String?, seed: UInt64,
         names: HostNames = .system, isNeeded: @escaping () -> Bool = { true },
         make: @escaping () throws -> SecureConnection,
@@ -66,27 +66,27 @@ public final class Connector {
     }
 
     /// Connects, and keeps the connection from now on. Further calls change nothing.
-    public func want() {
+    package func want() {
         loop.preconditionInEventLoop()
         isWanted = true
         if state == .idle { connect() }
     }
 
     /// Connects once more while the current connection stays open. The owner closes that one when the new one works.
-    public func renew() {
+    package func renew() {
         loop.preconditionInEventLoop()
         if state == .connected { connect() }
     }
 
     /// Stops further attempts. The caller has to close an open connection.
-    public func unwant() {
+    package func unwant() {
         isWanted = false
         pause?.cancel()
         if state == .waiting { state = .idle }
     }
 
     /// The owner calls this from `connectionClosed`, when the connection from `make` has closed.
-    public func ended() {
+    package func ended() {
         guard state == .connected else { return }
         if NIODeadline.now() - connectedAt >= Self.steady { failures = 0 } else { failures += 1 }
         retryLater()

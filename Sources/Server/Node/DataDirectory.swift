@@ -1,20 +1,20 @@
 import CPlatform
 import Glibc
 
-public enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum DataDirectoryError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Another process has locked the directory. `pid` is its process id, if the lock file contains one.
     case inUse(path: String, pid: Int?)
     case failed(what: String, path: String, code: Int32)
 
     /// Whether somebody has to correct something. Another process that uses the directory may end by itself.
-    public var isLasting: Bool {
+    package var isLasting: Bool {
         switch self {
         case .inUse: false
         case .failed(_, _, let code): Node.isLasting(code)
         }
     }
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .inUse(let path, let pid):
             "data directory \(path) is in use by process \(pid.map(String.init) ?? "(unknown)"): "
@@ -30,12 +30,12 @@ func isLasting(_ code: Int32) -> Bool {
 }
 
 /// A node's data directory. Creates the directory if it is missing, and locks it while this object exists.
-public final class DataDirectory: Sendable {
-    public let path: String
+package final class DataDirectory: Sendable {
+    package let path: String
     let descriptor: Int32
     private let lock: Int32
 
-    public init(path: String) throws(DataDirectoryError) {
+    package init(path: String) throws(DataDirectoryError) {
         self.path = path
         try Self.make(path)
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)

@@ -11,7 +11,7 @@ import Wire
 /// ```
 /// An operation is performed first, and held afterwards. So no operation ends during a stall, not even one that began
 /// before the stall. Nobody knows what a held operation has already written, as on a real disk that stalls.
-public final class DiskGate: Sendable {
+package final class DiskGate: Sendable {
     /// Finds the n-th operation.
     private struct Countdown {
         private var number: Int?
@@ -60,16 +60,16 @@ public final class DiskGate: Sendable {
     /// Direct writes fail, as on a device that accepts only larger blocks. Only tests need this.
     let refusesDirect: Bool
 
-    public init(refusesDirect: Bool = false) { self.refusesDirect = refusesDirect }
+    package init(refusesDirect: Bool = false) { self.refusesDirect = refusesDirect }
 
     /// Operations that had to wait, including those that still wait.
-    public var delayedOperations: UInt64 { delayed.load(ordering: .relaxed) }
+    package var delayedOperations: UInt64 { delayed.load(ordering: .relaxed) }
     /// Operations that failed, or found no free space.
-    public var failedOperations: UInt64 { failed.load(ordering: .relaxed) }
+    package var failedOperations: UInt64 { failed.load(ordering: .relaxed) }
 
     /// Changes the faults. A waiting operation resumes at once if the new faults allow it. Only the event loop
     /// may call this.
-    public func set(_ faults: NodeFaults.Disk) {
+    package func set(_ faults: NodeFaults.Disk) {
         state.withLock { state in
             state.faults = faults
             state.writes.set(faults.failingWrite)

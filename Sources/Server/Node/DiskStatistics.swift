@@ -2,9 +2,9 @@ import ClearingModel
 import Wire
 
 /// Counts durations in fixed ranges, for metrics. `bounds` are in nanoseconds, in ascending order.
-public struct DurationHistogram: Sendable {
+package struct DurationHistogram: Sendable {
     /// 20 µs to 10 s in steps of 1, 2, 5.
-    public static let defaultBounds: [UInt64] = {
+    package static let defaultBounds: [UInt64] = {
         var bounds: [UInt64] = []
         var decade: UInt64 = 10_000
         while decade < 10_000_000_000 {
@@ -14,44 +14,44 @@ public struct DurationHistogram: Sendable {
         return bounds
     }()
 
-    public let bounds: [UInt64]
+    package let bounds: [UInt64]
     /// The number of durations in each range. The last element counts durations above all bounds.
-    public private(set) var counts: [UInt64]
+    package private(set) var counts: [UInt64]
     /// In nanoseconds.
-    public private(set) var sum: UInt64 = 0
-    public var count: UInt64 { counts.reduce(0, +) }
+    package private(set) var sum: UInt64 = 0
+    package var count: UInt64 { counts.reduce(0, +) }
 
-    public init(bounds: [UInt64] = defaultBounds) {
+    package init(bounds: [UInt64] = defaultBounds) {
         self.bounds = bounds
         counts = [UInt64](repeating: 0, count: bounds.count + 1)
     }
 
-    public mutating func add(_ span: MonotonicTime.Span) {
+    package mutating func add(_ span: MonotonicTime.Span) {
         counts[bounds.firstIndex { span.nanoseconds <= $0 } ?? bounds.count] += 1
         sum &+= span.nanoseconds
     }
 }
 
 extension NodeStatus.Speed.Times {
-    public init(_ histogram: DurationHistogram) {
+    package init(_ histogram: DurationHistogram) {
         self.init(limits: histogram.bounds.map { Double($0) / 1e6 }, counts: histogram.counts)
     }
 }
 
 /// What the disk threads have done so far. The event loop adds up the numbers from the batches that it receives.
-public struct DiskStatistics: Sendable {
-    public private(set) var bytesWritten: UInt64 = 0
-    public private(set) var syncs: UInt64 = 0
+package struct DiskStatistics: Sendable {
+    package private(set) var bytesWritten: UInt64 = 0
+    package private(set) var syncs: UInt64 = 0
     /// Nanoseconds that the log thread has worked. `readLaneBusy` counts the read and the background thread together.
-    public private(set) var writeLaneBusy: UInt64 = 0
-    public private(set) var readLaneBusy: UInt64 = 0
+    package private(set) var writeLaneBusy: UInt64 = 0
+    package private(set) var readLaneBusy: UInt64 = 0
     /// Durations of writes and syncs of the log thread only.
-    public private(set) var writeTime = DurationHistogram()
-    public private(set) var syncTime = DurationHistogram()
+    package private(set) var writeTime = DurationHistogram()
+    package private(set) var syncTime = DurationHistogram()
 
-    public init() {}
+    package init() {}
 
-    public mutating func add(_ batch: DiskBatch) {
+    package mutating func add(_ batch: DiskBatch) {
         for timing in batch.timings {
             let isLog = timing.lane == .write
             switch timing.work {

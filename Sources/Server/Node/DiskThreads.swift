@@ -2,21 +2,21 @@ import CPlatform
 import ClearingModel
 import LogStore
 
-public struct DiskTiming: Hashable, Sendable {
-    public enum Work: Hashable, Sendable {
+package struct DiskTiming: Hashable, Sendable {
+    package enum Work: Hashable, Sendable {
         case write(bytes: Int)
         case sync
         case other
     }
-    public var work: Work
-    public var lane: DiskOperation.Lane
-    public var span: MonotonicTime.Span
+    package var work: Work
+    package var lane: DiskOperation.Lane
+    package var span: MonotonicTime.Span
 }
 
 /// Completed operations in the order in which they were performed, and how long each took.
-public struct DiskBatch: Sendable {
-    public var completions: [DiskCompletion] = []
-    public var timings: [DiskTiming] = []
+package struct DiskBatch: Sendable {
+    package var completions: [DiskCompletion] = []
+    package var timings: [DiskTiming] = []
 }
 
 /// One thread for each lane. It performs the disk operations of its lane in order, and returns the results in batches.
@@ -27,7 +27,7 @@ public struct DiskBatch: Sendable {
 /// ```
 /// If a write or sync of the log fails, all later operations of that lane fail with the same error. Otherwise entries
 /// after a gap could become durable. The process has to end.
-public final class DiskThreads: Sendable {
+package final class DiskThreads: Sendable {
     private enum Job: Sendable {
         case operation(DiskOperation)
         /// Another thread has removed or renamed these files.
@@ -43,7 +43,7 @@ public final class DiskThreads: Sendable {
     /// - Parameters:
     ///   - gate: injects faults. Each gate belongs to one `DiskThreads`.
     ///   - deliver: called on the disk threads. It has to pass the batch to the event loop.
-    public init(directory: DataDirectory, gate: DiskGate? = nil, deliver: @escaping @Sendable (DiskBatch) -> Void) {
+    package init(directory: DataDirectory, gate: DiskGate? = nil, deliver: @escaping @Sendable (DiskBatch) -> Void) {
         self.gate = gate
         let lanes = lanes
         threads = lanes.map { name, lane, jobs in
@@ -58,14 +58,14 @@ public final class DiskThreads: Sendable {
     }
 
     /// Passes operations to the threads. Each lane performs its operations in this order.
-    public func submit(_ operations: [DiskOperation]) {
+    package func submit(_ operations: [DiskOperation]) {
         for (_, lane, jobs) in lanes { jobs.post(operations.compactMap { $0.lane == lane ? Job.operation($0) : nil }) }
     }
 
     /// Performs the waiting operations, delivers their results, and ends the threads. Call once, not from `deliver`.
     ///
     /// The gate releases all operations. So a node can stop during an injected disk stall.
-    public func stop() {
+    package func stop() {
         for (_, _, jobs) in lanes { jobs.close() }
         gate?.stopHolding()
         for thread in threads { thread.join() }

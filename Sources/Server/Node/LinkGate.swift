@@ -10,33 +10,33 @@ import Wire
 /// Nothing is lost while the connection lives, as with TCP, which sends lost packets again. So what a partitioned link
 /// holds is delivered when the partition heals. If the connection ends first, it is gone. The gate has no clock: the
 /// owner calls `release` at `nextDue`.
-public final class LinkGate {
+package final class LinkGate {
     /// The most bytes that may wait, in both directions together. With more, the connection breaks.
-    public static let maximumHeldBytes = 64 << 20
+    package static let maximumHeldBytes = 64 << 20
 
     /// `nil` = a client.
-    public let peer: NodeID?
+    package let peer: NodeID?
     private var incoming: Direction
     private var outgoing: Direction
     /// If true, the owner must end the connection with a TCP reset. Until then nothing passes any more.
-    public private(set) var isBroken = false
+    package private(set) var isBroken = false
 
     /// - Parameter distance: the one-way latency to the peer, even without a fault.
-    public init(to peer: NodeID?, distance: MonotonicTime.Span = .zero) {
+    package init(to peer: NodeID?, distance: MonotonicTime.Span = .zero) {
         self.peer = peer
         incoming = Direction(distance: .zero)
         outgoing = Direction(distance: distance)
     }
 
     /// Changes the faults. What waits is released with the new delay and rate.
-    public func set(incoming: NodeFaults.Way, outgoing: NodeFaults.Way, now: MonotonicTime) {
+    package func set(incoming: NodeFaults.Way, outgoing: NodeFaults.Way, now: MonotonicTime) {
         self.incoming.set(incoming, now)
         self.outgoing.set(outgoing, now)
         if incoming.breaks || outgoing.breaks { isBroken = true }
     }
 
     /// Takes output of the engine. Returns what may leave now.
-    public func send(_ parts: [OutputQueue.Part], now: MonotonicTime) -> [OutputQueue.Part] {
+    package func send(_ parts: [OutputQueue.Part], now: MonotonicTime) -> [OutputQueue.Part] {
         guard !isBroken else { return [] }
         guard outgoing.mustWait else { return parts }
         for part in parts { outgoing.hold(part, now) }
@@ -45,7 +45,7 @@ public final class LinkGate {
     }
 
     /// Takes bytes from the connection. Returns those that the engine may have now.
-    public func receive(_ bytes: UnsafeRawBufferPointer, now: MonotonicTime) -> UnsafeRawBufferPointer {
+    package func receive(_ bytes: UnsafeRawBufferPointer, now: MonotonicTime) -> UnsafeRawBufferPointer {
         if !isBroken {
             guard incoming.mustWait else { return bytes }
             incoming.hold(.bytes(Array(bytes)), now)
@@ -59,10 +59,10 @@ public final class LinkGate {
     }
 
     /// Output that waits here, and that the peer cannot have yet.
-    public var unsentBytes: Int { outgoing.heldBytes }
+    package var unsentBytes: Int { outgoing.heldBytes }
 
     /// When the owner must call `release` next; `nil` while nothing waits.
-    public var nextDue: MonotonicTime? {
+    package var nextDue: MonotonicTime? {
         guard let first = incoming.nextDue, let second = outgoing.nextDue else {
             return incoming.nextDue ?? outgoing.nextDue
         }
@@ -70,12 +70,12 @@ public final class LinkGate {
     }
 
     /// Returns everything whose time has come: for the engine, and for the connection.
-    public func release(now: MonotonicTime) -> (received: [OutputQueue.Part], sent: [OutputQueue.Part]) {
+    package func release(now: MonotonicTime) -> (received: [OutputQueue.Part], sent: [OutputQueue.Part]) {
         (incoming.takeDue(now), outgoing.takeDue(now))
     }
 
     /// Adds what this gate has done.
-    public func add(to report: inout NodeFaultReport) {
+    package func add(to report: inout NodeFaultReport) {
         report.delayedBytes += incoming.delayedBytes + outgoing.delayedBytes
         if isBroken { report.brokenConnections += 1 }
     }

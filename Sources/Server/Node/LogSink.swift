@@ -8,16 +8,16 @@ import Text
 /// If a message repeats, the sink writes it `burst` times per `window`. Then it logs only how many more came, and for
 /// which shards. The queue has a limit, and so has the number of lines per window. The sink drops all further lines,
 /// and later logs how many it has dropped.
-public final class LogSink: Sendable {
-    public struct Options: Sendable {
-        public var format = LogFormat.text
+package final class LogSink: Sendable {
+    package struct Options: Sendable {
+        package var format = LogFormat.text
         /// The most lines that may wait. A line has about 300 bytes.
-        public var capacity = 8_192
-        public var burst = 10
+        package var capacity = 8_192
+        package var burst = 10
         /// The most lines in one window, over all messages.
-        public var limit = 1_000
-        public var window = MonotonicTime.Span.seconds(10)
-        public init() {}
+        package var limit = 1_000
+        package var window = MonotonicTime.Span.seconds(10)
+        package init() {}
     }
 
     struct Line: Sendable {
@@ -46,7 +46,7 @@ public final class LogSink: Sendable {
     private let thread: PosixThread
 
     /// - Parameter descriptor: an open file. The sink does not close it.
-    public init(descriptor: Int32, options: Options = Options()) {
+    package init(descriptor: Int32, options: Options = Options()) {
         capacity = options.capacity
         let (queue, shared) = (queue, shared)
         thread = PosixThread.start(name: "logger") {
@@ -74,7 +74,7 @@ public final class LogSink: Sendable {
     }
 
     /// Lines dropped so far because the queue was full.
-    public var dropped: UInt64 { shared.dropped.load(ordering: .relaxed) }
+    package var dropped: UInt64 { shared.dropped.load(ordering: .relaxed) }
 
     func add(_ line: Line) {
         if !queue.post(.line(line), limit: capacity) { shared.dropped.add(1, ordering: .relaxed) }
@@ -82,37 +82,37 @@ public final class LogSink: Sendable {
 
     /// Waits until all earlier lines are written, and how often they were repeated. Waits at most a second, because a
     /// stopped sink never responds. Call it before and after the last line of a process, and never on the event loop.
-    public func flush() {
+    package func flush() {
         let mark = Mailbox<Void>()
         queue.post([.flush(mark)])
         _ = mark.take(milliseconds: 1_000)
     }
 
     /// Writes all waiting lines and ends the thread. Call once. Later lines are lost.
-    public func stop() {
+    package func stop() {
         queue.close()
         thread.join()
     }
 }
 
 /// The log handler for swift-log. Passes lines to a `LogSink`.
-public struct AsyncLogHandler: LogHandler {
-    public var metadata: Logger.Metadata = [:]
-    public var logLevel: Logger.Level
-    public var metadataProvider: Logger.MetadataProvider?
+package struct AsyncLogHandler: LogHandler {
+    package var metadata: Logger.Metadata = [:]
+    package var logLevel: Logger.Level
+    package var metadataProvider: Logger.MetadataProvider?
     private let sink: LogSink
 
-    public init(sink: LogSink, level: Logger.Level = .info) {
+    package init(sink: LogSink, level: Logger.Level = .info) {
         self.sink = sink
         logLevel = level
     }
 
-    public subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+    package subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
         set { metadata[key] = newValue }
     }
 
-    public func log(event: LogEvent) {
+    package func log(event: LogEvent) {
         var all = metadata
         if let provided = metadataProvider?.get() { all.merge(provided) { $1 } }
         if let own = event.metadata { all.merge(own) { $1 } }

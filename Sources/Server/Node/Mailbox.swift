@@ -2,7 +2,7 @@ import Glibc
 import Synchronization
 
 /// Passes batches from one thread to another. Each batch costs one lock and at most one wake-up, whatever its size.
-public final class Mailbox<Element: Sendable>: Sendable {
+package final class Mailbox<Element: Sendable>: Sendable {
     private struct State {
         var items: [Element] = []
         var isClosed = false
@@ -13,7 +13,7 @@ public final class Mailbox<Element: Sendable>: Sendable {
     /// Safe without isolation: the semaphore is initialised once, never replaced, and several threads may use it.
     private nonisolated(unsafe) let semaphore: UnsafeMutablePointer<sem_t>
 
-    public init() {
+    package init() {
         semaphore = .allocate(capacity: 1)
         semaphore.initialize(to: sem_t())
         precondition(sem_init(semaphore, 0, 0) == 0)
@@ -25,7 +25,7 @@ public final class Mailbox<Element: Sendable>: Sendable {
     }
 
     /// Appends a batch. After `close` the batch is dropped.
-    public func post(_ batch: [Element]) {
+    package func post(_ batch: [Element]) {
         guard !batch.isEmpty else { return }
         wake {
             guard !$0.isClosed else { return false }
@@ -35,7 +35,7 @@ public final class Mailbox<Element: Sendable>: Sendable {
     }
 
     /// Appends one element, unless `limit` elements are already waiting. Returns whether the element was added.
-    public func post(_ element: Element, limit: Int) -> Bool {
+    package func post(_ element: Element, limit: Int) -> Bool {
         wake {
             guard !$0.isClosed, $0.items.count < limit else { return false }
             $0.items.append(element)
@@ -44,7 +44,7 @@ public final class Mailbox<Element: Sendable>: Sendable {
     }
 
     /// Closes the mailbox for new elements. The receiver still gets the waiting ones.
-    public func close() {
+    package func close() {
         _ = wake {
             $0.isClosed = true
             return true
@@ -53,7 +53,7 @@ public final class Mailbox<Element: Sendable>: Sendable {
 
     /// Returns all waiting elements in order, and sleeps while there are none. Returns an empty batch if none came
     /// within `milliseconds`, and `nil` after the mailbox is closed and empty. Only one thread may call this.
-    public func take(milliseconds: Int? = nil) -> [Element]? {
+    package func take(milliseconds: Int? = nil) -> [Element]? {
         let deadline = milliseconds.map(Self.deadline)
         while true {
             var batch: [Element] = []

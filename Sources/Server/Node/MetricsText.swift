@@ -1,29 +1,29 @@
 import Text
 
 /// Writes metrics in the text format of Prometheus (version 0.0.4).
-public struct MetricsText: Sendable {
-    public static let contentType = "text/plain; version=0.0.4; charset=utf-8"
+package struct MetricsText: Sendable {
+    package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
-    public private(set) var text = ""
+    package private(set) var text = ""
     private var name = ""
     private var labels: [String] = []
 
-    public init() {}
+    package init() {}
 
     /// Begins a metric. All its samples follow, because HELP and TYPE may appear only once for each name.
-    public mutating func begin(_ metric: Metric) {
+    package mutating func begin(_ metric: Metric) {
         name = metric.rawValue
         labels = metric.labels
         text += "# HELP \(name) \(metric.help)\n# TYPE \(name) \(metric.kind.rawValue)\n"
     }
 
     /// Adds a sample of the metric, with a value for each of its labels.
-    public mutating func add(_ value: some Numeric & CustomStringConvertible, _ labelled: String...) {
+    package mutating func add(_ value: some Numeric & CustomStringConvertible, _ labelled: String...) {
         sample("", labelled, value)
     }
 
     /// Adds the samples of a histogram, in seconds.
-    public mutating func add(_ histogram: DurationHistogram) {
+    package mutating func add(_ histogram: DurationHistogram) {
         var below: UInt64 = 0
         for (bound, count) in zip(histogram.bounds, histogram.counts) {
             below += count

@@ -1,22 +1,22 @@
 import ClearingModel
 
 /// The IP addresses of the nodes. With them, a node recognises a caller that is not authenticated yet.
-public struct NodeAddresses: Sendable {
+package struct NodeAddresses: Sendable {
     private var listed: [NodeID: [String]] = [:]
     /// The addresses of nodes that have shown their certificate. A node may connect from an address that a lookup of
     /// its name does not give.
     private var proved: [NodeID: String] = [:]
 
-    public init() {}
+    package init() {}
 
     /// A node has these addresses now, according to the topology or to a lookup of the node's name.
-    public mutating func found(_ node: NodeID, at addresses: [String]) { listed[node] = addresses }
+    package mutating func found(_ node: NodeID, at addresses: [String]) { listed[node] = addresses }
 
     /// A node has shown its certificate, and this is its address.
-    public mutating func learn(_ node: NodeID, at address: String) { proved[node] = address }
+    package mutating func learn(_ node: NodeID, at address: String) { proved[node] = address }
 
     /// The node at this IP address; `nil` = not known.
-    public func node(at address: String?) -> NodeID? {
+    package func node(at address: String?) -> NodeID? {
         guard let address else { return nil }
         let known = listed.first { $0.value.contains(address) }?.key
         return known ?? proved.first { $0.value == address }?.key

@@ -1,16 +1,16 @@
 import ClearingModel
 
 /// Everything that a node needs to start, from `node.yaml`, the topology file, and the disk's identity file.
-public struct NodeConfiguration: Sendable {
+package struct NodeConfiguration: Sendable {
     /// PEM files: the cluster's CA, this node's certificate and key, and the revocation lists.
-    public struct CertificateFiles: Hashable, Sendable {
-        public var authority: String
-        public var certificate: String
-        public var key: String
+    package struct CertificateFiles: Hashable, Sendable {
+        package var authority: String
+        package var certificate: String
+        package var key: String
         /// `nil` = nothing is revoked.
-        public var revoked: String?
+        package var revoked: String?
 
-        public init(authority: String, certificate: String, key: String, revoked: String?) {
+        package init(authority: String, certificate: String, key: String, revoked: String?) {
             self.authority = authority
             self.certificate = certificate
             self.key = key
@@ -18,22 +18,22 @@ public struct NodeConfiguration: Sendable {
         }
     }
 
-    public var node: NodeID
+    package var node: NodeID
     /// The number of this node's disk, from the identity file. It grows with every new, empty disk.
-    public var incarnation: Incarnation
-    public var topology: ClusterTopology
+    package var incarnation: Incarnation
+    package var topology: ClusterTopology
     /// Absolute path of the directory with the log and the checkpoints.
-    public var dataDirectory: String
-    public var certificates: CertificateFiles
+    package var dataDirectory: String
+    package var certificates: CertificateFiles
     /// Path of `faults.json`: the faults that this node injects into itself. `nil` = it takes none.
-    public var faultsFile: String?
+    package var faultsFile: String?
     /// Where everybody may read `/metrics` and `/healthz`; `nil` = nowhere.
-    public var metrics: (address: String, port: UInt16)?
+    package var metrics: (address: String, port: UInt16)?
     /// The version of the program, for `/metrics`.
-    public var version: String
+    package var version: String
 
     /// - Precondition: the topology has a node with this id.
-    public init(
+    package init(
         node: NodeID, incarnation: Incarnation, topology: ClusterTopology, dataDirectory: String,
         certificates: CertificateFiles, faultsFile: String?, metrics: (address: String, port: UInt16)?, version: String
     ) {
@@ -48,8 +48,8 @@ public struct NodeConfiguration: Sendable {
         self.version = version
     }
 
-    public var replica: ReplicaID { ReplicaID(node: node, incarnation: incarnation) }
+    package var replica: ReplicaID { ReplicaID(node: node, incarnation: incarnation) }
     var peers: [NodeID] { topology.nodes.map(\.id).filter { $0 != node } }
     /// This node's own entry in the topology. The node listens on its address, and connects to other nodes from it.
-    public var own: TopologyNode { topology.node(node)! }
+    package var own: TopologyNode { topology.node(node)! }
 }

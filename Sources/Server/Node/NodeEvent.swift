@@ -1,7 +1,7 @@
 import Logging
 
 /// The log events of the process around the engine. The raw value is the key in the log. See also `EngineEvent`.
-public enum NodeEvent: String, CaseIterable, Sendable {
+package enum NodeEvent: String, CaseIterable, Sendable {
     case started
     case stopping
     case stopped
@@ -21,7 +21,7 @@ public enum NodeEvent: String, CaseIterable, Sendable {
     case logLinesDropped = "log_lines_dropped"
 
     /// The level, and the message for people.
-    public var definition: (level: Logger.Level, message: String) {
+    package var definition: (level: Logger.Level, message: String) {
         switch self {
         case .started: (.notice, "node started")
         case .stopping: (.notice, "node stopping")

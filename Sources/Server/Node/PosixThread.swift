@@ -2,7 +2,7 @@ import CPlatform
 import Glibc
 
 /// A thread whose end another thread can wait for. It receives no signals; other threads of the process handle them.
-public struct PosixThread: Sendable {
+package struct PosixThread: Sendable {
     private let id: pthread_t
 
     private final class Body: Sendable {
@@ -15,7 +15,7 @@ public struct PosixThread: Sendable {
     }
 
     /// Starts a thread. The thread ends when `body` returns.
-    public static func start(name: String, _ body: @escaping @Sendable () -> Void) -> PosixThread {
+    package static func start(name: String, _ body: @escaping @Sendable () -> Void) -> PosixThread {
         let argument = Unmanaged.passRetained(Body(name: name, run: body)).toOpaque()
         // A new thread inherits the signal mask of its creator. So this thread blocks all signals for a moment.
         var all = sigset_t()
@@ -37,5 +37,5 @@ public struct PosixThread: Sendable {
     }
 
     /// Waits until the thread has ended. Call once.
-    public func join() { pthread_join(id, nil) }
+    package func join() { pthread_join(id, nil) }
 }

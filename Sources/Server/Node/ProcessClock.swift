@@ -2,26 +2,26 @@ import CPlatform
 import ClearingModel
 
 /// The clocks of this process. `wallOffset` injects clock skew.
-public struct ProcessClock: Sendable {
+package struct ProcessClock: Sendable {
     /// Added to the wall clock, in microseconds.
-    public var wallOffset: Int64 = 0
+    package var wallOffset: Int64 = 0
 
-    public init() {}
+    package init() {}
 
-    public var monotonic: MonotonicTime { MonotonicTime(suanpan_monotonic_nanoseconds()) }
-    public var wall: WallTime { WallTime(UInt64(clamping: Int64(clamping: suanpan_wall_microseconds()) &+ wallOffset)) }
+    package var monotonic: MonotonicTime { MonotonicTime(suanpan_monotonic_nanoseconds()) }
+    package var wall: WallTime { WallTime(UInt64(clamping: Int64(clamping: suanpan_wall_microseconds()) &+ wallOffset)) }
 
     /// User and system time of the process, in nanoseconds.
-    public static var cpu: UInt64 { suanpan_process_cpu_nanoseconds() }
+    package static var cpu: UInt64 { suanpan_process_cpu_nanoseconds() }
     /// CPU time of the calling thread, in nanoseconds.
     static var threadCPU: UInt64 { suanpan_thread_cpu_nanoseconds() }
 
     /// The resident set size.
-    public static var residentBytes: UInt64 { suanpan_resident_bytes() }
+    package static var residentBytes: UInt64 { suanpan_resident_bytes() }
 }
 
 /// The text of an `errno`.
-public func errorText(_ code: Int32) -> String {
+package func errorText(_ code: Int32) -> String {
     withUnsafeTemporaryAllocation(of: CChar.self, capacity: 256) { buffer in
         suanpan_error_text(code, buffer.baseAddress!, buffer.count)
         return String(cString: buffer.baseAddress!)

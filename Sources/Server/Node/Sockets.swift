@@ -6,7 +6,7 @@ import TLS
 /// The kernel ends a connection if the other side does not respond for this long. This covers two cases. A machine that
 /// lost its power cannot close its connections. And a client that never reads would keep its replies in memory for
 /// ever.
-public let socketTimeout = TimeAmount.seconds(30)
+package let socketTimeout = TimeAmount.seconds(30)
 
 extension Channel {
     /// Sets the options of a new connection. Called on the event loop.
@@ -24,7 +24,7 @@ extension Channel {
 }
 
 /// Accepts connections on one address. All of them use the same event loop.
-public final class Listener {
+package final class Listener {
     /// All addresses of this machine: IPv6 and IPv4, or only IPv4 if the machine has no IPv6.
     static var everywhere: String {
         let probe = socket(AF_INET6, Int32(SOCK_STREAM.rawValue), 0)
@@ -33,7 +33,7 @@ public final class Listener {
         return "::"
     }
 
-    public let port: Int
+    package let port: Int
     private let channel: any Channel
 
     private init(port: Int, channel: any Channel) {
@@ -42,7 +42,7 @@ public final class Listener {
     }
 
     /// Listens for TLS connections. `accept` makes the handler for each new one, and receives the caller's address.
-    public static func bind(
+    package static func bind(
         on loop: any EventLoop, address: String, port: Int, timeout: TimeAmount = socketTimeout,
         accept: @escaping (_ address: SocketAddress?) throws -> SecureConnection,
         done: @escaping (Result<Listener, SocketError>) -> Void
@@ -89,5 +89,5 @@ public final class Listener {
     func accept() { channel.read() }
 
     /// Accepts no more connections. Open connections stay open.
-    public func close() { channel.close(promise: nil) }
+    package func close() { channel.close(promise: nil) }
 }

@@ -2,11 +2,11 @@ import COpenSSL
 import ClearingModel
 
 /// The time during which a certificate is valid, in whole seconds.
-public struct CertificateValidity: Hashable, Sendable {
-    public var notBefore: WallTime
-    public var notAfter: WallTime
+package struct CertificateValidity: Hashable, Sendable {
+    package var notBefore: WallTime
+    package var notAfter: WallTime
 
-    public init(notBefore: WallTime, notAfter: WallTime) {
+    package init(notBefore: WallTime, notAfter: WallTime) {
         self.notBefore = notBefore
         self.notAfter = notAfter
     }
@@ -15,18 +15,18 @@ public struct CertificateValidity: Hashable, Sendable {
     static let hour: UInt64 = 3_600_000_000
 
     /// Valid for `days`. It starts an hour before `now`, so that machines with slightly different clocks accept it.
-    public init(from now: WallTime, days: Int) {
+    package init(from now: WallTime, days: Int) {
         notBefore = WallTime(rawValue: now.rawValue > Self.hour ? now.rawValue - Self.hour : 0)
         notAfter = WallTime(rawValue: now.rawValue + UInt64(days) * 24 * Self.hour)
     }
 }
 
 /// A certificate and its private key, both as PEM text.
-public struct IssuedCertificate: Hashable, Sendable {
-    public var certificatePEM: [UInt8]
-    public var keyPEM: [UInt8]
+package struct IssuedCertificate: Hashable, Sendable {
+    package var certificatePEM: [UInt8]
+    package var keyPEM: [UInt8]
 
-    public init(certificatePEM: [UInt8], keyPEM: [UInt8]) {
+    package init(certificatePEM: [UInt8], keyPEM: [UInt8]) {
         self.certificatePEM = certificatePEM
         self.keyPEM = keyPEM
     }
@@ -35,11 +35,11 @@ public struct IssuedCertificate: Hashable, Sendable {
 /// The certificate authority of a cluster. Its EC P-256 key signs the certificates of all holders.
 ///
 /// The holder's role is in the URIs of a certificate (`CertificateHolder.uri`). The subject is only for people to read.
-public final class CertificateAuthority {
+package final class CertificateAuthority {
     private let certificate: Certificate
     private let key: PrivateKey
 
-    public init(name: String, validity: CertificateValidity) throws(TLSError) {
+    package init(name: String, validity: CertificateValidity) throws(TLSError) {
         key = try PrivateKey.make()
         certificate = try Certificate.blank(subject: name, key: key, validity: validity)
         X509_set_issuer_name(certificate.pointer, X509_get_subject_name(certificate.pointer))
@@ -50,7 +50,7 @@ public final class CertificateAuthority {
     }
 
     /// Reads an authority from its two PEM texts. The first one may contain other authorities too.
-    public init(_ stored: IssuedCertificate) throws(TLSError) {
+    package init(_ stored: IssuedCertificate) throws(TLSError) {
         let certificates = try Certificate.read(pem: stored.certificatePEM, what: "CA certificate")
         let key = try PrivateKey(pem: stored.keyPEM, what: "CA key")
         guard let own = certificates.first(where: { key.belongs(to: $0) }) else { throw .keyMismatch }
@@ -59,17 +59,17 @@ public final class CertificateAuthority {
     }
 
     /// The CA certificate, which may be given to everybody.
-    public var certificatePEM: [UInt8] { certificate.pem }
+    package var certificatePEM: [UInt8] { certificate.pem }
 
     /// Certificate and private key. Store them with mode 0600.
-    public var stored: IssuedCertificate { IssuedCertificate(certificatePEM: certificate.pem, keyPEM: key.pem) }
+    package var stored: IssuedCertificate { IssuedCertificate(certificatePEM: certificate.pem, keyPEM: key.pem) }
 
-    public var end: WallTime { certificate.end }
+    package var end: WallTime { certificate.end }
     /// The same as `StoredCertificate.authority` of the certificates that it has issued.
-    public var shortName: String { certificate.shortName }
+    package var shortName: String { certificate.shortName }
 
     /// Issues a certificate with a new key for `roles` in `cluster`. Only nodes may act as server.
-    public func issue(
+    package func issue(
         _ roles: [CertificateHolder], cluster: ClusterID, validity: CertificateValidity
     ) throws(TLSError) -> IssuedCertificate {
         let serves = roles.contains { if case .node = $0 { true } else { false } }
@@ -78,7 +78,7 @@ public final class CertificateAuthority {
     }
 
     /// Issues a certificate with a new key that contains exactly these `uris`.
-    public func issue(
+    package func issue(
         uris: [String], name: String, serves: Bool, validity: CertificateValidity
     ) throws(TLSError) -> IssuedCertificate {
         let key = try PrivateKey.make()
@@ -98,7 +98,7 @@ public final class CertificateAuthority {
     }
 
     /// The certificates of a PEM text that this authority has issued, again as PEM text. It may be empty.
-    public func issued(in pem: [UInt8]) throws(TLSError) -> [UInt8] { try readIssued(in: pem).flatMap(\.pem) }
+    package func issued(in pem: [UInt8]) throws(TLSError) -> [UInt8] { try readIssued(in: pem).flatMap(\.pem) }
 
     private func readIssued(in pem: [UInt8]) throws(TLSError) -> [Certificate] {
         try Certificate.read(pem: pem, what: "certificate").filter { $0.isSigned(by: certificate) }
@@ -110,7 +110,7 @@ public final class CertificateAuthority {
     ///   - certificates: PEM texts, each with any number of certificates. Those of other authorities are left out.
     ///   - lists: the lists of all authorities so far; `nil` = there are none.
     ///   - keepsOthers: whether the result also has the lists of the other authorities.
-    public func revoke(
+    package func revoke(
         _ certificates: [[UInt8]] = [], after lists: [UInt8]?, keepsOthers: Bool = true, at now: WallTime
     ) throws(TLSError) -> [UInt8] {
         var others: [RevocationList] = []

@@ -11,7 +11,7 @@ extension ClientBootstrap {
     ///   - host: a name or an IP address.
     ///   - local: the IP address of this machine from which to connect; `nil` = any.
     ///   - done: called on the event loop. If the loop ends first, it may never be called.
-    public func connect(
+    package func connect(
         toHost host: String, port: Int, from local: String? = nil, names: HostNames, on loop: any EventLoop,
         done: @escaping (Result<any Channel, SocketError>) -> Void
     ) {

@@ -4,12 +4,12 @@ import NIOCore
 import Synchronization
 
 /// Why the addresses of a host are not known.
-public enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The resolver's error, for example "Name or service not known".
     case failed(String)
     case noAnswer
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .failed(let reason): "the lookup of this name failed: \(reason)"
         case .noAnswer: "the lookup of this name takes long: check the name servers in /etc/resolv.conf"
@@ -33,11 +33,11 @@ public enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
 ///
 /// The thread may outlive the event loop, and an event loop that has ended must get no more work. So the thread knows
 /// no event loop: it leaves its answer in the lookup.
-public final class HostNames: Sendable {
-    public typealias Answer = Result<[SocketAddress], LookupError>
+package final class HostNames: Sendable {
+    package typealias Answer = Result<[SocketAddress], LookupError>
 
     /// The names that this machine knows: those in /etc/hosts, and those of its name servers.
-    public static let system = HostNames { name in resolveWithSystem(name) }
+    package static let system = HostNames { name in resolveWithSystem(name) }
 
     private final class Lookup: Sendable {
         private let began = NIODeadline.now()
@@ -76,14 +76,14 @@ public final class HostNames: Sendable {
     private let lookups = Mutex<[String: Lookup]>([:])
 
     /// - Parameter resolve: finds the addresses of a name, at least one, with any port. It may block.
-    public init(resolve: @escaping @Sendable (_ name: String) -> Answer) { self.resolve = resolve }
+    package init(resolve: @escaping @Sendable (_ name: String) -> Answer) { self.resolve = resolve }
 
     /// Finds the addresses of a host. Call it on the event loop.
     ///
     /// - Parameters:
     ///   - host: a name, or an IP address, which needs no lookup.
     ///   - done: called on the event loop, after a second at the latest. If the loop ends first, it is never called.
-    public func find(_ host: String, on loop: any EventLoop, done: @escaping (Answer) -> Void) {
+    package func find(_ host: String, on loop: any EventLoop, done: @escaping (Answer) -> Void) {
         if let address = try? SocketAddress(ipAddress: host, port: 0) { return done(.success([address])) }
         poll(into: lookup(of: host), after: Self.firstPause, on: loop, done: done)
     }
@@ -142,14 +142,14 @@ private func resolveWithSystem(_ name: String) -> HostNames.Answer {
 extension SocketAddress {
     /// The IP address as text. A socket for IPv6 and IPv4 names callers with IPv4 `::ffff:192.0.2.7`; this is
     /// `192.0.2.7`.
-    public var plainIPAddress: String? {
+    package var plainIPAddress: String? {
         guard let ipAddress, ipAddress.hasPrefix("::ffff:"), ipAddress.contains(".") else { return ipAddress }
         return String(ipAddress.dropFirst(7))
     }
 
     /// The same text for all addresses that one machine may have. With IPv6, that is usually a network of its own with
     /// 2⁶⁴ addresses. So this is `2001:db8:1:2::` for `2001:db8:1:2:3:4:5:6`.
-    public var machine: String? {
+    package var machine: String? {
         guard case .v6(let full) = self, plainIPAddress == ipAddress else { return plainIPAddress }
         var network = full.address
         withUnsafeMutableBytes(of: &network.sin6_addr) { bytes in

@@ -2,23 +2,23 @@ import COpenSSL
 import ClearingModel
 
 /// The identity of the other side: the URIs of its verified certificate.
-public struct PeerIdentity: Hashable, Sendable, CustomStringConvertible {
+package struct PeerIdentity: Hashable, Sendable, CustomStringConvertible {
     /// In the order of the certificate.
-    public let uris: [String]
+    package let uris: [String]
     /// The certificate itself is forgotten after the handshake. This is enough to find it in later revocation lists.
     let mark: CertificateMark
     /// The SHA-256 of the public key of the authority that vouches for the certificate.
     let authorityKey: [UInt8]
 
-    public var description: String { uris.joined(separator: " ") }
+    package var description: String { uris.joined(separator: " ") }
 
     /// The roles that the certificate has in `cluster`. URIs of other clusters and unknown URIs are left out.
-    public func roles(in cluster: ClusterID) -> [CertificateHolder] {
+    package func roles(in cluster: ClusterID) -> [CertificateHolder] {
         uris.compactMap { CertificateHolder(uri: $0, cluster: cluster) }
     }
 
     /// What the holder may do in `cluster`; empty if it has no role there.
-    public func authority(in cluster: ClusterID) -> Authority { Authority(roles: roles(in: cluster)) }
+    package func authority(in cluster: ClusterID) -> Authority { Authority(roles: roles(in: cluster)) }
 
     static func of(_ ssl: OpaquePointer) -> PeerIdentity? {
         guard let issuer = suanpan_verified_certificate(ssl, 1),

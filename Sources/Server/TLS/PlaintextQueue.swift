@@ -1,18 +1,18 @@
 import Wire
 
 /// The bytes of one connection that wait to be encrypted. Slabs are queued by reference, so nothing is copied.
-public struct PlaintextQueue {
+package struct PlaintextQueue {
     private var parts: [OutputQueue.Part] = []
     /// Parts before `head` are done, and so are the first `offset` bytes of the part at `head`.
     private var head = 0
     private var offset = 0
-    public private(set) var byteCount = 0
+    package private(set) var byteCount = 0
 
-    public init() {}
+    package init() {}
 
-    public var isEmpty: Bool { byteCount == 0 }
+    package var isEmpty: Bool { byteCount == 0 }
 
-    public mutating func append(_ part: OutputQueue.Part) {
+    package mutating func append(_ part: OutputQueue.Part) {
         guard part.count > 0 else { return }
         byteCount += part.count
         parts.append(part)

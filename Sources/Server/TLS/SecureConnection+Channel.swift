@@ -5,7 +5,7 @@ import NIOCore
 extension SecureConnection {
     /// Sets the options that a channel needs before it gets a `SecureConnection`. Returns its options, to set others.
     @discardableResult
-    public static func setOptions(of channel: any Channel) throws -> any NIOSynchronousChannelOptions {
+    package static func setOptions(of channel: any Channel) throws -> any NIOSynchronousChannelOptions {
         guard let options = channel.syncOptions else { preconditionFailure("a channel of another kind of loop") }
         try options.setOption(.tcpOption(.tcp_nodelay), value: 1)
         try options.setOption(.allowRemoteHalfClosure, value: true)
@@ -17,7 +17,7 @@ extension SecureConnection {
         return options
     }
 
-    public func handlerAdded(context: ChannelHandlerContext) {
+    package func handlerAdded(context: ChannelHandlerContext) {
         self.context = context
         let memory = ReceiveBuffer(
             shared: buffers.received(on: context.eventLoop),
@@ -26,13 +26,13 @@ extension SecureConnection {
         if context.channel.isActive { begin() }
     }
 
-    public func handlerRemoved(context: ChannelHandlerContext) {
+    package func handlerRemoved(context: ChannelHandlerContext) {
         if phase != .closed { finishClosed(pendingEnd ?? .aborted) }
     }
 
-    public func channelActive(context: ChannelHandlerContext) { begin() }
+    package func channelActive(context: ChannelHandlerContext) { begin() }
 
-    public func channelInactive(context: ChannelHandlerContext) {
+    package func channelInactive(context: ChannelHandlerContext) {
         guard phase != .closed else { return }
         do {
             try session.endOfStream()
@@ -42,7 +42,7 @@ extension SecureConnection {
         }
     }
 
-    public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard phase != .closed else { return }
         var buffer = unwrapInboundIn(data)
         if heldBytes == 0 { handle(&buffer) }
@@ -56,7 +56,7 @@ extension SecureConnection {
     }
 
     /// Handles the bytes that had to wait, as far as the delegate allows it now and the peer reads its replies.
-    public func resume() {
+    package func resume() {
         guard heldBytes > 0, held.readableBytes > 0, phase != .closed, !receiving else { return }
         // While this function works on the bytes, `held` is empty, so a call from inside does nothing.
         var bytes = ByteBuffer()
@@ -83,12 +83,12 @@ extension SecureConnection {
         }
     }
 
-    public func channelReadComplete(context: ChannelHandlerContext) {
+    package func channelReadComplete(context: ChannelHandlerContext) {
         guard phase == .open else { return }
         delegate?.connectionReadComplete(self)
     }
 
-    public func channelWritabilityChanged(context: ChannelHandlerContext) {
+    package func channelWritabilityChanged(context: ChannelHandlerContext) {
         guard context.channel.isWritable else { return }
         unsentReplies = 0
         if !queue.isEmpty || phase == .closing { pump() } else { readOn() }
@@ -100,7 +100,7 @@ extension SecureConnection {
         if isKeepingUp, !isQueued { resume() }
     }
 
-    public func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+    package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         guard case .inputClosed? = event as? ChannelEvent, phase != .closed else { return }
         if heldBytes > 0 { endsAfterHeld = true } else { endOfStream() }
     }
@@ -114,7 +114,7 @@ extension SecureConnection {
         }
     }
 
-    public func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    package func errorCaught(context: ChannelHandlerContext, error: any Error) {
         guard phase != .closed else { return }
         switch (error as? IOError)?.errnoCode {
         // The kernel of a killed process resets its connections.

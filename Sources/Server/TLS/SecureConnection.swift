@@ -5,7 +5,7 @@ import Wire
 /// Events of a `SecureConnection`, called on its event loop.
 ///
 /// `connectionClosed` is always the last call and comes exactly once, even if `connectionEstablished` never came.
-public protocol SecureConnectionDelegate: AnyObject {
+package protocol SecureConnectionDelegate: AnyObject {
     /// The handshake is done and the peer's certificate is verified. Bytes may be sent from now on.
     func connectionEstablished(_ connection: SecureConnection, peer: PeerIdentity)
     /// Called before each piece of what the peer sent is handled. After `false` the connection keeps its bytes and
@@ -24,11 +24,11 @@ public protocol SecureConnectionDelegate: AnyObject {
 }
 
 extension SecureConnectionDelegate {
-    public func mayReceive(_ connection: SecureConnection) -> Bool { true }
-    public func mayReadMuch(_ connection: SecureConnection) -> Bool { true }
+    package func mayReceive(_ connection: SecureConnection) -> Bool { true }
+    package func mayReadMuch(_ connection: SecureConnection) -> Bool { true }
 }
 
-public enum ConnectionEnd: Error, Hashable, Sendable, CustomStringConvertible {
+package enum ConnectionEnd: Error, Hashable, Sendable, CustomStringConvertible {
     /// The normal end: this side called `close`, or the peer sent `close_notify`.
     case goodbye
     case aborted
@@ -38,7 +38,7 @@ public enum ConnectionEnd: Error, Hashable, Sendable, CustomStringConvertible {
     case silence
     case socket(String)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .goodbye: "closed"
         case .aborted: "aborted by this side"
@@ -54,9 +54,9 @@ public enum ConnectionEnd: Error, Hashable, Sendable, CustomStringConvertible {
 /// Everything runs on the channel's event loop. `send` only queues bytes. One `flush` in each loop iteration encrypts
 /// them, in full records, from the queued slabs directly into the buffer for the socket. Bytes are encrypted only when
 /// the socket can take them. Until then they wait as plaintext, and `queuedBytes` counts them.
-public final class SecureConnection: ChannelInboundHandler {
-    public typealias InboundIn = ByteBuffer
-    public typealias OutboundOut = ByteBuffer
+package final class SecureConnection: ChannelInboundHandler {
+    package typealias InboundIn = ByteBuffer
+    package typealias OutboundOut = ByteBuffer
 
     /// Timeout for the handshake, from connect or accept on.
     static let handshakeTimeout = TimeAmount.seconds(5)
@@ -64,21 +64,21 @@ public final class SecureConnection: ChannelInboundHandler {
     private static let closeTimeout = TimeAmount.seconds(2)
 
     /// For the owner's use: the number of the connection in its tables.
-    public var token: UInt64 = 0
+    package var token: UInt64 = 0
     /// For the owner's use: the account that is charged for the connection's work, and whether the connection waits for
     /// `resume`.
-    public var account: UInt64 = 0
-    public var isQueued = false
+    package var account: UInt64 = 0
+    package var isQueued = false
     /// When more plaintext than this waits for the socket, the connection stops reading until half of it has left. So a
     /// peer that sends requests but reads no replies has to wait. Set this on one side only: if both sides stopped
     /// reading, they would wait for ever.
-    public var queueLimit: Int? { didSet { applyReading() } }
+    package var queueLimit: Int? { didSet { applyReading() } }
     /// `nil` until the handshake is done.
-    public internal(set) var peer: PeerIdentity?
+    package internal(set) var peer: PeerIdentity?
     /// The peer's IP address as text.
-    public internal(set) var remoteHost = "?"
+    package internal(set) var remoteHost = "?"
     /// The same with the port, for the log.
-    public internal(set) var remoteAddress = "?"
+    package internal(set) var remoteAddress = "?"
 
     let session: TLSSession
     let buffers: TLSBuffers
@@ -102,7 +102,7 @@ public final class SecureConnection: ChannelInboundHandler {
     /// Bytes that the session itself sent while it received (handshake messages, alerts and key updates), and that the
     /// socket has not taken yet.
     var unsentReplies = 0
-    public private(set) var isReading = true
+    package private(set) var isReading = true
 
     enum Phase {
         case handshaking
@@ -113,34 +113,34 @@ public final class SecureConnection: ChannelInboundHandler {
     }
 
     /// Creates a connection with the handshake role of `context`. Add it to a channel's pipeline as the only handler.
-    public init(context: TLSContext, buffers: TLSBuffers, delegate: any SecureConnectionDelegate) throws(TLSError) {
+    package init(context: TLSContext, buffers: TLSBuffers, delegate: any SecureConnectionDelegate) throws(TLSError) {
         session = try TLSSession(context: context, buffers: buffers)
         self.buffers = buffers
         self.delegate = delegate
     }
 
-    public var isClosed: Bool { phase == .closed }
-    public var queuedBytes: Int { queue.byteCount }
+    package var isClosed: Bool { phase == .closed }
+    package var queuedBytes: Int { queue.byteCount }
     /// Everything that this connection keeps in memory for its peer.
-    public var waitingBytes: Int { queue.byteCount + heldBytes + unsentReplies }
+    package var waitingBytes: Int { queue.byteCount + heldBytes + unsentReplies }
 
     // MARK: What the owner calls
 
     /// Queues bytes, which leave with the next `flush`. Does nothing if the connection is closing or closed.
-    public func send(_ parts: [OutputQueue.Part]) {
+    package func send(_ parts: [OutputQueue.Part]) {
         guard phase == .handshaking || phase == .open else { return }
         for part in parts { queue.append(part) }
         applyReading()
     }
 
     /// Encrypts and sends queued bytes until the socket takes no more. The rest leaves by itself later.
-    public func flush() {
+    package func flush() {
         guard !queue.isEmpty else { return }
         pump()
     }
 
     /// Sends the queued bytes and `close_notify`, and closes. It closes after `closeTimeout` in any case.
-    public func close() {
+    package func close() {
         guard phase == .open || phase == .handshaking else { return }
         guard phase == .open else { return end(.aborted) }
         phase = .closing
@@ -151,7 +151,7 @@ public final class SecureConnection: ChannelInboundHandler {
     }
 
     /// Closes at once. With `reset` the peer gets a TCP reset, and not an end of stream.
-    public func abort(reset: Bool = false) {
+    package func abort(reset: Bool = false) {
         guard phase != .closed else { return }
         if reset, let provider = context?.channel as? any SocketOptionProvider {
             // This already runs on the channel's event loop, so the option can be set directly.

@@ -2,17 +2,17 @@ import Glibc
 import NIOCore
 
 /// Why a program cannot listen, or cannot connect.
-public struct SocketError: Error, CustomStringConvertible {
-    public let description: String
+package struct SocketError: Error, CustomStringConvertible {
+    package let description: String
     /// Whether somebody has to correct something. All other errors may go away by themselves, so a restart helps. After
     /// a power cut, the machine may get its address seconds after the node starts. The port may still belong to the
     /// previous process, which is just ending.
-    public let isLasting: Bool
+    package let isLasting: Bool
 
     /// - Parameters:
     ///   - address: the other side when connecting, and this machine when listening.
     ///   - local: the address of this machine that was to be used; `nil` = any.
-    public init(_ error: any Error, address: String, port: Int, local: String?) {
+    package init(_ error: any Error, address: String, port: Int, local: String?) {
         var code = (error as? IOError)?.errnoCode
         if case .connectTimeout? = error as? ChannelError { code = ETIMEDOUT }
         isLasting = code == EACCES || code == EPERM

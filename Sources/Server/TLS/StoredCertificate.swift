@@ -2,8 +2,8 @@ import COpenSSL
 import ClearingModel
 
 /// The contents of a certificate, and whether it is accepted now. For operators.
-public struct StoredCertificate: Hashable, Sendable {
-    public enum Status: String, Hashable, Sendable {
+package struct StoredCertificate: Hashable, Sendable {
+    package enum Status: String, Hashable, Sendable {
         case valid
         case revoked
         case expired
@@ -13,23 +13,23 @@ public struct StoredCertificate: Hashable, Sendable {
     }
 
     /// In the order of the certificate.
-    public let uris: [String]
+    package let uris: [String]
     /// Certificates are valid from an hour before they are issued, see `CertificateValidity`.
-    public let issued: WallTime
-    public let end: WallTime
+    package let issued: WallTime
+    package let end: WallTime
     /// A short name of the authority that issued it. `nil` = that authority is not trusted.
-    public let authority: String?
-    public let status: Status
+    package let authority: String?
+    package let status: Status
 }
 
 extension Trust {
     /// Reads a certificate from its PEM text.
-    public func inspect(_ pem: [UInt8]) throws(TLSError) -> StoredCertificate {
+    package func inspect(_ pem: [UInt8]) throws(TLSError) -> StoredCertificate {
         try inspect(Certificate.read(pem: pem, what: "certificate")[0])
     }
 
     /// The certificates of the authorities themselves.
-    public func inspectAuthorities() throws(TLSError) -> [StoredCertificate] {
+    package func inspectAuthorities() throws(TLSError) -> [StoredCertificate] {
         var found: [StoredCertificate] = []
         for authority in authorities { found.append(try inspect(authority)) }
         return found

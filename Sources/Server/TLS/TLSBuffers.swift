@@ -3,11 +3,11 @@ import NIOCore
 /// Large buffers that all sessions of one event loop share. A session needs them only while it is working.
 ///
 /// So a quiet connection needs only its OpenSSL state, and the shared buffers stay in the CPU cache.
-public final class TLSBuffers {
+package final class TLSBuffers {
     /// Maximum size of the plaintext that the application gets at a time.
-    public static let plaintextBytes = 256 << 10
+    package static let plaintextBytes = 256 << 10
     /// Maximum size of the ciphertext that the socket gets at a time.
-    public static let ciphertextBytes = 256 << 10
+    package static let ciphertextBytes = 256 << 10
     /// Maximum size of the plaintext in one TLS record (RFC 8446 §5.1).
     static let recordBytes = 16 << 10
     /// The most bytes that a record adds to its plaintext: header, content type, tag, and a key update before it.
@@ -24,7 +24,7 @@ public final class TLSBuffers {
     /// True while a session uses `plaintext`, because two sessions must not use it at the same time.
     var plaintextInUse = false
 
-    public init() {
+    package init() {
         plaintext = .allocate(byteCount: Self.plaintextBytes, alignment: 64)
         staging = .allocate(byteCount: Self.recordBytes, alignment: 64)
     }

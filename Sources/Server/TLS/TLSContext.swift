@@ -3,21 +3,21 @@ import ClearingModel
 
 /// The PEM texts of one side: the certificates of the cluster's authorities, its own certificate (with chain) and its
 /// private key.
-public struct TLSCredentials: Hashable, Sendable {
-    public var authorityPEM: [UInt8]
-    public var certificatePEM: [UInt8]
-    public var keyPEM: [UInt8]
+package struct TLSCredentials: Hashable, Sendable {
+    package var authorityPEM: [UInt8]
+    package var certificatePEM: [UInt8]
+    package var keyPEM: [UInt8]
     /// The authorities' revocation lists (CRLs); `nil` = nothing is revoked.
-    public var revokedPEM: [UInt8]?
+    package var revokedPEM: [UInt8]?
 
-    public init(authorityPEM: [UInt8], certificatePEM: [UInt8], keyPEM: [UInt8], revokedPEM: [UInt8]? = nil) {
+    package init(authorityPEM: [UInt8], certificatePEM: [UInt8], keyPEM: [UInt8], revokedPEM: [UInt8]? = nil) {
         self.authorityPEM = authorityPEM
         self.certificatePEM = certificatePEM
         self.keyPEM = keyPEM
         self.revokedPEM = revokedPEM
     }
 
-    public init(authority: CertificateAuthority, issued: IssuedCertificate) {
+    package init(authority: CertificateAuthority, issued: IssuedCertificate) {
         self.init(authorityPEM: authority.certificatePEM, certificatePEM: issued.certificatePEM, keyPEM: issued.keyPEM)
     }
 }
@@ -27,7 +27,7 @@ extension TLSCredentials {
     /// certificate must be valid now by this machine's clock, and the key must belong to it.
     /// - Throws: `badMaterial` if a text cannot be read, `keyMismatch`, or `unusable` if peers would refuse the
     ///   certificate.
-    public func check() throws(TLSError) {
+    package func check() throws(TLSError) {
         let error = try Trust(self).verify(identity().chain[0])
         guard error != X509_V_OK else { return }
         let isTime = [X509_V_ERR_CERT_NOT_YET_VALID, X509_V_ERR_CERT_HAS_EXPIRED].contains(error)
@@ -39,7 +39,7 @@ extension TLSCredentials {
     }
 
     /// Also checks that the certificate names `role` in `cluster`.
-    public func check(_ role: CertificateHolder, in cluster: ClusterID) throws(TLSError) {
+    package func check(_ role: CertificateHolder, in cluster: ClusterID) throws(TLSError) {
         try check()
         let uris = try Certificate.read(pem: certificatePEM, what: "certificate")[0].uris
         let wanted = role.uri(cluster: cluster)
@@ -59,7 +59,7 @@ extension TLSCredentials {
     }
 }
 
-public enum TLSRole: Hashable, Sendable {
+package enum TLSRole: Hashable, Sendable {
     case client
     case server
 }
@@ -67,13 +67,13 @@ public enum TLSRole: Hashable, Sendable {
 /// Credentials that many sessions use. It belongs to one event loop.
 ///
 /// Only TLS 1.3, without tickets, resumption and early data. Both sides must have a certificate from the cluster's CA.
-public final class TLSContext {
-    public let role: TLSRole
+package final class TLSContext {
+    package let role: TLSRole
     private var trust: Trust
     private var current: OpaquePointer
 
     /// - Throws: `badMaterial`, `foreignRevocationList` or `keyMismatch` if the PEM texts cannot be used.
-    public init(role: TLSRole, credentials: TLSCredentials) throws(TLSError) {
+    package init(role: TLSRole, credentials: TLSCredentials) throws(TLSError) {
         let trust = try Trust(credentials)
         self.role = role
         self.trust = trust
@@ -81,7 +81,7 @@ public final class TLSContext {
     }
 
     /// A client that trusts the CA but has no certificate. Every node refuses it, which tests and probes want to see.
-    public init(unidentifiedClientTrusting authorityPEM: [UInt8]) throws(TLSError) {
+    package init(unidentifiedClientTrusting authorityPEM: [UInt8]) throws(TLSError) {
         let trust = try Trust(authorityPEM: authorityPEM, revokedPEM: nil)
         role = .client
         self.trust = trust
@@ -92,7 +92,7 @@ public final class TLSContext {
 
     /// Seconds until the own certificate expires, by this machine's clock. Negative afterwards. `nil` = there is no
     /// certificate.
-    public var certificateSecondsLeft: Int? {
+    package var certificateSecondsLeft: Int? {
         guard let certificate = SSL_CTX_get0_certificate(current) else { return nil }
         var (days, seconds): (Int32, Int32) = (0, 0)
         guard ASN1_TIME_diff(&days, &seconds, nil, X509_get0_notAfter(certificate)) == 1 else { return nil }
@@ -104,7 +104,7 @@ public final class TLSContext {
     /// - Returns: whether the own certificate is another one now.
     /// - Throws: as `init`, or `outdatedRevocationList`.
     @discardableResult
-    public func reload(_ credentials: TLSCredentials) throws(TLSError) -> Bool {
+    package func reload(_ credentials: TLSCredentials) throws(TLSError) -> Bool {
         let trust = try Trust(credentials)
         try trust.requireRevocations(of: self.trust.lists)
         let next = try Self.make(role, trust, credentials.identity())
@@ -117,7 +117,7 @@ public final class TLSContext {
     }
 
     /// Why the other side of an open connection could not connect again. `nil` = it is trusted as before.
-    public func distrust(of peer: PeerIdentity) -> Distrust? { trust.distrust(of: peer) }
+    package func distrust(of peer: PeerIdentity) -> Distrust? { trust.distrust(of: peer) }
 
     /// A new session, which the caller must free.
     func makeSSL() throws(TLSError) -> OpaquePointer {

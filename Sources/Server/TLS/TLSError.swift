@@ -1,7 +1,7 @@
 import COpenSSL
 
 /// Why TLS refused a connection, or why credentials cannot be used. Every text says what to check.
-public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     // Errors of the peer
     /// The first bytes are not a TLS record. The peer sends plain text (for example HTTP) to a TLS port.
     case plainText(firstBytes: String)
@@ -35,7 +35,7 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     /// OpenSSL itself failed, for example because it had no memory or no random bytes.
     case library(detail: String)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .plainText(let bytes):
             "plain text received on a TLS port (first bytes \(bytes)): the peer must speak TLS 1.3"
@@ -66,7 +66,7 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// Whether the error may go away by itself. The time may be wrong, or a command may be replacing the key and the
     /// certificate.
-    public var mayPass: Bool {
+    package var mayPass: Bool {
         switch self {
         case .unusable(_, true), .keyMismatch: true
         default: false

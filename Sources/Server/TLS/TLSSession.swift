@@ -11,8 +11,8 @@ import NIOCore
 ///
 /// In TLS 1.3 a client finishes its handshake before the server has checked the client's certificate. So a refusal
 /// arrives after `established`: a later `receive` throws `TLSError.refusedByPeer`.
-public final class TLSSession {
-    public enum State: Hashable, Sendable {
+package final class TLSSession {
+    package enum State: Hashable, Sendable {
         case handshaking
         case open
         /// The peer sent `close_notify`. This side may still send.
@@ -20,7 +20,7 @@ public final class TLSSession {
         case failed(TLSError)
     }
 
-    public enum Event {
+    package enum Event {
         /// The handshake is done. Comes once, before any plaintext.
         case established(PeerIdentity)
         /// Bytes from the peer. They are valid only inside the call.
@@ -29,7 +29,7 @@ public final class TLSSession {
         case inputEnded
     }
 
-    public private(set) var state = State.handshaking
+    package private(set) var state = State.handshaking
     /// Whether this side has sent `close_notify`. After that it cannot send anything.
     private var outputEnded = false
 
@@ -42,7 +42,7 @@ public final class TLSSession {
 
     private nonisolated(unsafe) static let method: OpaquePointer? = suanpan_transport_method()
 
-    public init(context: TLSContext, buffers: TLSBuffers) throws(TLSError) {
+    package init(context: TLSContext, buffers: TLSBuffers) throws(TLSError) {
         let ssl = try context.makeSSL()
         let transport = UnsafeMutablePointer<suanpan_transport>.allocate(capacity: 1)
         transport.initialize(to: suanpan_transport())
@@ -68,17 +68,17 @@ public final class TLSSession {
     /// New keys are needed after many gigabytes (RFC 8446 §5.5). Each key update has 27 bytes and takes 0.1 ms here.
     private var allowedKeyUpdates: UInt64 { 16 + receivedBytes >> 20 }
 
-    public var canSend: Bool { (state == .open || state == .inputEnded) && !outputEnded }
+    package var canSend: Bool { (state == .open || state == .inputEnded) && !outputEnded }
 
     /// Starts the handshake. A client writes its first message, a server writes nothing.
-    public func start(into ciphertext: inout ByteBuffer) throws(TLSError) {
+    package func start(into ciphertext: inout ByteBuffer) throws(TLSError) {
         try receive(UnsafeRawBufferPointer(start: nil, count: 0), into: &ciphertext) { _ in }
     }
 
     /// Takes all ciphertext that came from the socket, and reports the events in it.
     ///
     /// `body` must not call this session. It has to queue what it wants to send.
-    public func receive(
+    package func receive(
         _ bytes: UnsafeRawBufferPointer, into ciphertext: inout ByteBuffer, _ body: (Event) -> Void
     ) throws(TLSError) {
         guard state == .handshaking || state == .open else { return }
@@ -109,7 +109,7 @@ public final class TLSSession {
 
     /// Encrypts bytes from the queue until it is empty or `limit` bytes of ciphertext are written.
     /// - Precondition: `canSend`, and `limit` has room for one record (16,512 bytes).
-    public func encrypt(
+    package func encrypt(
         _ queue: inout PlaintextQueue, into ciphertext: inout ByteBuffer, limit: Int = TLSBuffers.ciphertextBytes
     ) throws(TLSError) {
         precondition(canSend, "this session cannot send now")
@@ -130,7 +130,7 @@ public final class TLSSession {
     }
 
     /// Sends `close_notify`. After that nothing can be sent. Does nothing before the handshake is done.
-    public func finish(into ciphertext: inout ByteBuffer) {
+    package func finish(into ciphertext: inout ByteBuffer) {
         guard canSend else { return }
         outputEnded = true
         enter()
@@ -140,7 +140,7 @@ public final class TLSSession {
     }
 
     /// The socket's input ended. Without a `close_notify` of the peer this is an error, because bytes may be missing.
-    public func endOfStream() throws(TLSError) {
+    package func endOfStream() throws(TLSError) {
         if state == .handshaking || state == .open { throw fail(.truncated) }
     }
 }

@@ -2,7 +2,7 @@ import COpenSSL
 
 /// The trust store. It accepts the holders of certificates that one of the cluster's authorities has issued and not
 /// revoked.
-public struct Trust {
+package struct Trust {
     let authorities: [Certificate]
     let lists: [RevocationList]
     /// The digests of the authorities' keys.
@@ -10,7 +10,7 @@ public struct Trust {
     private let revoked: Set<CertificateMark>
 
     /// - Parameter revokedPEM: the revocation lists of some or all authorities; `nil` = nothing is revoked.
-    public init(authorityPEM: [UInt8], revokedPEM: [UInt8]?) throws(TLSError) {
+    package init(authorityPEM: [UInt8], revokedPEM: [UInt8]?) throws(TLSError) {
         let authorities = try Certificate.read(pem: authorityPEM, what: "CA certificate")
         var lists: [RevocationList] = []
         if let revokedPEM { lists = try RevocationList.read(pem: revokedPEM) }
@@ -26,18 +26,18 @@ public struct Trust {
         keys = Set(authorities.map(\.keyDigest))
     }
 
-    public init(_ credentials: TLSCredentials) throws(TLSError) {
+    package init(_ credentials: TLSCredentials) throws(TLSError) {
         try self.init(authorityPEM: credentials.authorityPEM, revokedPEM: credentials.revokedPEM)
     }
 
     /// Whether any certificate is revoked.
-    public var revokesAny: Bool { !revoked.isEmpty }
+    package var revokesAny: Bool { !revoked.isEmpty }
 
     /// Throws `outdatedRevocationList` if a certificate that earlier lists have revoked would be valid again.
     ///
     /// This compares contents and no dates. So it also finds a new list that was made from an old one, and no clock
     /// matters. Lists of authorities that are no longer trusted do not count.
-    public func requireRevocations(of earlierPEM: [UInt8]) throws(TLSError) {
+    package func requireRevocations(of earlierPEM: [UInt8]) throws(TLSError) {
         try requireRevocations(of: RevocationList.read(pem: earlierPEM))
     }
 
@@ -81,11 +81,11 @@ public struct Trust {
 }
 
 /// Why a certificate that was accepted before is not accepted any more.
-public enum Distrust: Hashable, Sendable, CustomStringConvertible {
+package enum Distrust: Hashable, Sendable, CustomStringConvertible {
     case revoked
     case authorityRemoved
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .revoked: "the certificate was revoked"
         case .authorityRemoved: "the authority that issued the certificate is no longer trusted"

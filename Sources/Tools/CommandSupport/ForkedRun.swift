@@ -2,8 +2,8 @@ import CPlatform
 import Glibc
 
 /// Runs some work in a child process. If the work crashes or never ends, the parent process can continue.
-public final class ForkedRun {
-    public enum End: Equatable {
+package final class ForkedRun {
+    package enum End: Equatable {
         case exited(Int32)
         case signalled(Int32)
     }
@@ -15,7 +15,7 @@ public final class ForkedRun {
     /// - Parameters:
     ///   - limit: seconds of CPU time. After this time the kernel ends the child process (SIGPROF).
     ///   - body: runs in the child process. The parent receives everything that it prints. Its result is the exit code.
-    public init?(limit: UInt32, _ body: () -> Int32) {
+    package init?(limit: UInt32, _ body: () -> Int32) {
         var output: Int32 = -1
         let parent = getpid()
         let child = suanpan_fork(&output)
@@ -33,13 +33,13 @@ public final class ForkedRun {
     }
 
     /// The text that the child process has printed so far.
-    public var text: String { String(decoding: bytes, as: UTF8.self) }
+    package var text: String { String(decoding: bytes, as: UTF8.self) }
 
-    public func kill() { _ = Glibc.kill(process, SIGKILL) }
+    package func kill() { _ = Glibc.kill(process, SIGKILL) }
 
     /// Waits until at least one of these runs has ended, or until `milliseconds` have passed. Returns the runs that
     /// have ended, and how each ended.
-    public static func wait(_ runs: [ForkedRun], milliseconds: Int32) -> [(run: ForkedRun, end: End)] {
+    package static func wait(_ runs: [ForkedRun], milliseconds: Int32) -> [(run: ForkedRun, end: End)] {
         var descriptors = runs.map { pollfd(fd: $0.output, events: Int16(POLLIN), revents: 0) }
         guard poll(&descriptors, nfds_t(descriptors.count), milliseconds) > 0 else { return [] }
         var ended: [(ForkedRun, End)] = []

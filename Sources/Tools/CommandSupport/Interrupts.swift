@@ -3,12 +3,12 @@ import Synchronization
 
 /// Counts how often the user has pressed Ctrl-C. SIGTERM counts in the same way, and so does a terminal that closes.
 /// After the first time a command stops gracefully, and after the second time it stops at once.
-public enum Interrupts {
+package enum Interrupts {
     private static let counter = Atomic<Int>(0)
 
     /// From now on SIGINT, SIGTERM and SIGHUP are only counted, and no longer end the process. Call once, before the
     /// command begins to wait.
-    public static func install() {
+    package static func install() {
         // Use the counter once now, so that Swift does not create it inside a signal handler.
         _ = count
         var all = sigset_t()
@@ -30,5 +30,5 @@ public enum Interrupts {
         pthread_sigmask(SIG_UNBLOCK, &all, nil)
     }
 
-    public static var count: Int { counter.load(ordering: .relaxed) }
+    package static var count: Int { counter.load(ordering: .relaxed) }
 }

@@ -4,19 +4,19 @@ import Text
 
 /// Writes results to standard output, and all other messages to standard error. On a terminal, lines wrap between
 /// words.
-public enum Terminal {
-    public static func out(_ text: String) { write(fitted(text, to: STDOUT_FILENO), to: STDOUT_FILENO) }
-    public static func note(_ text: String) { write(fitted(text, to: STDERR_FILENO), to: STDERR_FILENO) }
+package enum Terminal {
+    package static func out(_ text: String) { write(fitted(text, to: STDOUT_FILENO), to: STDOUT_FILENO) }
+    package static func note(_ text: String) { write(fitted(text, to: STDERR_FILENO), to: STDERR_FILENO) }
 
     /// Writes whole lines, all at once. JSON stays as it is on a terminal too.
-    public static func out(lines: [UInt8]) {
+    package static func out(lines: [UInt8]) {
         if isTerminal, lines.first != UInt8(ascii: "{") { return out(String(decoding: lines, as: UTF8.self)) }
         lines.withUnsafeBufferPointer { write($0, to: STDOUT_FILENO) }
     }
 
     /// Shows a text in place of the one before, without flicker: each line replaces the old line in its row. In a file
     /// or a pipe, one text follows the other.
-    public static func redraw(_ text: String) {
+    package static func redraw(_ text: String) {
         guard isTerminal else { return out(text) }
         let lines = (text.hasSuffix("\n") ? text.dropLast() : text[...])
             .split(separator: "\n", omittingEmptySubsequences: false)
@@ -24,19 +24,19 @@ public enum Terminal {
         write("\u{1b}[H\(lines.joined(separator: "\u{1b}[K\n"))\u{1b}[J\n", to: STDOUT_FILENO)
     }
 
-    public static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
+    package static var isTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
 
     /// Whether results could not be written, for example to a full disk.
     private static let hasFailed = Atomic(false)
 
     /// The exit code of a command that ends with `code`. Without all its results, no command has succeeded.
-    public static func exitCode(_ code: Int32) -> Int32 {
+    package static func exitCode(_ code: Int32) -> Int32 {
         code == ExitStatus.ok && hasFailed.load(ordering: .relaxed) ? ExitStatus.failed : code
     }
 
     /// Whether nobody gets more results: the program that reads them has ended, as `head` does early, or they cannot be
     /// written.
-    public static var isReaderGone: Bool {
+    package static var isReaderGone: Bool {
         if hasFailed.load(ordering: .relaxed) { return true }
         var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
         return poll(&output, 1, 0) > 0 && output.revents & Int16(POLLERR) != 0
@@ -44,7 +44,7 @@ public enum Terminal {
 
     /// Whether results for people may have colours. Files and pipes get none, and neither do people who set NO_COLOR
     /// (no-color.org).
-    public static var hasColours: Bool {
+    package static var hasColours: Bool {
         let refusal = getenv("NO_COLOR").map { $0.pointee != 0 } ?? false
         return isTerminal && !refusal
     }

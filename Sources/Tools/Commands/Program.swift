@@ -1,27 +1,48 @@
 import ArgumentParser
-import ClientConnection
+import ClearingModel
 import Codes
 import CommandSupport
+import Configuration
+import Glibc
 import LocalCluster
 import Node
-import Settings
 import Settlement
+import SuanpanClient
 import Workload
 
 /// Reads the command line and runs the command. Every error becomes one message and one exit code.
-enum Program {
-    static func run() -> Int32 {
+package enum Program {
+    package static func main() -> Never {
+        Limits.check()
         do {
             let arguments = Array(CommandLine.arguments.dropFirst())
             try CommandNames.check(arguments)
             try refuseNegativeNumbers(arguments)
             var command = try Suanpan.parseAsRoot()
-            try command.run()
-            return ExitStatus.ok
+            // The node has its own threads, and blocks signals before it starts any. So it must not be a task.
+            guard command is any AsyncParsableCommand else {
+                try command.run()
+                end(ExitStatus.ok)
+            }
         } catch {
-            return report(error)
+            end(report(error))
         }
+        // Writing to a closed connection raises SIGPIPE. When the signal is ignored, only that connection fails.
+        signal(SIGPIPE, SIG_IGN)
+        Task {
+            do {
+                var command = try await Suanpan.asyncParseAsRoot() as! any AsyncParsableCommand
+                try await command.run()
+                end(ExitStatus.ok)
+            } catch {
+                end(report(error))
+            }
+        }
+        // Not `dispatchMain`: it ends the main thread, and the process would look like a zombie.
+        while true { pause() }
     }
+
+    private static func end(_ code: Int32) -> Never { exit(Terminal.exitCode(code)) }
 
     /// No command takes a negative number. The argument parser would take one for a flag, and miss the value.
     private static func refuseNegativeNumbers(_ arguments: [String]) throws(FlagError) {
@@ -37,6 +58,7 @@ enum Program {
         let code: Int32
         switch error {
         case let code as ExitCode: return code.rawValue
+        case is CancellationError: return report(LaunchError.interrupted)
         // The node has written it to its log, which is standard error.
         case let error as NodeFailure: return error.isConfiguration ? ExitStatus.configuration : ExitStatus.failed
         case let error as LaunchError: code = error.exitCode

@@ -7,7 +7,7 @@ import Reports
 ///
 /// Each call may take seconds, so the console makes it on a thread that may wait. An error's description is shown to
 /// the user: it says what is wrong and what to do.
-public protocol ConsoleSource: Sendable {
+package protocol ConsoleSource: Sendable {
     /// The status of the cluster. Called twice a second.
     func snapshot() throws -> ClusterSnapshot
     /// The settlement windows. Called every two seconds while somebody watches.
@@ -29,17 +29,17 @@ public protocol ConsoleSource: Sendable {
 }
 
 /// The cluster at one moment.
-public struct ClusterSnapshot: Sendable {
+package struct ClusterSnapshot: Sendable {
     /// In nanoseconds of `Deadline.now`.
-    public var time: UInt64
-    public var workspace: Workspace
-    public var status: ClusterStatus
-    public var faults: [ActiveFault]
+    package var time: UInt64
+    package var workspace: Workspace
+    package var status: ClusterStatus
+    package var faults: [ActiveFault]
     /// Whether the nodes take faults of links, disks and clocks. Other faults are always possible.
-    public var allowsFaults: Bool
+    package var allowsFaults: Bool
 
     /// - Parameter directory: the workspace. The commands on the page name it.
-    public init(
+    package init(
         time: UInt64, workspace: Workspace = Workspace(), status: ClusterStatus, faults: [ActiveFault],
         allowsFaults: Bool
     ) {
@@ -52,25 +52,25 @@ public struct ClusterSnapshot: Sendable {
 }
 
 /// What became of a payment.
-public struct PaymentTrace: Sendable, Equatable {
-    public struct Fact: Sendable, Equatable {
-        public var name: String
-        public var text: String
-        public init(_ name: String, _ text: String) {
+package struct PaymentTrace: Sendable, Equatable {
+    package struct Fact: Sendable, Equatable {
+        package var name: String
+        package var text: String
+        package init(_ name: String, _ text: String) {
             self.name = name
             self.text = text
         }
     }
 
     /// `accepted`, or `insufficientFunds (AM04)`.
-    public var headline: String
-    public var mark: Mark
+    package var headline: String
+    package var mark: Mark
     /// What to do next; `nil` = nothing.
-    public var advice: String?
+    package var advice: String?
     /// Where it was decided, which replicas have it, when the creditor got the money …
-    public var facts: [Fact]
+    package var facts: [Fact]
 
-    public init(headline: String, mark: Mark, advice: String?, facts: [Fact]) {
+    package init(headline: String, mark: Mark, advice: String?, facts: [Fact]) {
         self.headline = headline
         self.mark = mark
         self.advice = advice
@@ -79,13 +79,13 @@ public struct PaymentTrace: Sendable, Equatable {
 }
 
 /// An earlier run of `suanpan chaos`, `bench` or the like.
-public struct MeasuredRun: Sendable, Equatable {
-    public var name: String
+package struct MeasuredRun: Sendable, Equatable {
+    package var name: String
     /// `valid`, `failed` …
-    public var verdict: String
+    package var verdict: String
     /// Milliseconds since 1970.
-    public var started: UInt64
-    public init(name: String, verdict: String, started: UInt64) {
+    package var started: UInt64
+    package init(name: String, verdict: String, started: UInt64) {
         self.name = name
         self.verdict = verdict
         self.started = started

@@ -1,4 +1,4 @@
-import Settings
+import Configuration
 
 extension Fault {
     private static let example = #"{"kill": "3"}"#
@@ -8,7 +8,7 @@ extension Fault {
     ///
     /// Somebody who injects a fault by hand heals it by hand too. So the text has no times, and the one behind
     /// `stall` does not count.
-    public init(json: String) throws(ConfigurationError) {
+    package init(json: String) throws(ConfigurationError) {
         // JSON is YAML.
         guard let value = try YAMLValue.parse(json, file: "fault") else {
             throw ConfigurationError(

@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/operating/chaos.md.
-public enum Fault: Hashable, Sendable {
+package enum Fault: Hashable, Sendable {
     /// The processes end at once. They start again when the fault is over.
     case kill(Target)
     /// The processes are paused, and continue when the fault is over. Their connections stay open.
@@ -23,7 +23,7 @@ public enum Fault: Hashable, Sendable {
     case wipe(Target)
 
     /// Where a link fault has an effect.
-    public enum Links: Hashable, Sendable {
+    package enum Links: Hashable, Sendable {
         /// All links between these nodes and the others. Clients still reach them.
         case around(Target)
         /// The links between two groups of nodes. `isOneWay`: only what goes from the first to the second.
@@ -35,18 +35,18 @@ public enum Fault: Hashable, Sendable {
     }
 
     /// The delay and bandwidth of a slow link.
-    public struct Pace: Hashable, Sendable {
+    package struct Pace: Hashable, Sendable {
         /// One way.
-        public var delayMilliseconds: UInt32
+        package var delayMilliseconds: UInt32
         /// `nil` = as much as comes.
-        public var bytesPerSecond: UInt64?
-        public init(delayMilliseconds: UInt32 = 0, bytesPerSecond: UInt64? = nil) {
+        package var bytesPerSecond: UInt64?
+        package init(delayMilliseconds: UInt32 = 0, bytesPerSecond: UInt64? = nil) {
             self.delayMilliseconds = delayMilliseconds
             self.bytesPerSecond = bytesPerSecond
         }
     }
 
-    public enum DiskFault: Hashable, Sendable {
+    package enum DiskFault: Hashable, Sendable {
         /// No operation ends until the fault is over.
         case stall
         /// Every sync takes this much longer.
@@ -59,11 +59,11 @@ public enum Fault: Hashable, Sendable {
     }
 
     /// The name in scenarios, commands and reports.
-    public enum Kind: String, CaseIterable, Codable, Sendable {
+    package enum Kind: String, CaseIterable, Codable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe
     }
 
-    public var kind: Kind {
+    package var kind: Kind {
         switch self {
         case .kill: .kill
         case .pause: .pause

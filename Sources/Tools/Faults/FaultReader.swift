@@ -1,5 +1,5 @@
 import ClearingModel
-import Settings
+import Configuration
 import Text
 
 /// Reads the faults of a scenario: what stands behind `kill:`, `partition:` and the others.

@@ -2,7 +2,7 @@ import ClearingModel
 
 extension Scenario {
     /// The blast radius of a drawn schedule: how much may fail at one time.
-    public enum Profile: String, CaseIterable, Sendable {
+    package enum Profile: String, CaseIterable, Sendable {
         /// Any faults, but of one node at a time.
         case minority
         /// One whole city at a time.
@@ -18,7 +18,7 @@ extension Scenario {
     /// - Parameters:
     ///   - seconds: about when the last fault ends, counted from the beginning of the load.
     ///   - cluster: the scenario makes this cluster. For a cluster that exists, set `cluster` to `nil` afterwards.
-    public static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int, cluster: Cluster) -> Scenario {
+    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int, cluster: Cluster) -> Scenario {
         var scenario = Scenario(
             name: "seed-\(seed)-\(profile.rawValue)",
             about: "Drawn from seed \(seed) with the profile \(profile.rawValue).")

@@ -3,7 +3,7 @@ import Text
 
 extension Scenario {
     /// The file that `ScenarioFile.read` reads as the same scenario. Its times have whole milliseconds.
-    public var yaml: String {
+    package var yaml: String {
         let words = about.split(whereSeparator: \.isWhitespace).map(String.init)
         var lines = words.wrapped(indent: "", columns: 119).map { "# \($0)" }
         lines += ["version: 1", "name: \(name)"]
@@ -35,7 +35,7 @@ extension Scenario {
 
 extension Double {
     /// Seconds as `800ms`, `5s` or `12.5s`.
-    public var timeText: String { self < 1 ? "\(Int((self * 1_000).rounded()))ms" : "\(rounded(places: 3).json)s" }
+    package var timeText: String { self < 1 ? "\(Int((self * 1_000).rounded()))ms" : "\(rounded(places: 3).json)s" }
 }
 
 /// `{a: 1, b: 2}`, without the texts that are empty.

@@ -4,44 +4,44 @@
 ///     load ──▶ baseline (`Load.steady`) ──▶ faults, each with its beginning and its end ──▶ everything heals ──▶ audit
 ///
 /// All times are in seconds from the beginning of the load.
-public struct Scenario: Hashable, Sendable {
+package struct Scenario: Hashable, Sendable {
     /// The cluster that is made for the run. Only its shape: it always has simulated banks if `load.mix` needs them.
-    public struct Cluster: Hashable, Sendable {
-        public var nodes = 6
+    package struct Cluster: Hashable, Sendable {
+        package var nodes = 6
         /// Cities x data centres, as in `3x2`; `nil` = by the number of nodes.
-        public var sites: String?
-        public var shards = 12
-        public var replicas = 3
-        public init() {}
+        package var sites: String?
+        package var shards = 12
+        package var replicas = 3
+        package init() {}
     }
 
-    public struct Load: Hashable, Sendable {
+    package struct Load: Hashable, Sendable {
         /// Payments per second.
-        public var rate = 20_000
+        package var rate = 20_000
         /// `transfers` (no authorisation) or `clearing` (most payments need it).
-        public var mix = "transfers"
+        package var mix = "transfers"
         /// How long the load runs before the first fault may begin. What is normal is measured in this time.
-        public var steady = 5.0
-        public init() {}
+        package var steady = 5.0
+        package init() {}
     }
 
-    public struct Step: Hashable, Sendable {
-        public enum Beginning: Hashable, Sendable {
+    package struct Step: Hashable, Sendable {
+        package enum Beginning: Hashable, Sendable {
             case at(Double)
             /// After the end of this step, when its nodes have caught up. The first step has the number 1.
             case after(Int)
         }
 
         /// Steps have the numbers 1, 2, 3 … in the order of the file. A run that leaves some out keeps the numbers.
-        public var number: Int
-        public var begins: Beginning
+        package var number: Int
+        package var begins: Beginning
         /// A pause before a step that begins `after` another one. It starts when the nodes have caught up.
-        public var wait = 0.0
-        public var fault: Fault
+        package var wait = 0.0
+        package var fault: Fault
         /// How long the fault lasts. A `restart` ends by itself, and has 0 here.
-        public var seconds: Double
+        package var seconds: Double
 
-        public init(_ number: Int, _ begins: Beginning, _ fault: Fault, seconds: Double) {
+        package init(_ number: Int, _ begins: Beginning, _ fault: Fault, seconds: Double) {
             self.number = number
             self.begins = begins
             self.fault = fault
@@ -50,30 +50,30 @@ public struct Scenario: Hashable, Sendable {
     }
 
     /// The most that faults of one kind may cost. `nil` = no limit.
-    public struct Limit: Codable, Hashable, Sendable {
+    package struct Limit: Codable, Hashable, Sendable {
         /// The longest outage of a shard.
-        public var outage: Double?
+        package var outage: Double?
         /// The longest recovery time: until payments are as fast as in the baseline.
-        public var recovery: Double?
-        public init(outage: Double? = nil, recovery: Double? = nil) {
+        package var recovery: Double?
+        package init(outage: Double? = nil, recovery: Double? = nil) {
             self.outage = outage
             self.recovery = recovery
         }
     }
 
-    public var name: String
+    package var name: String
     /// The comment at the beginning of the file, as one paragraph: which public incident or question the scenario
     /// stands for.
-    public var about: String
+    package var about: String
     /// `nil` = the cluster in `--dir`.
-    public var cluster: Cluster?
-    public var load = Load()
-    public var steps: [Step] = []
-    public var limits: [Fault.Kind: Limit] = [:]
+    package var cluster: Cluster?
+    package var load = Load()
+    package var steps: [Step] = []
+    package var limits: [Fault.Kind: Limit] = [:]
     /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.
-    public var mayStop = false
+    package var mayStop = false
 
-    public init(name: String, about: String = "") {
+    package init(name: String, about: String = "") {
         self.name = name
         self.about = about
     }
@@ -95,5 +95,5 @@ extension Scenario {
     }
 
     /// When the last fault ends, if all nodes catch up at once. The load must run longer than this.
-    public var plannedEnd: Double { plan.values.map(\.upperBound).max() ?? load.steady }
+    package var plannedEnd: Double { plan.values.map(\.upperBound).max() ?? load.steady }
 }

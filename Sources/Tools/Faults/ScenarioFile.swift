@@ -1,9 +1,9 @@
 import ClearingModel
-import Settings
+import Configuration
 import Text
 
 /// Reads scenarios, which are YAML. docs/operating/chaos.md describes the format by example.
-public enum ScenarioFile {
+package enum ScenarioFile {
     private static let example = """
         version: 1
         name: leader-killed
@@ -13,7 +13,7 @@ public enum ScenarioFile {
         """
 
     /// Reads a scenario from its text. Error messages use `file` as its name.
-    public static func read(_ text: String, file: String) throws(ConfigurationError) -> Scenario {
+    package static func read(_ text: String, file: String) throws(ConfigurationError) -> Scenario {
         let top = try YAMLValue.top(
             text, file: file, "the scenario", required: ["name"],
             optional: ["cluster", "load", "faults", "random", "expect", "mayStop"], example: example)

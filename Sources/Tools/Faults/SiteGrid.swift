@@ -2,9 +2,9 @@ import ClearingModel
 
 /// The cities of a cluster that the launcher makes, and the data centres in each city. `3x2` = three cities with two
 /// data centres each.
-public struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
+package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     /// For error messages.
-    public static let form = "give cities x data centres, as in 3x2; there are \(cityNames.count) cities"
+    package static let form = "give cities x data centres, as in 3x2; there are \(cityNames.count) cities"
 
     /// In this order.
     private static let cityNames = [
@@ -15,7 +15,7 @@ public struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     private let dataCentres: Int
 
     /// Reads a text such as `3x2`. A city has at most 26 data centres, because letters distinguish them.
-    public init?(_ text: String) {
+    package init?(_ text: String) {
         let numbers = text.lowercased().split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
         guard numbers.count == 2, (1...Self.cityNames.count).contains(numbers[0]), (1...26).contains(numbers[1]) else {
             return nil
@@ -25,17 +25,17 @@ public struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The usual grid: one city for each node, but at most three. From six nodes on, each city has two data centres.
-    public init(nodes: Int) {
+    package init(nodes: Int) {
         cities = min(max(nodes, 1), 3)
         dataCentres = nodes >= 6 ? 2 : 1
     }
 
     /// The number of all data centres.
-    public var count: Int { cities * dataCentres }
-    public var description: String { "\(cities)x\(dataCentres)" }
+    package var count: Int { cities * dataCentres }
+    package var description: String { "\(cities)x\(dataCentres)" }
 
     /// Where each node stands. Nodes with consecutive numbers stand in the same data centre.
-    public func places(nodes: Int) -> [(city: String, dataCentre: String)] {
+    package func places(nodes: Int) -> [(city: String, dataCentre: String)] {
         var places: [(city: String, dataCentre: String)] = []
         for site in 0..<count {
             let city = Self.cityNames[site / dataCentres]
@@ -52,14 +52,14 @@ extension Scenario.Cluster {
     var grid: SiteGrid { sites.flatMap { SiteGrid($0) } ?? SiteGrid(nodes: nodes) }
 
     /// Where each node stands, in the order of their numbers.
-    public var places: [(city: String, dataCentre: String)] { grid.places(nodes: nodes) }
+    package var places: [(city: String, dataCentre: String)] { grid.places(nodes: nodes) }
 
     /// The names of the data centres, in the order of their numbers.
     var dataCentres: [String] { grid.places(nodes: grid.count).map(\.dataCentre) }
 
     /// The nodes of `site:NAME`, where NAME is a city, a data centre or the number of a data centre. Empty = there is
     /// no such site.
-    public func nodes(at name: String) -> [NodeID] {
+    package func nodes(at name: String) -> [NodeID] {
         let dataCentres = self.dataCentres
         let number = Int(name) ?? 0
         let numbered = (1...dataCentres.count).contains(number) ? dataCentres[number - 1] : nil

@@ -2,7 +2,7 @@ import ClearingModel
 
 /// The nodes that a command or a fault means. The cluster decides which nodes these are at the moment
 /// (`LocalCluster`, `Target.nodes`).
-public enum Target: Hashable, Sendable, CustomStringConvertible {
+package enum Target: Hashable, Sendable, CustomStringConvertible {
     case node(NodeID)
     /// Several nodes, in this order.
     case list([NodeID])
@@ -14,11 +14,11 @@ public enum Target: Hashable, Sendable, CustomStringConvertible {
     case busiest
 
     /// For error messages.
-    public static let forms =
+    package static let forms =
         "node numbers (3 or 3,4), all, site:NAME, site:NUMBER, leader:SHARD, leader:directory or leader:busiest"
 
     /// Reads one of the `forms`. Returns `nil` for any other text.
-    public init?(_ text: String) {
+    package init?(_ text: String) {
         let numbers = text.split(separator: ",", omittingEmptySubsequences: false).map { UInt32($0) ?? 0 }
         if text == "all" {
             self = .all
@@ -38,7 +38,7 @@ public enum Target: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The form that `init` reads.
-    public var description: String {
+    package var description: String {
         switch self {
         case .node(let node): "\(node)"
         case .list(let nodes): nodes.map(\.description).joined(separator: ",")

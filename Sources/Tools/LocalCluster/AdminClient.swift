@@ -2,11 +2,11 @@ import Glibc
 
 /// Sends one GET request to a node's admin port. Waits for the answer, but only for a limited time and a limited number
 /// of bytes.
-public enum AdminClient {
+package enum AdminClient {
     private static let maximumReplyBytes = 8 << 20
 
     /// Returns the status code and the body; `nil` if no complete answer arrives in time.
-    public static func get(_ path: String, port: UInt16, timeoutMilliseconds: Int) -> (status: Int, body: String)? {
+    package static func get(_ path: String, port: UInt16, timeoutMilliseconds: Int) -> (status: Int, body: String)? {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return nil }
         defer { close(descriptor) }

@@ -2,38 +2,38 @@ import Foundation
 
 /// A table of comma-separated text (RFC 4180: quotes, doubled quotes, CRLF). Also reads what Excel saves: a byte order
 /// mark, and semicolons instead of commas. Every field knows its line and column, for error messages.
-public struct CSVTable: Sendable {
-    public struct FieldError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct CSVTable: Sendable {
+    package struct FieldError: Error, Hashable, Sendable, CustomStringConvertible {
         /// Line and column start at 1. The column counts the Unicode scalars of the line.
-        public var line: Int
-        public var column: Int
+        package var line: Int
+        package var column: Int
         /// The name in the header of the field's column, if there is one.
-        public var field: String?
-        public var reason: String
+        package var field: String?
+        package var reason: String
 
-        public var description: String {
+        package var description: String {
             "line \(line), column \(column)" + (field.map { " (\($0))" } ?? "") + ": \(reason)"
         }
     }
 
-    public struct Field: Hashable, Sendable {
-        public var text: String
-        public var line: Int
-        public var column: Int
+    package struct Field: Hashable, Sendable {
+        package var text: String
+        package var line: Int
+        package var column: Int
 
         func error(_ reason: String, name: String? = nil) -> FieldError {
             FieldError(line: line, column: column, field: name, reason: reason)
         }
     }
 
-    public var header: [Field]
+    package var header: [Field]
     /// Every row has as many fields as the header.
-    public var rows: [[Field]]
+    package var rows: [[Field]]
     private var separator: Unicode.Scalar = ","
 
     /// Splits a text into rows and fields. Skips lines that are empty, have only empty fields, or start with `#`. Adds
     /// every line that has an error, for example too few fields, to `errors`.
-    public init(_ text: String, errors: inout [FieldError]) {
+    package init(_ text: String, errors: inout [FieldError]) {
         header = []
         rows = []
         var text = text

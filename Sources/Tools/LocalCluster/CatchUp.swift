@@ -3,14 +3,14 @@ import Wire
 
 /// Finds out whether a restarted node has caught up. The node has caught up when it has applied all entries that its
 /// shards had committed when it first responded.
-public struct CatchUp {
-    public let node: NodeID
+package struct CatchUp {
+    package let node: NodeID
     private var goal: [UInt16: UInt64] = [:]
 
-    public init(node: NodeID) { self.node = node }
+    package init(node: NodeID) { self.node = node }
 
     /// Polls the node once. Returns the number of its shards if it has caught up with all of them, otherwise `nil`.
-    public mutating func poll(_ workspace: Workspace) throws(LaunchError) -> Int? {
+    package mutating func poll(_ workspace: Workspace) throws(LaunchError) -> Int? {
         let state = try workspace.state()
         guard let entry = state.node(node), let report = NodeStatus.fetch(entry) else { return nil }
         if goal.isEmpty {

@@ -8,22 +8,22 @@ import Wire
 /// until they reload their files.
 extension Certificates {
     /// A file with a certificate, and what is in it.
-    public struct Entry: Hashable, Sendable {
+    package struct Entry: Hashable, Sendable {
         /// The file's name without `.pem`.
-        public let name: String
+        package let name: String
         /// Empty for an authority.
-        public let holders: [CertificateHolder]
-        public let stored: StoredCertificate
+        package let holders: [CertificateHolder]
+        package let stored: StoredCertificate
     }
 
     /// The names of all certificates but those of the authorities.
-    public var names: [String] {
+    package var names: [String] {
         (FileStore.names(directory) ?? []).filter { $0.hasSuffix(".pem") }.map { String($0.dropLast(4)) }
             .filter { $0 != "ca" && $0 != "revoked" }.sorted { Self.order($0) < Self.order($1) }
     }
 
     /// All certificates in this directory, the authorities first.
-    public func entries(cluster: ClusterID) throws(LaunchError) -> [Entry] {
+    package func entries(cluster: ClusterID) throws(LaunchError) -> [Entry] {
         var entries: [Entry] = []
         var file = "\(authority), \(revoked)"
         do {

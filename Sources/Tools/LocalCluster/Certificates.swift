@@ -8,22 +8,22 @@ import Text
 /// certificates of `NAME.pem`.
 ///
 /// While the cluster gets a new authority, `ca.pem` has two of them, and `ca.key` belongs to the one that issues.
-public struct Certificates: Hashable, Sendable {
-    public let directory: String
+package struct Certificates: Hashable, Sendable {
+    package let directory: String
 
     private static let operatorName = "local"
     /// Ten years.
     private static let validDays = 3_650
 
-    public func certificate(_ name: String) -> String { "\(directory)/\(name).pem" }
-    public func key(_ name: String) -> String { "\(directory)/\(name).key" }
-    public var authority: String { certificate("ca") }
-    public var revoked: String { certificate("revoked") }
-    public static func name(of node: NodeID) -> String { "node-\(node)" }
-    public static func name(of participant: ParticipantID) -> String { "participant-\(participant)" }
+    package func certificate(_ name: String) -> String { "\(directory)/\(name).pem" }
+    package func key(_ name: String) -> String { "\(directory)/\(name).key" }
+    package var authority: String { certificate("ca") }
+    package var revoked: String { certificate("revoked") }
+    package static func name(of node: NodeID) -> String { "node-\(node)" }
+    package static func name(of participant: ParticipantID) -> String { "participant-\(participant)" }
 
     /// The participants whose certificates are in this directory. `load` and `pay` can send payments for them.
-    public var participants: [ParticipantID] {
+    package var participants: [ParticipantID] {
         let prefix = "participant-"
         return (FileStore.names(directory) ?? [])
             .filter { $0.hasPrefix(prefix) && $0.hasSuffix(".pem") }
@@ -46,20 +46,20 @@ public struct Certificates: Hashable, Sendable {
         try issue("regulator", .regulator(Self.operatorName))
     }
 
-    public func credentials(_ name: String) throws(LaunchError) -> TLSCredentials {
+    package func credentials(_ name: String) throws(LaunchError) -> TLSCredentials {
         try credentials(
             IssuedCertificate(
                 certificatePEM: try FileStore.bytes(certificate(name)), keyPEM: try FileStore.bytes(key(name))))
     }
 
     /// Makes a certificate for one more participant. The directory's certificate authority signs it.
-    public func issue(participant: ParticipantID, cluster: ClusterID) throws(LaunchError) {
+    package func issue(participant: ParticipantID, cluster: ClusterID) throws(LaunchError) {
         try write(Self.name(of: participant), issue([.participant(participant)], by: issuer(), cluster: cluster))
     }
 
     /// Credentials for a service bureau that works for several participants. One certificate names all of them. It is
     /// not written to disk.
-    public func bureau(_ participants: [ParticipantID], cluster: ClusterID) throws(LaunchError) -> TLSCredentials {
+    package func bureau(_ participants: [ParticipantID], cluster: ClusterID) throws(LaunchError) -> TLSCredentials {
         try credentials(issue(participants.map { .participant($0) }, by: issuer(), cluster: cluster))
     }
 

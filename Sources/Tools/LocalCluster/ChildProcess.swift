@@ -2,7 +2,7 @@ import CPlatform
 import Glibc
 
 /// Processes that this program has started, whatever they run.
-public enum ChildProcess {
+package enum ChildProcess {
     enum Ending: Hashable, CustomStringConvertible {
         case exited(Int32)
         case signalled(Int32)
@@ -34,7 +34,7 @@ public enum ChildProcess {
     /// Starts a program in its own session. Its output is appended to the file `log`. Returns its process id.
     ///
     /// - Parameter input: an open file that becomes its standard input. With `nil`, it reads nothing.
-    public static func start(
+    package static func start(
         _ binary: String, _ arguments: [String], log: String, input: Int32? = nil
     ) throws(LaunchError) -> Int32 {
         let words = [binary] + arguments
@@ -47,7 +47,7 @@ public enum ChildProcess {
     }
 
     /// Kills a child process and waits until it has ended.
-    public static func end(_ pid: Int32) {
+    package static func end(_ pid: Int32) {
         kill(pid, SIGKILL)
         var status: Int32 = 0
         while waitpid(pid, &status, 0) < 0, errno == EINTR {}

@@ -3,8 +3,8 @@ import Text
 import Wire
 
 /// Whether a cluster can lose another node, and what to do if not.
-public struct ClusterHealth: Hashable, Sendable {
-    public enum Level: String, Sendable {
+package struct ClusterHealth: Hashable, Sendable {
+    package enum Level: String, Sendable {
         /// Every replica is in sync, and money moves.
         case healthy
         /// Every shard clears payments, but some are under-replicated, or some money cannot move.
@@ -13,13 +13,13 @@ public struct ClusterHealth: Hashable, Sendable {
         case down
     }
 
-    public let level: Level
+    package let level: Level
     /// What is wrong, and what to do. A text that begins with a space explains the one before. The commands do not name
     /// the workspace yet: `Workspace.words` adds it.
-    public let reasons: [String]
+    package let reasons: [String]
 
     /// The level and its reasons, each with what to do. Lines fit 80 columns, unless a command alone is longer.
-    public func text(in workspace: Workspace) -> String { lines(in: workspace).map { "\($0)\n" }.joined() }
+    package func text(in workspace: Workspace) -> String { lines(in: workspace).map { "\($0)\n" }.joined() }
 
     func lines(in workspace: Workspace) -> [String] {
         (["\(level): \(reasons[0])"] + reasons.dropFirst()).flatMap { reason in
@@ -33,7 +33,7 @@ extension Workspace {
     /// a semicolon, or at the end of the text, and gets the flag that finds the cluster.
     ///
     /// - Parameter flag: `nil` = `self.flag`.
-    public func words(_ text: String, flag: String? = nil) -> [String] {
+    package func words(_ text: String, flag: String? = nil) -> [String] {
         let flag = flag ?? self.flag
         var words: [String] = []
         var isCommand = false
@@ -64,7 +64,7 @@ extension ClusterStatus {
     /// The shards in which some replica is not voting.
     var underReplicated: Set<UInt16> { Set(nodes.flatMap { lost($0) }) }
 
-    public var health: ClusterHealth {
+    package var health: ClusterHealth {
         let health = healthWithoutFaults
         guard let faults else { return health }
         let what = faults.count == 1 ? faults[0] : "\(faults.count) faults"
@@ -74,7 +74,7 @@ extension ClusterStatus {
 
     /// Whether the cluster is healthy, apart from blockers that do not stop its shards. A wait for the nodes must not
     /// wait for those too: a full table or a ledger time that is ahead may last for hours.
-    public var isOperational: Bool {
+    package var isOperational: Bool {
         var status = self
         status.blockers = blockers?.filter(\.reason.kind.stopsShard)
         return status.health.level == .healthy
@@ -195,7 +195,7 @@ extension ClusterStatus {
     }
 
     /// Names the shards that clear payments now, and would not if these nodes were gone. `nil` = there are none.
-    public func warning(without nodes: [NodeID]) -> String? {
+    package func warning(without nodes: [NodeID]) -> String? {
         let gone = Set(nodes.map(\.rawValue))
         return warning(until: "a node is back") { !gone.contains($0) && !gone.contains($1) }
     }

@@ -2,12 +2,12 @@ import ClearingModel
 import Wire
 
 /// A program of a cluster. Each one runs in a process of its own.
-public enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
+package enum ClusterProgram: Hashable, Sendable, CustomStringConvertible {
     case node(NodeID)
     /// `suanpan simulate bank`, which responds to authorisation requests.
     case banks
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .node(let node): "node \(node)"
         case .banks: "the process of the banks"

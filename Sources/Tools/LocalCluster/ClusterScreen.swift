@@ -2,17 +2,17 @@ import Text
 
 /// What `cluster status --watch` shows: the health, the nodes, and how many shards are in sync. It fits a terminal with
 /// 80 columns and 24 rows, however large the cluster is.
-public struct ClusterScreen {
+package struct ClusterScreen {
     /// The cursor is in the last row.
     private static let rows = 23
     private static let nodeRows = 12
 
     private var rates = NodeThroughput()
 
-    public init() {}
+    package init() {}
 
     /// - Parameter time: when the status was taken, in nanoseconds of `Deadline.now`.
-    public mutating func text(_ status: ClusterStatus, at time: UInt64, in workspace: Workspace) -> String {
+    package mutating func text(_ status: ClusterStatus, at time: UInt64, in workspace: Workspace) -> String {
         let nodes = Self.nodes(status, rates: rates.take(status, at: time))
         let shards = Self.lines(status.states(in: workspace))
         let room = Self.rows - nodes.count - shards.count - 2

@@ -3,26 +3,26 @@ import Foundation
 
 /// The content of `DIR/cluster.json`: what the launcher knows about the nodes and their processes. Version 1, mode
 /// 0600.
-public struct ClusterState: Codable, Hashable, Sendable {
-    public static let currentVersion = 1
+package struct ClusterState: Codable, Hashable, Sendable {
+    package static let currentVersion = 1
 
-    public struct Node: Codable, Hashable, Sendable {
-        public var id: UInt32
-        public var city: String
-        public var dataCentre: String
-        public var address: String
-        public var port: UInt16
-        public var admin: UInt16
+    package struct Node: Codable, Hashable, Sendable {
+        package var id: UInt32
+        package var city: String
+        package var dataCentre: String
+        package var address: String
+        package var port: UInt16
+        package var admin: UInt16
         /// The number of the node's disk. It grows by one when the node comes back with an empty disk.
-        public var incarnation: UInt32
+        package var incarnation: UInt32
         /// Set while the node has to get new replicas on an empty disk; otherwise `nil`.
-        public var rejoin: Rejoin?
+        package var rejoin: Rejoin?
         /// The process that was started last; `nil` after the whole cluster was stopped.
-        public var process: ProcessIdentity?
+        package var process: ProcessIdentity?
         /// The size of the node's log in bytes when this process was started.
-        public var logOffset: Int?
+        package var logOffset: Int?
 
-        public enum Rejoin: String, Codable, Sendable {
+        package enum Rejoin: String, Codable, Sendable {
             /// The node's shards continued without it after `cluster recover`. Its data no longer agrees with theirs,
             /// so the node must not start.
             case needed
@@ -33,7 +33,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
         }
 
         /// A node of a new cluster.
-        public init(_ node: TopologyNode) {
+        package init(_ node: TopologyNode) {
             id = node.id.rawValue
             city = node.city
             dataCentre = node.dataCentre
@@ -43,8 +43,8 @@ public struct ClusterState: Codable, Hashable, Sendable {
             incarnation = 1
         }
 
-        public var nodeID: NodeID { NodeID(id) }
-        public var isRunning: Bool { process?.isAlive ?? false }
+        package var nodeID: NodeID { NodeID(id) }
+        package var isRunning: Bool { process?.isAlive ?? false }
         var site: Site { Site(city: city, dataCentre: dataCentre) }
         /// The addresses on which the node listens: for other nodes and clients, and for the admin port.
         var listeners: [Listener] {
@@ -53,13 +53,13 @@ public struct ClusterState: Codable, Hashable, Sendable {
     }
 
     /// The process that simulates the banks.
-    public struct Banks: Codable, Hashable, Sendable {
+    package struct Banks: Codable, Hashable, Sendable {
         /// The process that was started last; `nil` after the whole cluster was stopped.
-        public var process: ProcessIdentity?
+        package var process: ProcessIdentity?
         /// How many participants it simulates. `nil` until the process has reported it.
-        public var authorising: Int?
+        package var authorising: Int?
 
-        public var isRunning: Bool { process?.isAlive ?? false }
+        package var isRunning: Bool { process?.isAlive ?? false }
     }
 
     /// The `cluster restart` that runs, and the node that it stops or starts at the moment.
@@ -68,56 +68,56 @@ public struct ClusterState: Codable, Hashable, Sendable {
         var node: UInt32
     }
 
-    public struct Listener: Hashable, Sendable, CustomStringConvertible {
-        public let address: String
-        public let port: UInt16
+    package struct Listener: Hashable, Sendable, CustomStringConvertible {
+        package let address: String
+        package let port: UInt16
 
-        public var description: String { "\(address):\(port)" }
+        package var description: String { "\(address):\(port)" }
     }
 
-    public var version = currentVersion
-    public var cluster: String
-    public var nodes: [Node]
+    package var version = currentVersion
+    package var cluster: String
+    package var nodes: [Node]
     /// Whether the nodes accept commands that inject faults.
-    public var allowFaults: Bool
+    package var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.
-    public var participants: Int
+    package var participants: Int
     /// The version of the directory after the import of the generated participants; `nil` before the import.
-    public var importedVersion: UInt64?
+    package var importedVersion: UInt64?
     /// The revision of `central-bank.json` that was written last; `nil` = none.
     var centralBankRevision: Int?
     /// `nil` for a cluster without simulated banks (`--no-authorisation`).
-    public var banks: Banks?
+    package var banks: Banks?
     /// The command that has created the cluster, or has claimed it in order to start it. `nil` after another command
     /// has begun to stop the whole cluster, or has started it without a claim.
-    public var owner: ProcessIdentity?
+    package var owner: ProcessIdentity?
     /// The `cluster up` that runs in the foreground. The nodes and the banks are its child processes and end with it.
-    public var launcher: ProcessIdentity?
+    package var launcher: ProcessIdentity?
     /// The console that `cluster up --detach --console` has started last.
     var console: ProcessIdentity?
     /// The CPU limit of each node in cores; `nil` = none.
-    public var cpus: Double?
+    package var cpus: Double?
     var restart: Restart?
     /// How often the whole cluster was stopped, or was claimed for a new start; `nil` = never.
-    public internal(set) var stops: Int?
+    package internal(set) var stops: Int?
     /// The next step of a rotation of the certificate authority; `nil` = none is under way.
     var newAuthority: AuthorityStep?
 
-    public init(cluster: String, nodes: [Node], allowFaults: Bool, participants: Int) {
+    package init(cluster: String, nodes: [Node], allowFaults: Bool, participants: Int) {
         self.cluster = cluster
         self.nodes = nodes
         self.allowFaults = allowFaults
         self.participants = participants
     }
 
-    public func node(_ id: NodeID) -> Node? { nodes.first { $0.nodeID == id } }
+    package func node(_ id: NodeID) -> Node? { nodes.first { $0.nodeID == id } }
 
-    public mutating func update(_ id: NodeID, _ change: (inout Node) -> Void) {
+    package mutating func update(_ id: NodeID, _ change: (inout Node) -> Void) {
         guard let index = nodes.firstIndex(where: { $0.nodeID == id }) else { return }
         change(&nodes[index])
     }
 
-    public var running: [Node] { nodes.filter(\.isRunning) }
+    package var running: [Node] { nodes.filter(\.isRunning) }
 
     var programs: [ClusterProgram] { nodes.map { ClusterProgram.node($0.nodeID) } + (banks == nil ? [] : [.banks]) }
 
@@ -144,7 +144,7 @@ public struct ClusterState: Codable, Hashable, Sendable {
     }
 
     /// Whether a command has stopped a node now, and will start it again.
-    public var isRestarting: Bool { nodes.contains { isRestarting($0) } }
+    package var isRestarting: Bool { nodes.contains { isRestarting($0) } }
 
     func encoded() -> String {
         let encoder = JSONEncoder()

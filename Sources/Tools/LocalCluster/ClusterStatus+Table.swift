@@ -5,7 +5,7 @@ extension ClusterStatus {
     ///
     /// - Parameter everyShard: whether each shard has a row. Otherwise one row names all shards in the same state, so
     ///   that the health does not scroll away.
-    public func table(in workspace: Workspace, everyShard: Bool = false) -> String {
+    package func table(in workspace: Workspace, everyShard: Bool = false) -> String {
         let nodeRows = nodes.map { node -> [String] in
             [
                 String(node.id), node.city.cellText, node.dataCentre.cellText,

@@ -4,8 +4,8 @@ import Wire
 
 /// The state of the whole cluster at one moment, from the reports of its nodes. Scripts may rely on the fields of
 /// `json`.
-public struct ClusterStatus: Codable, Hashable, Sendable {
-    public enum NodeState: String, Codable, Sendable {
+package struct ClusterStatus: Codable, Hashable, Sendable {
+    package enum NodeState: String, Codable, Sendable {
         case running
         /// The node reads its disk, or a command restarts it.
         case starting
@@ -15,111 +15,111 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
         case stopped
     }
 
-    public struct Node: Codable, Hashable, Sendable {
-        public var id: UInt32
-        @OrNull public var pid: Int32?
-        public var state: NodeState
-        public var city: String
-        public var dataCentre: String
-        public var address: String
-        public var admin: String
+    package struct Node: Codable, Hashable, Sendable {
+        package var id: UInt32
+        @OrNull package var pid: Int32?
+        package var state: NodeState
+        package var city: String
+        package var dataCentre: String
+        package var address: String
+        package var admin: String
         /// The shards in which this node is not voting, and why. Empty for a node that does not respond: it votes in no
         /// shard.
-        public var notVoting: [NotVoting]
+        package var notVoting: [NotVoting]
         /// Payments that this node has accepted since it started. `nil` for a node that does not respond.
-        @OrNull public var accepted: UInt64?
+        @OrNull package var accepted: UInt64?
         /// Replication lag in entries of the node's slowest replica, as the leaders know it; `nil` = some leader does
         /// not know it.
-        @OrNull public var lag: UInt64?
-        @OrNull public var freeBytes: UInt64?
+        @OrNull package var lag: UInt64?
+        @OrNull package var freeBytes: UInt64?
         /// Why a stopped node cannot start with what is on its disk, and the command that brings it back. `nil` = it
         /// can start.
-        @OrNull public var disk: NodeStatus.NotVoting?
+        @OrNull package var disk: NodeStatus.NotVoting?
         /// The effects of injected faults; `nil` if the node does not allow fault injection.
-        public var faults: NodeFaultReport?
+        package var faults: NodeFaultReport?
         /// `nil` for a node that does not respond.
-        public var speed: NodeStatus.Speed?
+        package var speed: NodeStatus.Speed?
         /// Why the other nodes refuse this node's certificate, and the command that makes a new one. `nil` = they
         /// accept it, or the node is in sync in all its shards.
-        public var certificate: NodeStatus.NotVoting?
+        package var certificate: NodeStatus.NotVoting?
     }
 
-    public struct NotVoting: Codable, Hashable, Sendable {
-        public var shard: UInt16
-        public var reason: NodeStatus.NotVoting
+    package struct NotVoting: Codable, Hashable, Sendable {
+        package var shard: UInt16
+        package var reason: NodeStatus.NotVoting
     }
 
-    public struct Group: Codable, Hashable, Sendable {
-        public var id: UInt16
+    package struct Group: Codable, Hashable, Sendable {
+        package var id: UInt16
         /// `nil` if no node that responds leads the group.
-        @OrNull public var leader: UInt32?
-        public var term: UInt64
-        public var commit: UInt64
+        @OrNull package var leader: UInt32?
+        package var term: UInt64
+        package var commit: UInt64
         /// The leader's applied index. Without a leader, the highest applied index that a replica reports.
-        public var applied: UInt64
+        package var applied: UInt64
         /// The nodes with a replica, according to the leader. Without a leader, according to the topology: the
         /// preferred leader first.
-        public var replicas: [UInt32]
+        package var replicas: [UInt32]
         /// The version of the directory that the leader of this group has applied.
-        public var directoryVersion: UInt64
+        package var directoryVersion: UInt64
         /// The first and the last open business day, as the leader knows them. `nil` = no day is open, or the group is
         /// the directory.
-        public var openDays: [String]?
+        package var openDays: [String]?
         /// The failover time of the shard's last change of leader; `nil` = not known.
-        public var failoverMs: Double?
+        package var failoverMs: Double?
     }
 
     /// One kind of blocker, with the message of the first shard that has it.
-    public struct Blocked: Codable, Hashable, Sendable {
+    package struct Blocked: Codable, Hashable, Sendable {
         /// Empty if it concerns no single shard.
-        public var shards: [UInt16]
-        public var reason: Blocker
+        package var shards: [UInt16]
+        package var reason: Blocker
 
-        public init(shards: [UInt16] = [], _ reason: Blocker) {
+        package init(shards: [UInt16] = [], _ reason: Blocker) {
             self.shards = shards
             self.reason = reason
         }
     }
 
     /// The process that simulates the banks.
-    public struct Banks: Codable, Hashable, Sendable {
+    package struct Banks: Codable, Hashable, Sendable {
         /// `nil` if it has ended.
-        @OrNull public var pid: Int32?
+        @OrNull package var pid: Int32?
         /// How many participants it authorises payments for: 0 if it has ended, and `nil` if it has just started.
-        @OrNull public var authorising: Int?
+        @OrNull package var authorising: Int?
     }
 
     /// The CPU limit of each node (`cluster up --cpus`).
-    public struct CPULimit: Codable, Hashable, Sendable {
+    package struct CPULimit: Codable, Hashable, Sendable {
         /// How many cores a node may use.
-        public var cpus: Double
+        package var cpus: Double
         /// How long nodes were throttled, summed over all nodes and cores.
-        public var throttledSeconds: Double
+        package var throttledSeconds: Double
     }
 
     /// A new process may take this many seconds until it responds.
     private static let timeout: UInt64 = 10
 
-    public var nodes: [Node]
-    public var shards: [Group]
+    package var nodes: [Node]
+    package var shards: [Group]
     /// The group that stores participants and permissions.
-    public var directory: Group
+    package var directory: Group
     /// `nil` if the cluster has no simulated banks, or if no node runs.
-    public var banks: Banks?
+    package var banks: Banks?
     /// `nil` if the nodes have no CPU limit.
-    public var cpuLimit: CPULimit?
+    package var cpuLimit: CPULimit?
     /// The injected faults, one text for each. `nil` = none.
-    public var faults: [String]?
+    package var faults: [String]?
     /// Credits between shards that have stopped, one text for each stream. `nil` = none. Without them, no settlement
     /// window closes.
-    public var stoppedCredits: [String]?
+    package var stoppedCredits: [String]?
     /// What else keeps money from moving. `nil` = nothing.
-    public var blockers: [Blocked]?
+    package var blockers: [Blocked]?
     /// The last settled window; `nil` = no node responds.
-    public var settledWindow: UInt32?
+    package var settledWindow: UInt32?
 
     /// Queries every node whose process is alive. Does not inspect the disks: `Workspace.status` does.
-    public static func take(state: ClusterState, topology: ClusterTopology) -> ClusterStatus {
+    package static func take(state: ClusterState, topology: ClusterTopology) -> ClusterStatus {
         var reports: [NodeStatus] = []
         var nodes = state.nodes.map { node -> Node in
             let process = node.process.flatMap { $0.isAlive ? $0 : nil }
@@ -225,20 +225,20 @@ public struct ClusterStatus: Codable, Hashable, Sendable {
 
     /// Whether a node runs, but a replica on it lags by more entries than its leader sends at a time. If the other
     /// nodes stopped now, payments would wait for it.
-    public func isBehind(_ node: Node) -> Bool {
+    package func isBehind(_ node: Node) -> Bool {
         let hasReplica = groups.contains { $0.leader != nil && $0.replicas.contains(node.id) }
         guard node.state == .running, hasReplica else { return false }
         return node.lag.map { $0 > UInt64(Limits.maximumInflightEntries) } ?? true
     }
 
     /// All groups, the directory first.
-    public var groups: [Group] { [directory] + shards }
-    public var leaderless: [Group] { groups.filter { $0.leader == nil } }
+    package var groups: [Group] { [directory] + shards }
+    package var leaderless: [Group] { groups.filter { $0.leader == nil } }
     /// The shards that have a leader, and still cannot clear payments.
     var withoutDay: [Group] { shards.filter { $0.leader != nil && $0.openDays == nil } }
 
     /// One line of JSON.
-    public var json: String {
+    package var json: String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         guard let data = try? encoder.encode(self) else { preconditionFailure("numbers and texts always encode") }

@@ -4,7 +4,7 @@ import Text
 /// What `cluster create` reports about a topology before it is used.
 extension ClusterTopology {
     /// The numbers, and each node's site and address.
-    public var summary: String {
+    package var summary: String {
         let numbers = [
             ["nodes", "\(nodes.count)"], ["data centres", "\(Set(sites.values).count)"],
             ["shards", "\(shardCount)"], ["replicas", "\(replicas)"],
@@ -14,7 +14,7 @@ extension ClusterTopology {
     }
 
     /// A warning if payments stop when one data centre fails, although there are several nodes. Otherwise `nil`.
-    public var warning: String? {
+    package var warning: String? {
         let remedy = "Three data centres survive the loss of one"
         let sites = sites
         guard nodes.count > 1 else { return nil }

@@ -3,14 +3,14 @@ import Text
 
 extension ClusterTopology {
     /// Whether no other machine reaches the nodes.
-    public var isOneMachine: Bool { nodes.contains { $0.address.hasPrefix("127.") || $0.address == "::1" } }
+    package var isOneMachine: Bool { nodes.contains { $0.address.hasPrefix("127.") || $0.address == "::1" } }
 
     /// Where Prometheus finds the metrics of the nodes, and the labels that it gives them. This is the form of
     /// `static_configs` and of files for `file_sd_configs`.
     ///
     /// - Parameter isHere: whether Prometheus runs on the machine of the nodes, and reaches their admin ports. On other
     ///   machines, each `node.yaml` needs its `metricsAddress`.
-    public func metricTargets(isHere: Bool) -> [JSONObject] {
+    package func metricTargets(isHere: Bool) -> [JSONObject] {
         nodes.map { node -> JSONObject in
             let targets = [isHere ? "127.0.0.1:\(node.adminPort)" : "\(node.host):\(metricsPort(of: node))"]
             let labels: JSONObject = [
@@ -22,7 +22,7 @@ extension ClusterTopology {
     }
 
     /// The value of `metrics` in `node.yaml`. `nil` if no other machine reaches the nodes.
-    public func metricsAddress(of node: TopologyNode) -> String? {
+    package func metricsAddress(of node: TopologyNode) -> String? {
         isOneMachine ? nil : "\(node.hasName ? "0.0.0.0" : node.host):\(metricsPort(of: node))"
     }
 

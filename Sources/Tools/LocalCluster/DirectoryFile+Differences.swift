@@ -10,7 +10,7 @@ extension DirectoryFile {
 
     /// Gives rows without a status, a cap or a field of the profile the value that their record has now. Otherwise a
     /// file that only changes net debit caps would end every suspension, lift every other cap, and remove every BIC.
-    public mutating func keepUnnamedValues(of present: [DirectoryChange]) {
+    package mutating func keepUnnamedValues(of present: [DirectoryChange]) {
         let known = Self.byKey(present)
         for (position, named) in named.enumerated() {
             switch (changes[position], known[Self.key(changes[position])]) {
@@ -38,7 +38,7 @@ extension DirectoryFile {
     }
 
     /// Lines for people: what each row changes, who stays in default, and last the numbers of rows.
-    public func differences(from present: [DirectoryChange]) -> [String] {
+    package func differences(from present: [DirectoryChange]) -> [String] {
         let known = Self.byKey(present)
         var (text, added, changed, rows) = ([String](), 0, 0, 0)
         for (position, change) in changes.enumerated() {

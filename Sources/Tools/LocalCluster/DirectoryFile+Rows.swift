@@ -222,7 +222,7 @@ struct RowReader {
 
 extension Permission.Debtors {
     /// As in a file: `17`, or `every bank`.
-    public var text: String {
+    package var text: String {
         switch self {
         case .one(let id): id.description
         case .every(let kind): "every \(kind)"
@@ -230,7 +230,7 @@ extension Permission.Debtors {
     }
 
     /// The currencies of those participants that are among these debtors.
-    public func currencies(among participants: [ParticipantID: Participant]) -> Set<UInt16> {
+    package func currencies(among participants: [ParticipantID: Participant]) -> Set<UInt16> {
         switch self {
         case .one(let id): participants[id].map { [$0.currency] } ?? []
         case .every(let kind): Set(participants.values.lazy.filter { $0.kind == kind }.map(\.currency))
@@ -240,7 +240,7 @@ extension Permission.Debtors {
 
 extension DirectoryFile {
     /// Writes participants as CSV, which can be imported again.
-    public static func csv(_ participants: [Participant], profiles: [ParticipantProfile] = []) -> String {
+    package static func csv(_ participants: [Participant], profiles: [ParticipantProfile] = []) -> String {
         let profiles = ParticipantNames(profiles)
         return participants.reduce(into: header(participantColumns)) { text, one in
             text += "\(one.id),\(one.kind),\(one.status),\(Money.letters(one.currency)),\(one.netDebitCap)"
@@ -250,7 +250,7 @@ extension DirectoryFile {
         }
     }
 
-    public static func csv(_ permissions: [Permission]) -> String {
+    package static func csv(_ permissions: [Permission]) -> String {
         permissions.reduce(into: header(permissionColumns)) { text, one in
             let names = InstructionKind.allCases.filter { one.kinds.contains(InstructionKinds($0)) }.map { "\($0)" }
             let kinds = one.kinds == .payments ? "payments" : names.joined(separator: "+")
@@ -259,7 +259,7 @@ extension DirectoryFile {
         }
     }
 
-    public static func csv(_ merchants: [Merchant]) -> String {
+    package static func csv(_ merchants: [Merchant]) -> String {
         merchants.reduce(into: header(merchantColumns)) { text, one in
             text += "\(one.id),\(one.acquirer),\(one.account),\(one.category)"
             text += ",\(quoted(one.name)),\(quoted(one.city)),\(one.status)\n"

@@ -15,11 +15,11 @@ import Wire
 /// The name of an amount's column ends with its unit: `MinorUnits` or `Decimal`. Permissions with decimal amounts need
 /// a column `currency`. `debtors` is a participant, or `every` and a kind, such as `every bank`. `kinds` is `payments`,
 /// or names joined by `+`. Without a floor limit, every payment needs the authorisation of the debtor's bank.
-public struct DirectoryFile: Sendable {
+package struct DirectoryFile: Sendable {
     /// A participant's profile follows it, if its row has one.
-    public var changes: [DirectoryChange]
+    package var changes: [DirectoryChange]
     /// For each change, its line in the file.
-    public var lines: [Int]
+    package var lines: [Int]
     /// For each change, the columns in which its row has a value, without their units.
     var named: [Set<String>] = []
     /// For each change, the currency that its row names.
@@ -77,16 +77,16 @@ public struct DirectoryFile: Sendable {
     }
 
     /// All errors in a file. If there is one, nothing from the file is imported.
-    public struct ImportError: Error, Sendable, CustomStringConvertible {
-        public var file: String
-        public var errors: [CSVTable.FieldError]
+    package struct ImportError: Error, Sendable, CustomStringConvertible {
+        package var file: String
+        package var errors: [CSVTable.FieldError]
 
-        public init(file: String, errors: [CSVTable.FieldError]) {
+        package init(file: String, errors: [CSVTable.FieldError]) {
             self.file = file
             self.errors = errors
         }
 
-        public var description: String {
+        package var description: String {
             let shown = errors.prefix(20).map { "\(file): \($0)" }
             let rest = errors.count > shown.count ? ["… and \(errors.count - shown.count) more"] : []
             return (shown + rest + ["nothing was imported: correct these lines and import the file again"])
@@ -94,14 +94,14 @@ public struct DirectoryFile: Sendable {
         }
     }
 
-    public init(path: String) throws {
+    package init(path: String) throws {
         let text = try TopologyFile.readText(
             path, what: "participants file", elseSave: "save the table as CSV (in Excel as 'CSV UTF-8')")
         try self.init(text: text, file: path)
     }
 
     /// Reads a text. Error messages use `file` as its name.
-    public init(text: String, file: String) throws(ImportError) {
+    package init(text: String, file: String) throws(ImportError) {
         changes = []
         lines = []
         var errors: [CSVTable.FieldError] = []
@@ -176,7 +176,7 @@ public struct DirectoryFile: Sendable {
     }
 
     /// Names the participant, permission or merchant that a change affects. Used in messages, and to find duplicates.
-    public static func key(_ change: DirectoryChange) -> String {
+    package static func key(_ change: DirectoryChange) -> String {
         switch change {
         case .participant(let participant): "participant \(participant.id)"
         case .permission(let permission): RowReader.key(permission.instructing, permission.debtors)
@@ -188,7 +188,7 @@ public struct DirectoryFile: Sendable {
     }
 
     /// Whether the file contains merchants.
-    public var hasMerchants: Bool {
+    package var hasMerchants: Bool {
         if case .merchant? = changes.first { true } else { false }
     }
 
@@ -197,7 +197,7 @@ public struct DirectoryFile: Sendable {
     /// Call `keepUnnamedValues` first.
     ///
     /// - Parameter merchants: needed only if the file contains merchants.
-    public func errors(
+    package func errors(
         existing: [Participant], permissions: [Permission], merchants: Set<MerchantID> = [],
         profiles: [ParticipantProfile] = [], in topology: ClusterTopology
     ) -> [CSVTable.FieldError] {

@@ -2,12 +2,12 @@ import ClearingModel
 import Text
 
 /// The directory's records as tables for people.
-public struct DirectoryTables {
+package struct DirectoryTables {
     private let names: ParticipantNames
 
-    public init(names: ParticipantNames) { self.names = names }
+    package init(names: ParticipantNames) { self.names = names }
 
-    public func participants(_ participants: [Participant]) -> Table {
+    package func participants(_ participants: [Participant]) -> Table {
         let rows = participants.map { one in
             [
                 "\(one.id)", names.name(one.id), "\(one.kind)", one.isInDefault ? "in default" : "\(one.status)",
@@ -19,7 +19,7 @@ public struct DirectoryTables {
     }
 
     /// The name comes last, because it is never shortened here.
-    public func profiles(_ participants: [Participant]) -> Table {
+    package func profiles(_ participants: [Participant]) -> Table {
         let rows = participants.map { one in
             let codes = [names[one.id]?.bic ?? "", names[one.id]?.qualifiedMemberID ?? ""]
             return ["\(one.id)"] + codes.map { $0.isEmpty ? "-" : $0 } + [names.name(one.id)]
@@ -28,7 +28,7 @@ public struct DirectoryTables {
     }
 
     /// One line for each term of a permission. Terms that restrict nothing are left out.
-    public func permissions(_ permissions: [Permission], among participants: [Participant]) -> Table {
+    package func permissions(_ permissions: [Permission], among participants: [Participant]) -> Table {
         let byID = Dictionary(participants.map { ($0.id, $0) }) { $1 }
         let currencies = Dictionary(
             uniqueKeysWithValues: Set(permissions.map(\.debtors)).map { ($0, $0.currencies(among: byID)) })
@@ -56,7 +56,7 @@ public struct DirectoryTables {
             .shortening(column: 0)
     }
 
-    public func merchants(_ merchants: [Merchant]) -> Table {
+    package func merchants(_ merchants: [Merchant]) -> Table {
         let rows = merchants.map { one in
             ["\(one.id)", one.name, one.city, one.category.zeroPadded(4), names.label(one.acquirer), "\(one.status)"]
         }

@@ -2,11 +2,11 @@ import CPlatform
 import Glibc
 
 /// Reads and writes small files of the cluster's directory as a whole.
-public enum FileStore {
+package enum FileStore {
     /// Returns the file's text. Returns `nil` and sets `errno` if the file cannot be read.
-    public static func read(_ path: String) -> String? { readBytes(path).map { String(decoding: $0, as: UTF8.self) } }
+    package static func read(_ path: String) -> String? { readBytes(path).map { String(decoding: $0, as: UTF8.self) } }
 
-    public static func bytes(_ path: String) throws(LaunchError) -> [UInt8] {
+    package static func bytes(_ path: String) throws(LaunchError) -> [UInt8] {
         guard let bytes = readBytes(path) else { throw .file(path: path, action: "read", code: errno) }
         return bytes
     }
@@ -61,7 +61,7 @@ public enum FileStore {
     }
 
     /// Makes a directory and its missing parent directories. An existing directory is not an error.
-    public static func makeDirectory(_ path: String, mode: mode_t = 0o755) throws(LaunchError) {
+    package static func makeDirectory(_ path: String, mode: mode_t = 0o755) throws(LaunchError) {
         var isMade = mkdir(path, mode) == 0
         if !isMade, errno == ENOENT, let slash = path.lastIndex(of: "/"), slash > path.startIndex {
             try makeDirectory(String(path[..<slash]), mode: mode)
@@ -71,7 +71,7 @@ public enum FileStore {
     }
 
     /// The names in a directory, sorted; `nil` if the directory cannot be read.
-    public static func names(_ path: String) -> [String]? {
+    package static func names(_ path: String) -> [String]? {
         guard let directory = opendir(path) else { return nil }
         defer { closedir(directory) }
         var names: [String] = []
@@ -97,7 +97,7 @@ public enum FileStore {
     }
 
     /// The free bytes of the disk with this directory; `nil` if the disk does not tell them.
-    public static func freeBytes(_ path: String) -> UInt64? {
+    package static func freeBytes(_ path: String) -> UInt64? {
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { return nil }
         defer { close(descriptor) }

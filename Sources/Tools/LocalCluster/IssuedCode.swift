@@ -2,15 +2,15 @@ import ClearingModel
 import Glibc
 
 /// What a simulated wallet remembers of a code that it has issued to a payer. The code itself is random.
-public struct IssuedCode: Hashable, Sendable {
+package struct IssuedCode: Hashable, Sendable {
     /// Each code has an id of its own. So if two tills read the code, or one till reads it twice, the payer pays once.
-    public var payment: TransactionID
+    package var payment: TransactionID
     /// The token of the payer's account.
-    public var account: UInt64
+    package var account: UInt64
     /// Until when the code pays, as in `Instruction.acceptBy`.
-    public var acceptBy: UInt32
+    package var acceptBy: UInt32
 
-    public init(payment: TransactionID, account: UInt64, acceptBy: UInt32) {
+    package init(payment: TransactionID, account: UInt64, acceptBy: UInt32) {
         self.payment = payment
         self.account = account
         self.acceptBy = acceptBy
@@ -19,18 +19,18 @@ public struct IssuedCode: Hashable, Sendable {
 
 /// The memory of the wallets: a file for each code, with the code as its name.
 extension Workspace {
-    public var codeDirectory: String { "\(root)/codes" }
+    package var codeDirectory: String { "\(root)/codes" }
     private func codeFile(_ digits: String) -> String { "\(codeDirectory)/\(digits)" }
 
     /// - Parameter digits: the whole code.
-    public func remember(_ digits: String, _ code: IssuedCode) throws(LaunchError) {
+    package func remember(_ digits: String, _ code: IssuedCode) throws(LaunchError) {
         try FileStore.makeDirectory(codeDirectory, mode: 0o700)
         let text = "\(code.payment) \(code.account) \(code.acceptBy)\n"
         try FileStore.replace(codeFile(digits), with: text, mode: 0o600)
     }
 
     /// `nil` = no wallet has issued this code.
-    public func issuedCode(_ digits: String) throws(LaunchError) -> IssuedCode? {
+    package func issuedCode(_ digits: String) throws(LaunchError) -> IssuedCode? {
         let path = codeFile(digits)
         guard let text = FileStore.read(path) else {
             if errno == ENOENT { return nil }

@@ -6,7 +6,7 @@ import Glibc
 /// For each cluster that the user makes, `~/.local/state/suanpan/clusters` has a small file with the path of the
 /// cluster's directory. These files only help to choose ports and to find clusters again. So it is no error if they
 /// cannot be read or written.
-public enum KnownClusters {
+package enum KnownClusters {
     /// `nil` if the environment does not say where the user's files are.
     private static var folder: String? {
         func path(_ variable: String) -> String? {
@@ -24,7 +24,7 @@ public enum KnownClusters {
     }
 
     /// Sorted by path.
-    public static var all: [Workspace] {
+    package static var all: [Workspace] {
         var roots: Set<String> = []
         for path in made + running {
             // The same directory may be known by several paths.

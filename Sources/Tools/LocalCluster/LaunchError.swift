@@ -2,7 +2,7 @@ import ClearingModel
 import Glibc
 
 /// Why a command on a local cluster failed. The text says what the user can do next.
-public enum LaunchError: Error, Sendable, CustomStringConvertible {
+package enum LaunchError: Error, Sendable, CustomStringConvertible {
     /// The workspace contains no cluster (exit code 69).
     case noCluster(workspace: String)
     /// The command needs a running cluster, and the cluster does not run (exit code 69).
@@ -26,7 +26,7 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
     /// The user stopped the command (exit code 130).
     case interrupted
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .noCluster(let workspace):
             "there is no cluster in \(workspace): 'suanpan cluster up\(Self.flag(workspace))' makes one. "
@@ -52,7 +52,7 @@ public enum LaunchError: Error, Sendable, CustomStringConvertible {
     private static func flag(_ workspace: String) -> String { Workspace(path: workspace).flag }
 
     /// The exit code of a command that ends with this error.
-    public var exitCode: Int32 {
+    package var exitCode: Int32 {
         switch self {
         case .noCluster, .notRunning: 69
         case .configuration, .mustRejoin: 78

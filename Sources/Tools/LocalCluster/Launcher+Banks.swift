@@ -31,7 +31,7 @@ extension Launcher {
     }
 
     /// Kills the banks. Returns whether they were running.
-    public func killBanks() throws(LaunchError) -> Bool {
+    package func killBanks() throws(LaunchError) -> Bool {
         guard let process = try workspace.state().banks?.process else { return false }
         return killBanks(process)
     }
@@ -43,7 +43,7 @@ extension Launcher {
     }
 
     /// Starts the banks again, also if they run. If they are not ready in time, throws an error.
-    public func restartBanks() throws(LaunchError) {
+    package func restartBanks() throws(LaunchError) {
         let state = try workspace.state()
         guard let banks = state.banks, try !workspace.isElsewhere() else {
             throw .usage(
@@ -57,7 +57,7 @@ extension Launcher {
     }
 
     /// Waits until the banks are ready for all generated participants. If they do not, only says so.
-    public func awaitBanks() throws(LaunchError) {
+    package func awaitBanks() throws(LaunchError) {
         if try !areBanksReady() { progress(banksNotReady) }
     }
 

@@ -9,7 +9,7 @@ extension Launcher {
     ///
     /// - Parameter names: empty = all certificates that the nodes accept.
     /// - Returns: the names of the new certificates.
-    public func renewCertificates(_ names: [String]) throws(LaunchError) -> [String] {
+    package func renewCertificates(_ names: [String]) throws(LaunchError) -> [String] {
         let lock = try lockCertificates()
         defer { close(lock) }
         let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
@@ -23,7 +23,7 @@ extension Launcher {
     }
 
     /// Puts certificates on the revocation list. Their holders can connect again when they have new ones.
-    public func revokeCertificates(_ names: [String]) throws(LaunchError) {
+    package func revokeCertificates(_ names: [String]) throws(LaunchError) {
         let lock = try lockCertificates()
         defer { close(lock) }
         try requireLists()
@@ -42,7 +42,7 @@ extension Launcher {
 
     /// Replaces the certificate authority, and with it all certificates. An interrupted replacement continues where it
     /// has stopped.
-    public func replaceAuthority() throws(LaunchError) {
+    package func replaceAuthority() throws(LaunchError) {
         let lock = try lockCertificates()
         defer { close(lock) }
         let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
@@ -62,7 +62,7 @@ extension Launcher {
     }
 
     /// Says which command continues a replacement of the authority that is half done. `nil` = there is none.
-    public func unfinishedReplacement() throws(LaunchError) -> String? {
+    package func unfinishedReplacement() throws(LaunchError) -> String? {
         guard let step = try workspace.state().newAuthority else { return nil }
         return "the authority is only half replaced: '\(workspace.certificates.replacement)' continues with step "
             + step.progress

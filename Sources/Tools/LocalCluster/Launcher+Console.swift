@@ -6,7 +6,7 @@ extension Launcher {
     /// Starts `suanpan` with these arguments as the cluster's console. This process must be the cluster's owner.
     ///
     /// - Returns: the process, or `nil` if it has ended at once.
-    public func startConsole(_ arguments: [String]) throws(LaunchError) -> ProcessIdentity? {
+    package func startConsole(_ arguments: [String]) throws(LaunchError) -> ProcessIdentity? {
         var started: ProcessIdentity?
         do throws(LaunchError) {
             try workspace.update { state throws(LaunchError) in

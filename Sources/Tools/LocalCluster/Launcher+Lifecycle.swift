@@ -18,7 +18,7 @@ extension Launcher {
 
     /// Sends SIGKILL, which ends the processes at once, like a crash. Waits until they have ended. The banks end with
     /// the last node.
-    public func kill(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
+    package func kill(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
         try kill(processes: processes(of: nodes, in: workspace.state()))
     }
 
@@ -30,18 +30,18 @@ extension Launcher {
     }
 
     /// Sends SIGSTOP. The processes pause, and their connections stay open.
-    public func pause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
+    package func pause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
         signal(processes(of: nodes, in: try workspace.state()), SIGSTOP)
     }
 
     /// Sends SIGCONT. Paused processes continue. The signals that they have missed reach them now.
-    public func unpause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
+    package func unpause(_ nodes: [NodeID]) throws(LaunchError) -> [NodeID] {
         signal(processes(of: nodes, in: try workspace.state()), SIGCONT)
     }
 
     /// Says in which state an interrupted command leaves the nodes, and which command continues. `nil` = there is
     /// nothing left to do.
-    public func explainInterruption(_ groups: [(state: String, nodes: [NodeID])] = [], next: String?) {
+    package func explainInterruption(_ groups: [(state: String, nodes: [NodeID])] = [], next: String?) {
         let states = groups.filter { !$0.nodes.isEmpty }.map { "\($0.state): \($0.nodes.named)" }
         let command = next.map { ["to continue: suanpan cluster \($0)\(workspace.flag)"] } ?? []
         progress((states + command).joined(separator: "\n"))
@@ -74,7 +74,7 @@ extension Launcher {
     }
 
     /// Starts one node and waits until it responds. Returns `false` if a fault stops the node.
-    public func startOne(_ node: NodeID) throws(LaunchError) -> Bool {
+    package func startOne(_ node: NodeID) throws(LaunchError) -> Bool {
         let state = try workspace.state()
         // A fault that has just ended may have started the node already.
         let dead = state.node(node)?.process.flatMap { $0.isAlive ? nil : $0 }
@@ -98,7 +98,7 @@ extension Launcher {
 
     /// Sends SIGTERM. The nodes hand over their leadership and end. If some nodes do not end in time, the error names
     /// them. If `hurry` returns true, the wait ends with `LaunchError.interrupted`.
-    public func stop(_ nodes: [NodeID], hurry: () -> Bool = { false }) throws(LaunchError) {
+    package func stop(_ nodes: [NodeID], hurry: () -> Bool = { false }) throws(LaunchError) {
         let state = try workspace.state()
         try requireNoStop(in: state)
         let running = processes(of: nodes, in: state)
@@ -187,7 +187,7 @@ extension Launcher {
     }
 
     /// Ends all faults, and stops all nodes and then the banks. Returns whether any node was running.
-    public func down() throws(LaunchError) -> Bool {
+    package func down() throws(LaunchError) -> Bool {
         let stopped = try beginStop(onlyOwn: false)
         let running = stopped.running
         terminate(running)
@@ -215,7 +215,7 @@ extension Launcher {
     ///
     /// - Parameter onlyOwn: whether this process must be the cluster's owner. Then a cluster that another command has
     ///   stopped or claimed stays as it is, and the error is `LaunchError.takenOver`.
-    public func drain(onlyOwn: Bool = true, hurry: () -> Bool) throws(LaunchError) -> [NodeID] {
+    package func drain(onlyOwn: Bool = true, hurry: () -> Bool) throws(LaunchError) -> [NodeID] {
         let stopped = try beginStop(onlyOwn: onlyOwn)
         let running = stopped.running
         terminate(running)
@@ -230,7 +230,7 @@ extension Launcher {
     /// - Parameters:
     ///   - onlyOwn: whether this process must be the cluster's owner.
     ///   - keepsDirectory: whether the workspace stays, even if it is empty.
-    public func purge(onlyOwn: Bool = false, keepsDirectory: Bool = false) throws(LaunchError) {
+    package func purge(onlyOwn: Bool = false, keepsDirectory: Bool = false) throws(LaunchError) {
         // A cluster that is half created has no owner yet.
         let wasUnfinished = try onlyOwn ? false : removeUnfinished()
         if !wasUnfinished { try removeFiles(onlyOwn: onlyOwn) }
@@ -279,7 +279,7 @@ extension Launcher {
     /// times a second.
     ///
     /// Returns the programs that have ended since the last call, and how each ended.
-    public func superviseOnce(
+    package func superviseOnce(
         ended: inout Set<ClusterProgram>
     ) throws(LaunchError) -> [(program: ClusterProgram, how: String)] {
         var events: [(program: ClusterProgram, how: String)] = []

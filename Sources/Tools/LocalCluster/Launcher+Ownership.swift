@@ -6,7 +6,7 @@ extension Launcher {
     /// Makes this process the owner of a cluster that exists already. Throws an error if the cluster runs.
     ///
     /// A claim counts as a stop. So older commands also end if the nodes were killed, and nobody has typed `down`.
-    public func claim() throws(LaunchError) {
+    package func claim() throws(LaunchError) {
         try workspace.update { state throws(LaunchError) in
             try requireNoNodes(in: state)
             state.owner = ProcessIdentity.current
@@ -17,7 +17,7 @@ extension Launcher {
     }
 
     /// Throws an error if a node runs.
-    public func requireNoNodes(in state: ClusterState) throws(LaunchError) {
+    package func requireNoNodes(in state: ClusterState) throws(LaunchError) {
         let (running, dir) = (state.running, workspace.flag)
         guard !running.isEmpty else { return }
         throw .failed(
@@ -28,14 +28,14 @@ extension Launcher {
     /// Throws an error if another command has stopped or claimed the cluster since this process became its owner.
     ///
     /// A stop can be interrupted. The nodes that are left still belong to their launcher in the foreground.
-    public func requireOwnership(in state: ClusterState) throws(LaunchError) {
+    package func requireOwnership(in state: ClusterState) throws(LaunchError) {
         guard state.owner ?? state.launcher == ProcessIdentity.current else {
             throw .takenOver(workspace: workspace.root)
         }
     }
 
     /// The same launcher, but it starts and stops no node any more after another command has stopped the whole cluster.
-    public func untilStopped() throws(LaunchError) -> Launcher {
+    package func untilStopped() throws(LaunchError) -> Launcher {
         var launcher = self
         if stops == nil { launcher.stops = try workspace.state().stops ?? 0 }
         return launcher

@@ -7,7 +7,7 @@ extension Launcher {
     /// of the ports is in use.
     ///
     /// - Parameter base: the value of `--ports`.
-    public func changePorts(base: UInt16) throws(LaunchError) {
+    package func changePorts(base: UInt16) throws(LaunchError) {
         var topology = try workspace.topology()
         let block: PortBlock
         do {

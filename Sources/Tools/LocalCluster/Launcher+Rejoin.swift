@@ -15,7 +15,7 @@ extension Launcher {
     ///
     /// A leader without a quorum steps down within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
     /// has a quorum, and the ended node is not part of it.
-    public func awaitQuorum(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
+    package func awaitQuorum(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
         let maximumWait = Deadline(seconds: min(10, deadline.seconds))
         progress(
             "checking that every shard has a quorum without node \(node); this takes up to \(maximumWait.seconds) s")
@@ -55,7 +55,7 @@ extension Launcher {
     /// - Parameter wipe: whether the data of the node may be removed. Without it, existing data is an error.
     /// - Returns: whether an earlier attempt was interrupted after it had set the old data aside. Then this attempt
     ///   continues it.
-    public func checkRejoin(_ node: NodeID, wipe: Bool) throws(LaunchError) -> Bool {
+    package func checkRejoin(_ node: NodeID, wipe: Bool) throws(LaunchError) -> Bool {
         let state = try workspace.state()
         guard let entry = state.node(node) else {
             throw .usage("there is no node \(node): nodes are 1 to \(state.nodes.count)")
@@ -92,7 +92,7 @@ extension Launcher {
 
     /// Gives a stopped node an empty disk and a new incarnation, or continues an interrupted earlier attempt.
     /// Afterwards the caller starts the node, replaces its replicas in every group, and calls `endRejoin`.
-    public func beginRejoin(_ node: NodeID) throws(LaunchError) -> ReplicaID {
+    package func beginRejoin(_ node: NodeID) throws(LaunchError) -> ReplicaID {
         let state = try workspace.state()
         guard let entry = state.node(node) else {
             throw .configuration("\(workspace.stateFile) has no node \(node): restore it")
@@ -145,7 +145,7 @@ extension Launcher {
     }
 
     /// Removes the old data. Call this when the new replicas vote in every group.
-    public func endRejoin(_ node: NodeID) throws(LaunchError) {
+    package func endRejoin(_ node: NodeID) throws(LaunchError) {
         try FileStore.removeAll(formerData(node))
         try workspace.update { state in state.update(node) { $0.rejoin = nil } }
     }
@@ -155,7 +155,7 @@ extension Launcher {
 
     /// Waits until the new replica votes in every group, no older replica of the same node is a member, and the new
     /// replica has caught up.
-    public func awaitReplica(_ replica: ReplicaID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
+    package func awaitReplica(_ replica: ReplicaID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
         var catchUp = CatchUp(node: replica.node)
         while true {
             var waiting = shards
@@ -179,7 +179,7 @@ extension Launcher {
     ///
     /// - Returns: the nodes as they were before, for `unmarkLost`.
     @discardableResult
-    public func markLost(_ nodes: [NodeID]) throws(LaunchError) -> [ClusterState.Node] {
+    package func markLost(_ nodes: [NodeID]) throws(LaunchError) -> [ClusterState.Node] {
         let before = try workspace.state().nodes.filter { nodes.contains($0.nodeID) }
         try workspace.update { state in
             for node in nodes { state.update(node) { $0.rejoin = .needed } }
@@ -188,19 +188,19 @@ extension Launcher {
     }
 
     /// Undoes `markLost`, if no shard has continued without these nodes.
-    public func unmarkLost(_ nodes: [ClusterState.Node]) throws(LaunchError) {
+    package func unmarkLost(_ nodes: [ClusterState.Node]) throws(LaunchError) {
         try workspace.update { state in
             for node in nodes { state.update(node.nodeID) { $0.rejoin = node.rejoin } }
         }
     }
 
     /// How to rejoin the nodes that are marked as lost: one sentence for each.
-    public func rejoinAdvice() throws(LaunchError) -> [String] {
+    package func rejoinAdvice() throws(LaunchError) -> [String] {
         try workspace.state().nodes.filter { $0.rejoin == .needed }.compactMap { workspace.mustRejoin($0)?.description }
     }
 
     /// Nodes that do not run, and whose data their shards may still need.
-    public func stoppedWithData() throws(LaunchError) -> [NodeID] {
+    package func stoppedWithData() throws(LaunchError) -> [NodeID] {
         try workspace.state().nodes.filter { !$0.isRunning && $0.rejoin != .needed && workspace.hasData($0.nodeID) }
             .map(\.nodeID)
     }

@@ -3,7 +3,7 @@ import Text
 
 extension Launcher {
     /// The settings for a new cluster.
-    public struct Request {
+    package struct Request {
         let plan: TopologyPlan
         let allowFaults: Bool
         let logLevel: String
@@ -15,7 +15,7 @@ extension Launcher {
         /// authorisation.
         let banksAuthorise: Bool
 
-        public init(
+        package init(
             plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text,
             participants: Int,
             banksAuthorise: Bool = false
@@ -37,7 +37,7 @@ extension Launcher {
         ///
         /// - Parameter base: the first port of a free block, for nodes without ports. `nil` if nobody will start the
         ///   cluster.
-        public func topology(base: UInt16? = nil) throws(LaunchError) -> ClusterTopology {
+        package func topology(base: UInt16? = nil) throws(LaunchError) -> ClusterTopology {
             var random = SystemRandomNumberGenerator()
             let topology: ClusterTopology
             do {

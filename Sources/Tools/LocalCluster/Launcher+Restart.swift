@@ -14,7 +14,7 @@ extension Launcher {
     /// An interruption never leaves a node stopped that was running: a node that got SIGTERM is started first.
     ///
     /// If the whole cluster was stopped, the banks start too. The restart ends if another command stops the cluster.
-    public func restart(_ nodes: [NodeID]) throws(LaunchError) {
+    package func restart(_ nodes: [NodeID]) throws(LaunchError) {
         let launcher = try untilStopped()
         try endBanksWithoutNodes()
         defer { launcher.startBanks() }

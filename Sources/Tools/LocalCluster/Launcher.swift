@@ -3,25 +3,25 @@ import Glibc
 
 /// Creates and starts a local cluster of real processes. Call it only from the main thread, because processes in the
 /// foreground end together with the thread that started them.
-public struct Launcher {
+package struct Launcher {
     /// Writes the topology, the node and its incarnation into an empty data directory. Without this identity a node
     /// does not start, so it never mistakes an erased disk for its own.
-    public typealias Format = (_ workspace: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws -> Void
+    package typealias Format = (_ workspace: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws -> Void
 
-    public let workspace: Workspace
-    public var binary = ChildProcess.ownBinary
-    public var startSeconds = 30
-    public var stopSeconds = 15
+    package let workspace: Workspace
+    package var binary = ChildProcess.ownBinary
+    package var startSeconds = 30
+    package var stopSeconds = 15
     /// How long a restarted node may take to catch up with its shards.
-    public var catchUpSeconds = 600
+    package var catchUpSeconds = 600
     /// Checked during every wait. `true` ends the wait with `LaunchError.interrupted`.
-    public var shouldStop: () -> Bool = { false }
-    public var progress: (String) -> Void
+    package var shouldStop: () -> Bool = { false }
+    package var progress: (String) -> Void
     let format: Format
     /// The cluster's `stops` when this command began; `nil` = the launcher may always start nodes.
     var stops: Int?
 
-    public init(workspace: Workspace, format: @escaping Format, progress: @escaping (String) -> Void) {
+    package init(workspace: Workspace, format: @escaping Format, progress: @escaping (String) -> Void) {
         self.workspace = workspace
         self.format = format
         self.progress = progress
@@ -32,7 +32,7 @@ public struct Launcher {
     ///
     /// - Parameter isForHere: whether the nodes will run on this machine. Then nothing is created if they could not
     ///   listen on their ports.
-    public func create(_ request: Request, isForHere: Bool = true) throws(LaunchError) {
+    package func create(_ request: Request, isForHere: Bool = true) throws(LaunchError) {
         guard !workspace.hasCluster else {
             throw .configuration(
                 "there is a cluster in \(workspace.root) already: 'suanpan cluster purge\(workspace.flag)' removes it")
@@ -118,7 +118,7 @@ public struct Launcher {
     /// must be the owner: see `create` and `claim`.
     ///
     /// - Parameter foreground: whether all of them end together with this process.
-    public func start(foreground: Bool) throws(LaunchError) {
+    package func start(foreground: Bool) throws(LaunchError) {
         try readTopology()
         try writeTargets()
         try forgetFaults(onlyOwn: true)
@@ -155,7 +155,7 @@ public struct Launcher {
     }
 
     /// Starts one node, and does not wait for its first response.
-    public func startNode(_ node: NodeID, foreground: Bool) throws(LaunchError) {
+    package func startNode(_ node: NodeID, foreground: Bool) throws(LaunchError) {
         try launch(.node(node), foreground: foreground)
     }
 
@@ -198,7 +198,7 @@ public struct Launcher {
 
     /// Waits until every group has a leader, including the directory, and every shard an open business day. If nodes
     /// end during the wait, throws an error with the ends of their logs.
-    public func awaitLeaders() throws(LaunchError) {
+    package func awaitLeaders() throws(LaunchError) {
         try awaitStatus("a leader and a business day for every shard") {
             $0.leaderless.isEmpty && $0.withoutDay.isEmpty
         } report: { status in
@@ -210,7 +210,7 @@ public struct Launcher {
     }
 
     /// Waits until every shard has applied a version of the directory.
-    public func awaitDirectory(_ version: DirectoryVersion) throws(LaunchError) {
+    package func awaitDirectory(_ version: DirectoryVersion) throws(LaunchError) {
         try awaitStatus("directory version \(version) on every shard") { status in
             status.groups.allSatisfy { $0.leader != nil && $0.directoryVersion >= version.rawValue }
         } report: { status in
@@ -221,7 +221,7 @@ public struct Launcher {
 
     /// Waits until every shard has applied a version of the directory, for 10 s at most. Nodes may be down meanwhile.
     /// Names the shards that have not, as in `shard 2`; `nil` = all have.
-    public func shards(behind version: DirectoryVersion) throws(LaunchError) -> String? {
+    package func shards(behind version: DirectoryVersion) throws(LaunchError) -> String? {
         let (topology, deadline) = (try workspace.topology(), Deadline(seconds: 10))
         while true {
             let groups = ClusterStatus.take(state: try workspace.state(), topology: topology).groups

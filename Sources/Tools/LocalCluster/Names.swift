@@ -2,18 +2,18 @@ import ClearingModel
 
 extension [NodeID] {
     /// For a sentence: `node 3`, or `nodes 1, 2`.
-    public var named: String {
+    package var named: String {
         let ids = map(\.description)
         return ids.count == 1 ? "node \(ids[0])" : "nodes \(ids.joined(separator: ", "))"
     }
 
     /// As a target of `cluster restart`: `1,2`.
-    public var target: String { map(\.description).joined(separator: ",") }
+    package var target: String { map(\.description).joined(separator: ",") }
 }
 
 extension [ShardID] {
     /// For a sentence: `the directory and shards 1-4`.
-    public var named: String { ShardList(map(\.rawValue)).named }
+    package var named: String { ShardList(map(\.rawValue)).named }
 }
 
 /// Shards as people read them: `directory 1-4 7`.

@@ -1,27 +1,27 @@
 import ClearingModel
-import Settings
+import Configuration
 import Text
 
 /// The content of `node.yaml`, which has the settings of one node. Relative paths start at the directory of this file.
-public struct NodeFile: Hashable, Sendable {
-    public static let logLevels = ["trace", "debug", "info", "notice", "warning", "error", "critical"]
+package struct NodeFile: Hashable, Sendable {
+    package static let logLevels = ["trace", "debug", "info", "notice", "warning", "error", "critical"]
 
-    public var node: NodeID
+    package var node: NodeID
     /// All paths are absolute after the file was read.
-    public var topology: String
-    public var data: String
-    public var certificate: String
-    public var key: String
-    public var authority: String
+    package var topology: String
+    package var data: String
+    package var certificate: String
+    package var key: String
+    package var authority: String
     /// The revocation lists; `nil` = nothing is revoked.
-    public var revoked: String?
-    public var allowFaults: Bool
-    public var logLevel: String
-    public var logFormat = LogFormat.text
+    package var revoked: String?
+    package var allowFaults: Bool
+    package var logLevel: String
+    package var logFormat = LogFormat.text
     /// The address that serves the node's metrics without authentication; `nil` = none.
-    public var metrics: ClusterState.Listener?
+    package var metrics: ClusterState.Listener?
 
-    public init(path: String) throws(ConfigurationError) {
+    package init(path: String) throws(ConfigurationError) {
         let path = Workspace.absolute(path)
         let text = try TopologyFile.readText(path, what: "node file")
         let block = try YAMLValue.top(
@@ -71,7 +71,7 @@ public struct NodeFile: Hashable, Sendable {
     /// The text of `node.yaml` for a node whose directory is next to `topology.yaml` and `certificates`.
     ///
     /// - Parameter metrics: see `ClusterTopology.metricsAddress`.
-    public static func text(
+    package static func text(
         _ node: NodeID, data: String = "data", allowFaults: Bool = false, logLevel: String = "info",
         logFormat: LogFormat = .text, metrics: String? = nil
     ) -> String {

@@ -3,19 +3,19 @@ import Glibc
 import Text
 
 /// The logs of several nodes as one text, in the order of time.
-public struct NodeLogs {
+package struct NodeLogs {
     private var logs: [LogFile]
     /// Columns for the number of the node before each line; 0 = the text of a single node has no numbers.
     private let width: Int
 
     /// - Parameter lines: how many of the last lines of each log the first text has.
-    public init(_ nodes: [NodeID], in workspace: Workspace, lines: Int) {
+    package init(_ nodes: [NodeID], in workspace: Workspace, lines: Int) {
         logs = nodes.map { LogFile(node: $0, path: workspace.logFile($0), lastLines: lines) }
         width = nodes.count > 1 ? nodes.map { "\($0)".count }.max() ?? 0 : 0
     }
 
     /// The lines that are new since the last call; empty if there are none. The files may grow, end and begin again.
-    public mutating func next() -> String {
+    package mutating func next() -> String {
         var lines: [LogFile.Line] = []
         for place in logs.indices { lines += logs[place].next() }
         // The sort is stable, so that lines of one node never change their order.

@@ -4,7 +4,7 @@ import Wire
 
 extension NodeStatus {
     /// Asks one node for its status. Returns `nil` if the node does not answer in time.
-    public static func fetch(_ node: ClusterState.Node) -> NodeStatus? {
+    package static func fetch(_ node: ClusterState.Node) -> NodeStatus? {
         guard let reply = AdminClient.get("/status", port: node.admin, timeoutMilliseconds: 300), reply.status == 200,
             let status = try? JSONDecoder().decode(NodeStatus.self, from: Data(reply.body.utf8)),
             // A node of another cluster may use this port now.
@@ -25,7 +25,7 @@ extension [NodeStatus] {
 
 extension Workspace {
     /// Asks all nodes on this machine which credits between shards have stopped.
-    public func stoppedCredits() throws(LaunchError) -> [NodeStatus.StoppedCredits] {
+    package func stoppedCredits() throws(LaunchError) -> [NodeStatus.StoppedCredits] {
         try state().running.compactMap { NodeStatus.fetch($0) }.stoppedCredits
     }
 }

@@ -1,14 +1,14 @@
 /// Each node's throughput in accepted payments per second (TPS), from one poll of the cluster to the next.
-public struct NodeThroughput: Sendable {
+package struct NodeThroughput: Sendable {
     /// What each node had accepted at the last poll.
     private var last: (time: UInt64, accepted: [UInt32: UInt64]) = (0, [:])
 
-    public init() {}
+    package init() {}
 
     /// TPS since the last poll, for the nodes that responded both times.
     ///
     /// - Parameter time: when the status was taken, in nanoseconds of `Deadline.now`.
-    public mutating func take(_ status: ClusterStatus, at time: UInt64) -> [UInt32: UInt64] {
+    package mutating func take(_ status: ClusterStatus, at time: UInt64) -> [UInt32: UInt64] {
         let seconds = max(Double(time - last.time) / 1e9, 1e-3)
         var accepted: [UInt32: UInt64] = [:]
         var rates: [UInt32: UInt64] = [:]

@@ -4,22 +4,22 @@ import Wire
 /// The topology with which a data directory was formatted. The log in the directory is right only under this topology.
 ///
 /// The directory keeps the whole file and not only its digest, so that an operator can put back what somebody changed.
-public struct OriginalTopology {
+package struct OriginalTopology {
     private let path: String
 
-    public init(in dataDirectory: String) { path = "\(dataDirectory)/original-topology.yaml" }
+    package init(in dataDirectory: String) { path = "\(dataDirectory)/original-topology.yaml" }
 
     /// Writes the file. If there is one already, checks it instead: a log may have been written under it.
     ///
     /// - Parameter file: where `topology` comes from, for the error.
-    public func keep(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
+    package func keep(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
         if FileStore.exists(path) { return try check(topology, from: file) }
         let note = "# The topology when this directory was formatted. Do not change this copy.\n"
         try FileStore.replace(path, with: note + TopologyFile.text(topology))
     }
 
     /// Throws an error if the file cannot be read, or if `topology` has changed a key that must never change.
-    public func check(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
+    package func check(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
         let original: ClusterTopology
         do {
             original = try TopologyFile.topology(path: path)
@@ -31,7 +31,7 @@ public struct OriginalTopology {
     }
 
     /// Like `check`, for those who also read damaged or foreign directories, and report them in their own way.
-    public func checkIfReadable(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
+    package func checkIfReadable(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
         guard let original = try? TopologyFile.topology(path: path), original.cluster == topology.cluster else {
             return
         }

@@ -2,23 +2,23 @@ import ClearingModel
 import Text
 
 /// Profiles of participants. It finds the participant that somebody has named, and shows names beside ids.
-public struct ParticipantNames: Sendable {
+package struct ParticipantNames: Sendable {
     private let profiles: [ParticipantID: ParticipantProfile]
 
-    public init(_ profiles: [ParticipantProfile] = []) {
+    package init(_ profiles: [ParticipantProfile] = []) {
         self.profiles = Dictionary(profiles.map { ($0.participant, $0) }) { $1 }
     }
 
-    public subscript(id: ParticipantID) -> ParticipantProfile? { profiles[id] }
+    package subscript(id: ParticipantID) -> ParticipantProfile? { profiles[id] }
 
     /// For a column next to the ids: `-` if the name is unknown.
-    public func name(_ id: ParticipantID) -> String { profiles[id]?.name ?? "-" }
+    package func name(_ id: ParticipantID) -> String { profiles[id]?.name ?? "-" }
 
     /// For a sentence: `17 (Corner Bank)`, or `17` if the name is unknown.
-    public func label(_ id: ParticipantID) -> String { "\(id)" + (profiles[id].map { " (\($0.name))" } ?? "") }
+    package func label(_ id: ParticipantID) -> String { "\(id)" + (profiles[id].map { " (\($0.name))" } ?? "") }
 
     /// The id, if the text is a plain number. Such a text is never a name, so it needs no directory.
-    public static func id(in text: String, flag: String) throws(FlagError) -> ParticipantID? {
+    package static func id(in text: String, flag: String) throws(FlagError) -> ParticipantID? {
         guard text.allSatisfy({ $0.isASCII && $0.isNumber }) else { return nil }
         // A member id without its clearing system must not pass for the id of another participant.
         guard let number = UInt32(text), "\(number)" == text else {
@@ -32,7 +32,7 @@ public struct ParticipantNames: Sendable {
 
     /// The one participant that has this name, BIC or `SYSTEM:member id`, in any case. It never guesses, because the
     /// result decides who is paid.
-    public func participant(_ text: String, flag: String) throws(FlagError) -> ParticipantID {
+    package func participant(_ text: String, flag: String) throws(FlagError) -> ParticipantID {
         let (lower, upper) = (text.lowercased(), text.uppercased())
         // A BIC of 8 characters has the branch code XXX. A member id has a colon.
         let identifier = upper.count == 8 && !upper.contains(":") ? upper + "XXX" : upper
@@ -74,11 +74,11 @@ public struct ParticipantNames: Sendable {
 
 extension ParticipantProfile {
     /// `CNAPS:102100099996`; empty if there is no member id.
-    public var qualifiedMemberID: String { memberID.isEmpty ? "" : "\(clearingSystem):\(memberID)" }
+    package var qualifiedMemberID: String { memberID.isEmpty ? "" : "\(clearingSystem):\(memberID)" }
 
     /// Why a profile that somebody has typed is wrong. Beyond the directory's rules, it finds member ids that a
     /// spreadsheet has damaged.
-    public var inputError: String? {
+    package var inputError: String? {
         if let reason = Self.inputError(inName: name) { return reason }
         if !name.isEmpty, name.allSatisfy({ $0.isASCII && $0.isNumber }) {
             return "'\(name)' would be read as an id: add a word"

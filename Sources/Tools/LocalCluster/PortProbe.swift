@@ -1,10 +1,10 @@
 import Glibc
 
 /// Finds free ports.
-public enum PortProbe {
+package enum PortProbe {
     /// Tests whether this process can listen on an IPv4 address and port now. Returns 0, or the `errno` that says why
     /// not.
-    public static func blocker(_ address: String, _ port: UInt16) -> Int32 {
+    package static func blocker(_ address: String, _ port: UInt16) -> Int32 {
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return errno }
         defer { close(descriptor) }

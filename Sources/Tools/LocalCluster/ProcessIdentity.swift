@@ -3,23 +3,23 @@ import Glibc
 /// Identifies a process by its number and its start time, in clock ticks since the machine started.
 ///
 /// The system uses process numbers again. The start time prevents a command from sending a signal to the wrong process.
-public struct ProcessIdentity: Codable, Hashable, Sendable {
-    public var pid: Int32
-    public var startTime: UInt64
+package struct ProcessIdentity: Codable, Hashable, Sendable {
+    package var pid: Int32
+    package var startTime: UInt64
 
     /// The process that has this number now. `nil` if there is no such process, or if it has already ended.
-    public init?(pid: Int32) {
+    package init?(pid: Int32) {
         guard let stat = Self.stat(pid) else { return nil }
         self.pid = pid
         startTime = stat.startTime
     }
 
-    public static var current: ProcessIdentity? { ProcessIdentity(pid: getpid()) }
+    package static var current: ProcessIdentity? { ProcessIdentity(pid: getpid()) }
 
-    public var isAlive: Bool { Self.stat(pid)?.startTime == startTime }
+    package var isAlive: Bool { Self.stat(pid)?.startTime == startTime }
 
     /// Whether the process was stopped by a signal (`cluster pause`) and has not ended.
-    public var isPaused: Bool { Self.stat(pid).map { $0 == ("T", startTime) } ?? false }
+    package var isPaused: Bool { Self.stat(pid).map { $0 == ("T", startTime) } ?? false }
 
     /// Seconds since the process started.
     var age: UInt64 {
@@ -28,7 +28,7 @@ public struct ProcessIdentity: Codable, Hashable, Sendable {
     }
 
     /// Sends a signal if the process is still alive. Returns whether the signal was sent.
-    public func signal(_ number: Int32) -> Bool { isAlive && kill(pid, number) == 0 }
+    package func signal(_ number: Int32) -> Bool { isAlive && kill(pid, number) == 0 }
 
     /// Reads fields 3, 20 and 22 of `/proc/PID/stat` (proc(5)); `nil` for a process that has ended. The process name
     /// comes before these fields and may contain any character. So the fields are counted from the bracket after it.

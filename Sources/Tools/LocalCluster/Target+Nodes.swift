@@ -5,7 +5,7 @@ extension Target {
     /// The nodes that the target means now. The list is never empty.
     ///
     /// - Parameter status: who leads now. With `nil`, the nodes are queried.
-    public func nodes(
+    package func nodes(
         state: ClusterState, topology: ClusterTopology, status: ClusterStatus? = nil
     ) throws(LaunchError) -> [NodeID] {
         switch self {
@@ -47,7 +47,7 @@ extension Target {
 extension ClusterStatus {
     /// The node that leads the most shards. If several lead equally many, the one with the smallest id. `nil` if no
     /// shard has a leader.
-    public var busiest: Node? {
+    package var busiest: Node? {
         let led = Dictionary(grouping: shards.compactMap(\.leader)) { $0 }.mapValues(\.count)
         return nodes.filter { led[$0.id] != nil }.max { a, b in (led[a.id]!, b.id) < (led[b.id]!, a.id) }
     }

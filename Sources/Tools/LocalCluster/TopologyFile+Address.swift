@@ -1,5 +1,5 @@
+import Configuration
 import Glibc
-import Settings
 
 /// Reads a node's address.
 extension TopologyFile {

@@ -1,5 +1,5 @@
 import ClearingModel
-import Settings
+import Configuration
 import Text
 
 /// Reads the placement of replicas and participants, which the launcher usually writes. Writes topology files.
@@ -81,7 +81,7 @@ extension TopologyFile {
     }
 
     /// Writes a complete topology. `plan(text:)` reads the same topology from this text.
-    public static func text(_ topology: ClusterTopology) -> String {
+    package static func text(_ topology: ClusterTopology) -> String {
         var text = """
             # Nodes and clients of one cluster read this file.
             # Only the places of the nodes and the latencies may ever change.
@@ -119,7 +119,7 @@ extension TopologyFile {
     }
 
     /// Writes the key `nodes`.
-    public static func text(_ nodes: [TopologyNode]) -> String {
+    package static func text(_ nodes: [TopologyNode]) -> String {
         nodes.reduce(into: "nodes:\n") { text, node in
             text += """
                   - id: \(node.id)

@@ -1,17 +1,17 @@
 import ClearingModel
+import Configuration
 import Glibc
-import Settings
 import Text
 
 /// Reads and writes topology files, which are YAML.
-public enum TopologyFile {
+package enum TopologyFile {
     /// Reads a topology file that may be incomplete.
-    public static func plan(path: String) throws(ConfigurationError) -> TopologyPlan {
+    package static func plan(path: String) throws(ConfigurationError) -> TopologyPlan {
         try plan(text: try readText(path, what: "topology file"), file: path)
     }
 
     /// Reads the topology file that nodes and clients use. This file must be complete.
-    public static func topology(path: String) throws(ConfigurationError) -> ClusterTopology {
+    package static func topology(path: String) throws(ConfigurationError) -> ClusterTopology {
         let plan = try plan(path: path)
         func missing(_ what: String) -> ConfigurationError {
             ConfigurationError(
@@ -49,7 +49,7 @@ public enum TopologyFile {
         """
 
     /// Reads a topology from its text. Error messages use `file` as its name.
-    public static func plan(text: String, file: String) throws(ConfigurationError) -> TopologyPlan {
+    package static func plan(text: String, file: String) throws(ConfigurationError) -> TopologyPlan {
         let top = try YAMLValue.top(
             text, file: file, "the topology", required: ["shards", "replicas", "nodes"],
             optional: ["cluster", "calendar", "retainedDays", "latency", "placements", "pins", "slots"],

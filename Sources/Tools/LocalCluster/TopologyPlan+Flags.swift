@@ -7,7 +7,7 @@ extension TopologyPlan {
     ///
     /// - Parameter sites: the number of cities, and the number of data centres in each city. With `nil`, one city for
     ///   each node, but at most three. From six nodes on, each city then has two data centres.
-    public init(
+    package init(
         nodes: Int, shards: Int, replicas: Int, sites: String? = nil, retainedDays: Int = Limits.usualRetainedDays
     ) throws(FlagError) {
         var grid = SiteGrid(nodes: nodes)
@@ -47,7 +47,7 @@ extension TopologyPlan {
 
 extension TopologyPlan {
     /// Gives every node the ports that follow from `--ports BASE`, also if the topology file names others.
-    public mutating func setPorts(base: UInt16) throws(FlagError) {
+    package mutating func setPorts(base: UInt16) throws(FlagError) {
         let block = try PortBlock(flag: base, nodes: nodes.count)
         for index in nodes.indices {
             nodes[index].port = block.port(index)
@@ -66,7 +66,7 @@ extension PortBlock {
 }
 
 /// A flag has an impossible value. Commands exit with code 64.
-public struct FlagError: Error, Hashable, Sendable, CustomStringConvertible {
-    public let description: String
-    public init(_ description: String) { self.description = description }
+package struct FlagError: Error, Hashable, Sendable, CustomStringConvertible {
+    package let description: String
+    package init(_ description: String) { self.description = description }
 }

@@ -2,22 +2,22 @@ import ClearingModel
 
 /// The content of a topology file that may be incomplete. The launcher adds what is missing: cluster id, addresses,
 /// ports, placements, pins and slots.
-public struct TopologyPlan: Hashable, Sendable {
-    public var cluster: ClusterID?
+package struct TopologyPlan: Hashable, Sendable {
+    package var cluster: ClusterID?
     /// The number of shards, without the directory.
-    public var shards: Int
-    public var replicas: Int
-    public var calendar = ClearingCalendar()
-    public var retainedDays = Limits.usualRetainedDays
-    public var distances: [CityDistance] = []
+    package var shards: Int
+    package var replicas: Int
+    package var calendar = ClearingCalendar()
+    package var retainedDays = Limits.usualRetainedDays
+    package var distances: [CityDistance] = []
     /// In ascending order of their ids.
-    public var nodes: [PlannedNode]
+    package var nodes: [PlannedNode]
     /// First the directory, then the shards in order. With `nil`, the launcher spreads the replicas over the sites.
-    public var placements: [Placement]?
+    package var placements: [Placement]?
     /// The shard of each slot. With `nil`, the launcher spreads the slots evenly.
-    public var slots: [ShardID]?
+    package var slots: [ShardID]?
     /// Participants that belong to a chosen shard.
-    public var pins: [SlotMap.Pin]?
+    package var pins: [SlotMap.Pin]?
 
     /// Makes the complete topology, which nodes and clients read.
     ///
@@ -26,7 +26,7 @@ public struct TopologyPlan: Hashable, Sendable {
     ///   - base: the first port of a free block (`PortBlock`), for nodes without ports.
     ///   - largest: the participants with the most payments, and their share of all debits. If the plan has no pins,
     ///     these participants are spread over different shards.
-    public func complete(
+    package func complete(
         cluster fallback: ClusterID, base: UInt16, largest: [(participant: ParticipantID, share: Double)] = []
     ) throws(PlacementError) -> ClusterTopology {
         let sites = self.sites
@@ -57,24 +57,24 @@ public struct TopologyPlan: Hashable, Sendable {
     }
 
     /// The data centres in the order of their first nodes. The nodes of the n-th data centre listen on 127.77.n.x.
-    public var sites: [Site] { Site.distinct(nodes.map(\.site)) }
+    package var sites: [Site] { Site.distinct(nodes.map(\.site)) }
 }
 
 /// One node of a plan. The launcher adds every value that is `nil`.
-public struct PlannedNode: Hashable, Sendable {
-    public var id: NodeID
-    public var city: String
-    public var dataCentre: String
-    public var address: String?
-    public var port: UInt16?
-    public var adminPort: UInt16?
+package struct PlannedNode: Hashable, Sendable {
+    package var id: NodeID
+    package var city: String
+    package var dataCentre: String
+    package var address: String?
+    package var port: UInt16?
+    package var adminPort: UInt16?
 
     var site: Site { Site(city: city, dataCentre: dataCentre) }
 }
 
-public struct Site: Hashable, Sendable {
-    public var city: String
-    public var dataCentre: String
+package struct Site: Hashable, Sendable {
+    package var city: String
+    package var dataCentre: String
 
     /// Each site once, in the order in which they come first.
     static func distinct(_ sites: [Site]) -> [Site] {

@@ -6,7 +6,7 @@ import Settlement
 /// them before it goes on. A slow bank is a pause afterwards, and a lost answer is one that the caller does not look
 /// at. So no process has to be started, watched or ended.
 extension Workspace {
-    public var centralBankFile: String { "\(root)/central-bank.json" }
+    package var centralBankFile: String { "\(root)/central-bank.json" }
 
     /// The content of the file.
     private struct Stored: Codable {
@@ -17,7 +17,7 @@ extension Workspace {
     }
 
     /// New books if no money has moved yet. Throws an error if the file is lost, older, or of another cluster.
-    public func centralBank() throws(LaunchError) -> CentralBank { try stored(try state()).books }
+    package func centralBank() throws(LaunchError) -> CentralBank { try stored(try state()).books }
 
     /// - Parameter state: must be read before the file, which is written first.
     private func stored(_ state: ClusterState) throws(LaunchError) -> Stored {
@@ -45,7 +45,7 @@ extension Workspace {
     }
 
     /// Reads, changes and writes the books in one step. If the central bank refuses, nothing is changed.
-    public func atCentralBank<SubmitStatus>(
+    package func atCentralBank<SubmitStatus>(
         _ order: (inout CentralBank) throws(CentralBank.Refusal) -> SubmitStatus
     ) throws(LaunchError) -> SubmitStatus {
         guard hasCluster else { throw .noCluster(workspace: root) }

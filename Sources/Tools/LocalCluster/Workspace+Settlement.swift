@@ -7,7 +7,7 @@ extension Workspace {
     /// The window in the first line, and the reason after it.
     var settlementRefusalFile: String { "\(root)/settlement-refused.txt" }
 
-    public func noteRefusal(of window: WindowID, why: String) throws(LaunchError) {
+    package func noteRefusal(of window: WindowID, why: String) throws(LaunchError) {
         try FileStore.replace(settlementRefusalFile, with: "\(window)\n\(why)\n")
     }
 

@@ -3,7 +3,7 @@ import Wire
 
 extension Workspace {
     /// Queries every node. Inspects the disks of stopped nodes, and the certificates of nodes that are not in sync.
-    public func status(_ topology: ClusterTopology) throws(LaunchError) -> ClusterStatus {
+    package func status(_ topology: ClusterTopology) throws(LaunchError) -> ClusterStatus {
         let known = try state()
         var status = ClusterStatus.take(state: known, topology: topology)
         for (index, node) in known.nodes.enumerated() where status.nodes[index].state == .stopped {
@@ -28,7 +28,7 @@ extension Workspace {
     /// - Parameters:
     ///   - stopped: nodes that were stopped deliberately.
     ///   - work: what the node should have survived, for the error.
-    public func requireNodes(except stopped: [NodeID] = [], during work: String) throws(LaunchError) {
+    package func requireNodes(except stopped: [NodeID] = [], during work: String) throws(LaunchError) {
         for node in try state().nodes where !stopped.contains(node.nodeID) {
             guard let process = node.process, !process.isAlive else { continue }
             throw .failed(

@@ -18,24 +18,24 @@ import Text
 /// DIR/settlement-refused.txt       why 'settle' has last failed to settle a window
 /// DIR/prometheus-targets.json      where Prometheus finds the metrics of the nodes
 /// ```
-public struct Workspace: Hashable, Sendable {
+package struct Workspace: Hashable, Sendable {
     /// Absolute path, without a slash at the end.
-    public let root: String
+    package let root: String
 
     /// - Parameter path: the value of `--dir`. The default is `$SUANPAN_DIR`, and then `./.suanpan`.
-    public init(path: String? = nil) {
+    package init(path: String? = nil) {
         let named = path ?? getenv("SUANPAN_DIR").map { String(cString: $0) } ?? ".suanpan"
         root = Self.absolute(named.isEmpty ? ".suanpan" : named)
     }
 
-    public var stateFile: String { "\(root)/cluster.json" }
+    package var stateFile: String { "\(root)/cluster.json" }
     /// The state of a cluster whose files are still being made. It becomes `stateFile` when all files are there.
     var unfinishedFile: String { "\(root)/cluster.json.new" }
-    public var topologyFile: String { "\(root)/topology.yaml" }
-    public var certificates: Certificates { Certificates(directory: "\(root)/certificates") }
-    public func nodeDirectory(_ node: NodeID) -> String { "\(root)/node-\(node)" }
-    public func nodeFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.yaml" }
-    public func dataDirectory(_ node: NodeID) -> String { "\(nodeDirectory(node))/data" }
+    package var topologyFile: String { "\(root)/topology.yaml" }
+    package var certificates: Certificates { Certificates(directory: "\(root)/certificates") }
+    package func nodeDirectory(_ node: NodeID) -> String { "\(root)/node-\(node)" }
+    package func nodeFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.yaml" }
+    package func dataDirectory(_ node: NodeID) -> String { "\(nodeDirectory(node))/data" }
     func hasData(_ node: NodeID) -> Bool { !(FileStore.names(dataDirectory(node)) ?? []).isEmpty }
     /// Whether the node has begun its log, the segments of docs/reference/log.md.
     func hasLog(_ node: NodeID) -> Bool {
@@ -43,10 +43,10 @@ public struct Workspace: Hashable, Sendable {
     }
     /// Whether the node can start with its data. The file `identity` says to which node a data directory belongs.
     func hasIdentity(_ node: NodeID) -> Bool { FileStore.exists("\(dataDirectory(node))/identity") }
-    public func logFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.log" }
-    public var bankLog: String { "\(root)/banks.log" }
-    public var agreementFile: String { "\(root)/agreements.csv" }
-    public var consoleLog: String { "\(root)/console.log" }
+    package func logFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.log" }
+    package var bankLog: String { "\(root)/banks.log" }
+    package var agreementFile: String { "\(root)/agreements.csv" }
+    package var consoleLog: String { "\(root)/console.log" }
     var targetFile: String { "\(root)/prometheus-targets.json" }
     var lockFile: String { "\(root)/cluster.lock" }
     var requestDirectory: String { "\(root)/requests" }
@@ -54,13 +54,13 @@ public struct Workspace: Hashable, Sendable {
     func request(_ program: ClusterProgram) -> String { "\(requestDirectory)/start-\(program.name)" }
 
     /// What a command needs in order to find this workspace; empty if it is the default.
-    public var flag: String { self == Workspace() ? "" : flagForOthers }
+    package var flag: String { self == Workspace() ? "" : flagForOthers }
     /// The same for people who may have another default.
-    public var flagForOthers: String { " --dir \(root.shellWord)" }
+    package var flagForOthers: String { " --dir \(root.shellWord)" }
 
-    public var hasCluster: Bool { FileStore.exists(stateFile) }
+    package var hasCluster: Bool { FileStore.exists(stateFile) }
 
-    public func state() throws(LaunchError) -> ClusterState {
+    package func state() throws(LaunchError) -> ClusterState {
         guard let text = FileStore.read(stateFile) else {
             if errno == ENOENT || errno == ENOTDIR { throw .noCluster(workspace: root) }
             throw .file(path: stateFile, action: "read", code: errno)
@@ -68,7 +68,7 @@ public struct Workspace: Hashable, Sendable {
         return try ClusterState.decode(text, file: stateFile)
     }
 
-    public func topology() throws(LaunchError) -> ClusterTopology {
+    package func topology() throws(LaunchError) -> ClusterTopology {
         guard hasCluster else { throw .noCluster(workspace: root) }
         do {
             return try TopologyFile.topology(path: topologyFile)
@@ -79,7 +79,7 @@ public struct Workspace: Hashable, Sendable {
 
     /// Whether the nodes run on other machines. Then this machine knows them only through their replies
     /// (docs/operating/deployment.md, "Several machines").
-    public func isElsewhere() throws(LaunchError) -> Bool {
+    package func isElsewhere() throws(LaunchError) -> Bool {
         let isOneMachine = try topology().isOneMachine
         return try state().running.isEmpty && !isOneMachine
     }
@@ -88,7 +88,7 @@ public struct Workspace: Hashable, Sendable {
     /// here, the cluster would have the same node twice, and one of them would have an empty disk.
     ///
     /// - Parameter node: the node that the user has named, for the commands in the error.
-    public func requireNodesHere(node: UInt32? = nil) throws(LaunchError) {
+    package func requireNodesHere(node: UInt32? = nil) throws(LaunchError) {
         guard try isElsewhere() else { return }
         let name = node.map { "\($0)" } ?? "N"
         throw .failed(
@@ -98,13 +98,13 @@ public struct Workspace: Hashable, Sendable {
     }
 
     /// Throws an error if the cluster does not run.
-    public func requireRunning() throws(LaunchError) {
+    package func requireRunning() throws(LaunchError) {
         if try state().running.isEmpty, try !isElsewhere() { throw .notRunning(workspace: root) }
     }
 
     /// Reads, changes and writes the state in one step. Other commands on the same workspace wait until the step is
     /// complete.
-    public func update(_ change: (inout ClusterState) throws(LaunchError) -> Void) throws(LaunchError) {
+    package func update(_ change: (inout ClusterState) throws(LaunchError) -> Void) throws(LaunchError) {
         guard hasCluster else { throw .noCluster(workspace: root) }
         let lock = try lock(lockFile)
         defer { close(lock) }
@@ -132,7 +132,7 @@ public struct Workspace: Hashable, Sendable {
     }
 
     /// The last lines in the node's log. Lines from before the last start are left out.
-    public func logTail(_ node: NodeID) -> [String] {
+    package func logTail(_ node: NodeID) -> [String] {
         let descriptor = open(logFile(node), O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }

@@ -15,7 +15,7 @@ extension Alert {
         "Start the nodes that are down. The alert SuanpanNodeDown names them, and the command for each."
 
     /// - Parameter version: the version of Suanpan for which the alerts are made.
-    public static func all(version: String) -> [Alert] {
+    package static func all(version: String) -> [Alert] {
         money + payments + nodes + disks + [versionMismatch(version)]
     }
 

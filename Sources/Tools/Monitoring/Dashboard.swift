@@ -2,7 +2,7 @@ import ClearingModel
 import Text
 
 /// The dashboard for Grafana.
-public enum Dashboard {
+package enum Dashboard {
     struct Section: Sendable {
         let title: String
         let panels: [Panel]
@@ -14,7 +14,7 @@ public enum Dashboard {
     /// A file for Grafana's import dialog. Each panel has a line.
     ///
     /// - Parameter cluster: the one that the dashboard shows until the user chooses another one.
-    public static func json(cluster: ClusterID) -> String {
+    package static func json(cluster: ClusterID) -> String {
         let time: JSONObject = ["from": "now-30m", "to": "now"]
         let variables = [sourceVariable, clusterVariable(cluster)]
         let templating: JSONObject = ["list": variables]

@@ -2,11 +2,11 @@ import ClearingModel
 import Text
 
 /// The files for Prometheus. Their strings are quoted as in JSON, which is a subset of YAML.
-public enum PrometheusFiles {
+package enum PrometheusFiles {
     /// The scrape configuration: targets and interval.
     ///
     /// - Parameter targets: the nodes, in the form of `static_configs`.
-    public static func configuration(targets: [JSONObject]) -> String {
+    package static func configuration(targets: [JSONObject]) -> String {
         """
         # Made by 'suanpan cluster generate prometheus'. 'suanpan cluster generate alerts' makes alerts.yml.
         global:
@@ -26,7 +26,7 @@ public enum PrometheusFiles {
     ///   - version: the version of Suanpan that the nodes should run.
     ///   - isElsewhere: whether the nodes run on other machines than the commands of `suanpan`.
     ///   - complete: adds to the command in a text what it needs in order to find the cluster.
-    public static func alerts(
+    package static func alerts(
         cluster: ClusterID, version: String, isElsewhere: Bool = false, complete: (String) -> String
     ) -> String {
         let rules = Alert.all(version: version).map { alert -> String in

@@ -1,8 +1,8 @@
 /// Bars in a cell of a table, one below the other. They begin at 0: negative values go to the left.
 ///
 /// People can compare bars in different cells only if these have the same ends. The numbers belong in another cell.
-public struct Bars {
-    public enum Look: String, Sendable {
+package struct Bars {
+    package enum Look: String, Sendable {
         case blue
         case orange
         /// Less important.
@@ -15,12 +15,12 @@ public struct Bars {
     private let bars: [(value: Double, look: Look)]
     private let scale: Scale
 
-    public init(_ bars: [(value: Double, look: Look)], from low: Double = 0, to high: Double) {
+    package init(_ bars: [(value: Double, look: Look)], from low: Double = 0, to high: Double) {
         self.bars = bars
         scale = .linear(from: low, to: high)
     }
 
-    public var markup: Markup {
+    package var markup: Markup {
         let height = bars.count * Self.pitch
         let zero = scale.place(0)
         let rects = bars.enumerated().map { row, bar -> Markup in

@@ -1,16 +1,16 @@
 import Text
 
 /// What became of a figure from one run to the next.
-public struct Change: Sendable {
+package struct Change: Sendable {
     /// Which values are good.
-    public enum Aim: Sendable {
+    package enum Aim: Sendable {
         case low
         case high
         /// Only 0 is good, so every difference counts.
         case zero
     }
 
-    public enum Effect: Sendable {
+    package enum Effect: Sendable {
         case better
         case worse
         /// The values are equal, or differ as much as two runs of the same program.
@@ -22,13 +22,13 @@ public struct Change: Sendable {
     private let aim: Aim
 
     /// Neither value is negative.
-    public init(from first: Double, to second: Double, aim: Aim) {
+    package init(from first: Double, to second: Double, aim: Aim) {
         self.first = first
         self.second = second
         self.aim = aim
     }
 
-    public var effect: Effect {
+    package var effect: Effect {
         let larger = max(first, second)
         // Results of the same program differ by up to a third (docs/concepts/performance.md).
         let isNoise = aim != .zero && larger.isFinite && abs(second - first) <= larger / 3
@@ -37,7 +37,7 @@ public struct Change: Sendable {
     }
 
     /// `✓ better, -40%`
-    public var markup: Markup {
+    package var markup: Markup {
         let detail = percent.map { ", \($0)" } ?? ""
         return switch effect {
         case .better: Mark.good.around("better\(detail)")

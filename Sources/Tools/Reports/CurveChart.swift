@@ -1,18 +1,18 @@
 /// Values that belong to another value, such as the latency at each rate. `TimeChart` is for values over time.
-public struct CurveChart {
-    public struct Point: Sendable {
-        public var x: Double
+package struct CurveChart {
+    package struct Point: Sendable {
+        package var x: Double
         /// Infinite values stand at the top.
-        public var y: Double
+        package var y: Double
 
-        public init(_ x: Double, _ y: Double) {
+        package init(_ x: Double, _ y: Double) {
             self.x = x
             self.y = y
         }
     }
 
-    public struct Series: Sendable {
-        public enum Look: String, Sendable {
+    package struct Series: Sendable {
+        package enum Look: String, Sendable {
             case dots = "dot"
             case orangeDots = "dot orange"
             case blackDots = "dot thin"
@@ -21,11 +21,11 @@ public struct CurveChart {
             case area
         }
 
-        public var name: String
-        public var look: Look
-        public var points: [Point]
+        package var name: String
+        package var look: Look
+        package var points: [Point]
 
-        public init(_ name: String, _ look: Look, _ points: [Point]) {
+        package init(_ name: String, _ look: Look, _ points: [Point]) {
             self.name = name
             self.look = look
             self.points = points
@@ -33,11 +33,11 @@ public struct CurveChart {
     }
 
     /// An axis, and how people read its values.
-    public struct Axis {
+    package struct Axis {
         fileprivate var scale: Scale
         fileprivate var text: (Double) -> String
 
-        public init(_ scale: Scale, text: @escaping (Double) -> String) {
+        package init(_ scale: Scale, text: @escaping (Double) -> String) {
             self.scale = scale
             self.text = text
         }
@@ -53,7 +53,7 @@ public struct CurveChart {
     private var limits: [(value: Double, name: String)] = []
     private var marks: [(value: Double, name: String)] = []
 
-    public init(_ title: String, _ series: [Series], x: Axis, y: Axis) {
+    package init(_ title: String, _ series: [Series], x: Axis, y: Axis) {
         self.title = title
         self.series = series
         self.x = x
@@ -61,20 +61,20 @@ public struct CurveChart {
     }
 
     /// The same chart with a line across.
-    public func with(limit: Double, name: String) -> CurveChart {
+    package func with(limit: Double, name: String) -> CurveChart {
         var chart = self
         chart.limits.append((limit, name))
         return chart
     }
 
     /// The same chart with a line from the top to the bottom.
-    public func with(mark: Double, name: String) -> CurveChart {
+    package func with(mark: Double, name: String) -> CurveChart {
         var chart = self
         chart.marks.append((mark, name))
         return chart
     }
 
-    public var markup: Markup {
+    package var markup: Markup {
         var canvas = Canvas(title, height: Self.height + 16)
         for tick in x.scale.ticks {
             let place = Canvas.across(x.scale.place(tick))

@@ -1,16 +1,16 @@
 /// One row for each category. Every value is a dot, and a line marks the median.
-public struct DotChart {
-    public struct Row: Sendable {
-        public var name: String
+package struct DotChart {
+    package struct Row: Sendable {
+        package var name: String
         /// Infinite values stand at the right end.
-        public var values: [Double]
-        public var median: Double
+        package var values: [Double]
+        package var median: Double
         /// Where the true median is, with 95% confidence. `nil` = unknown.
-        public var interval: ClosedRange<Double>?
+        package var interval: ClosedRange<Double>?
         /// The highest value that is allowed.
-        public var limit: Double?
+        package var limit: Double?
 
-        public init(_ name: String, _ values: [Double], median: Double) {
+        package init(_ name: String, _ values: [Double], median: Double) {
             self.name = name
             self.values = values
             self.median = median
@@ -28,14 +28,14 @@ public struct DotChart {
     private let text: (Double) -> String
 
     /// - Parameter text: writes a value for people.
-    public init(_ title: String, _ rows: [Row], text: @escaping (Double) -> String) {
+    package init(_ title: String, _ rows: [Row], text: @escaping (Double) -> String) {
         self.title = title
         self.rows = rows
         self.text = text
         scale = .logarithmic(for: rows.flatMap(\.values) + rows.compactMap(\.limit))
     }
 
-    public var markup: Markup {
+    package var markup: Markup {
         var canvas = Canvas(title, height: rows.count * Self.pitch + 16)
         for tick in scale.ticks {
             let x = Canvas.across(scale.place(tick))

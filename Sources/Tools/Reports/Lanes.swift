@@ -1,6 +1,6 @@
 /// One row for each thing, with the state that it had at each time: for example, which node led a shard.
-public struct Lanes {
-    public enum Look: Hashable, Sendable {
+package struct Lanes {
+    package enum Look: Hashable, Sendable {
         /// All is well: a thin line.
         case quiet
         /// Something is in flight: a thick line.
@@ -24,14 +24,14 @@ public struct Lanes {
         }
     }
 
-    public struct Span: Sendable {
-        public var begin: Double
-        public var end: Double
-        public var look: Look
+    package struct Span: Sendable {
+        package var begin: Double
+        package var end: Double
+        package var look: Look
         /// Stands in the bar if there is room.
-        public var name: String
+        package var name: String
 
-        public init(begin: Double, end: Double, look: Look, name: String = "") {
+        package init(begin: Double, end: Double, look: Look, name: String = "") {
             self.begin = begin
             self.end = end
             self.look = look
@@ -39,11 +39,11 @@ public struct Lanes {
         }
     }
 
-    public struct Lane: Sendable {
-        public var name: String
-        public var spans: [Span]
+    package struct Lane: Sendable {
+        package var name: String
+        package var spans: [Span]
 
-        public init(_ name: String, _ spans: [Span]) {
+        package init(_ name: String, _ spans: [Span]) {
             self.name = name
             self.spans = spans
         }
@@ -61,14 +61,14 @@ public struct Lanes {
     private let legend: [(look: Look, name: String)]
     private let axis: TimeAxis
 
-    public init(_ title: String, _ lanes: [Lane], legend: [(look: Look, name: String)], on axis: TimeAxis) {
+    package init(_ title: String, _ lanes: [Lane], legend: [(look: Look, name: String)], on axis: TimeAxis) {
         self.title = title
         self.lanes = lanes
         self.legend = legend
         self.axis = axis
     }
 
-    public var markup: Markup {
+    package var markup: Markup {
         var canvas = Canvas(title, height: lanes.count * Self.pitch)
         canvas.draw(axis.background)
         for (row, lane) in lanes.enumerated() {

@@ -1,5 +1,5 @@
 /// What is to be thought of a word on a page. A mark has a colour, and a sign for people who do not see the colour.
-public enum Mark: String, Sendable {
+package enum Mark: String, Sendable {
     case good
     case bad
     /// Nobody knows whether it is good or bad.
@@ -16,10 +16,10 @@ public enum Mark: String, Sendable {
         }
     }
 
-    public func around(_ text: String) -> Markup { "<span class='\(rawValue)'>\(sign) \(text)</span>" }
+    package func around(_ text: String) -> Markup { "<span class='\(rawValue)'>\(sign) \(text)</span>" }
 
     /// The verdict on a run or a measurement, as in `valid`, with its mark.
-    public static func verdict(_ verdict: String) -> Markup {
+    package static func verdict(_ verdict: String) -> Markup {
         let mark: Mark =
             switch verdict {
             case "valid": .good

@@ -5,29 +5,29 @@ import Text
 ///     let cell: Markup = "<td title='\(comment)'>\(name)</td>"
 ///
 /// So a text from outside never becomes a tag or an attribute. Attributes need quotes.
-public struct Markup: ExpressibleByStringInterpolation, Sendable {
-    public private(set) var html: String
+package struct Markup: ExpressibleByStringInterpolation, Sendable {
+    package private(set) var html: String
 
-    public init(stringLiteral literal: String) { html = literal }
-    public init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
+    package init(stringLiteral literal: String) { html = literal }
+    package init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
 
     /// In bytes.
-    public var size: Int { html.utf8.count }
+    package var size: Int { html.utf8.count }
 
-    public static func += (a: inout Markup, b: Markup) { a.html += b.html }
+    package static func += (a: inout Markup, b: Markup) { a.html += b.html }
 
-    public struct StringInterpolation: StringInterpolationProtocol {
+    package struct StringInterpolation: StringInterpolationProtocol {
         fileprivate var html = ""
 
-        public init(literalCapacity: Int, interpolationCount: Int) {}
+        package init(literalCapacity: Int, interpolationCount: Int) {}
 
-        public mutating func appendLiteral(_ literal: String) { html += literal }
-        public mutating func appendInterpolation(_ part: Markup) { html += part.html }
-        public mutating func appendInterpolation(_ parts: [Markup]) { for part in parts { html += part.html } }
-        public mutating func appendInterpolation(_ text: String) { html += Markup.escaped(text) }
-        public mutating func appendInterpolation(_ number: Int) { html += String(number) }
+        package mutating func appendLiteral(_ literal: String) { html += literal }
+        package mutating func appendInterpolation(_ part: Markup) { html += part.html }
+        package mutating func appendInterpolation(_ parts: [Markup]) { for part in parts { html += part.html } }
+        package mutating func appendInterpolation(_ text: String) { html += Markup.escaped(text) }
+        package mutating func appendInterpolation(_ number: Int) { html += String(number) }
         /// A position or a length in a drawing, with at most two decimals.
-        public mutating func appendInterpolation(_ number: Double) {
+        package mutating func appendInterpolation(_ number: Double) {
             html += (number.isFinite ? number : 0).rounded(places: 2).json
         }
     }

@@ -3,7 +3,7 @@ extension Page {
     ///
     /// The nine colours `--c0` to `--c8` were calculated: any two of them differ clearly for people with each kind of
     /// colour blindness, and names can be read on them.
-    public static let style: Markup = """
+    package static let style: Markup = """
         :root { color-scheme: light dark; --page: #fdfdfc; --ink: #1b1d1f; --soft: #5b6167; --grid: #e4e5e2;
           --on: #1b1d1f; --wash: #1b1d1f12; --mark: #1b1d1f2e; --blue: #0072b2; --orange: #c04a00;
           --good: #00704f; --bad: #b02a00; --doubt: #7a5a00;

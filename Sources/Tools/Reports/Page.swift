@@ -2,16 +2,16 @@
 ///
 /// The body is HTML with these classes: `plot` has room for the names of charts at the left, `lead` is the conclusion,
 /// `soft` is less important, and `good`, `bad`, `doubt` colour a word. `Page+Style.swift` has them all.
-public struct Page {
+package struct Page {
     private let title: String
     private let body: Markup
 
-    public init(title: String, body: Markup) {
+    package init(title: String, body: Markup) {
         self.title = title
         self.body = body
     }
 
-    public var html: String {
+    package var html: String {
         let page: Markup = """
             <!doctype html>
             <html lang='en'>

@@ -1,22 +1,22 @@
 import Text
 
 /// Numbers as people read them: rounded, and with their unit.
-public enum Readable {
+package enum Readable {
     /// `39,912`. Values below zero count as zero.
-    public static func whole(_ value: Double) -> String { UInt64(min(max(value, 0), 1e15).rounded()).grouped }
+    package static func whole(_ value: Double) -> String { UInt64(min(max(value, 0), 1e15).rounded()).grouped }
 
     /// `0.8 ms`, `41 ms`, `1.2 s`. `never` if the time is infinite.
-    public static func milliseconds(_ value: Double) -> String {
+    package static func milliseconds(_ value: Double) -> String {
         value < 999.5 ? "\(value.rounded(places: value < 9.95 ? 1 : 0).json) ms" : seconds(value / 1_000)
     }
 
     /// `0.3 s`, `12.4 s`, `600 s`. `never` if the time is infinite.
-    public static func seconds(_ value: Double) -> String {
+    package static func seconds(_ value: Double) -> String {
         value.isFinite ? "\(value.rounded(places: value < 99.95 ? 1 : 0).json) s" : "never"
     }
 
     /// The beginning of a text that is too long for its position. Chinese characters take two columns.
-    public static func short(_ text: String, columns: Int) -> String {
+    package static func short(_ text: String, columns: Int) -> String {
         var width = 0
         for place in text.indices {
             width += text[place].unicodeScalars.allSatisfy { $0.value < 0x1100 } ? 1 : 2

@@ -2,9 +2,9 @@ import Glibc
 
 /// An axis: it gives each value a position from 0 (its beginning) to 1 (its end). Values beyond an end stand at the
 /// end.
-public struct Scale: Sendable {
+package struct Scale: Sendable {
     /// The values that have a label.
-    public let ticks: [Double]
+    package let ticks: [Double]
     private let low: Double
     private let high: Double
     private let isLogarithmic: Bool
@@ -12,7 +12,7 @@ public struct Scale: Sendable {
     /// Every unit is equally long.
     ///
     /// - Parameter parts: about how many labels there are.
-    public static func linear(from low: Double = 0, to high: Double, parts: Int = 4) -> Scale {
+    package static func linear(from low: Double = 0, to high: Double, parts: Int = 4) -> Scale {
         let end = high.isFinite && high > low ? high : low + 1
         let step = roundNumber(atLeast: (end - low) / Double(parts))
         let ticks = Array(stride(from: (low / step).rounded(.up) * step, through: end, by: step))
@@ -20,14 +20,14 @@ public struct Scale: Sendable {
     }
 
     /// For whole numbers: from 0 to a label. So the axis of a chart that is drawn again and again rarely changes.
-    public static func steady(to high: Double, parts: Int = 4) -> Scale {
+    package static func steady(to high: Double, parts: Int = 4) -> Scale {
         let least = max(high, Double(parts))
         let step = roundNumber(atLeast: least / Double(parts))
         return linear(to: (least / step).rounded(.up) * step, parts: parts)
     }
 
     /// Every power of ten is equally long. The axis is long enough for all of these values that are finite.
-    public static func logarithmic(for values: [Double]) -> Scale {
+    package static func logarithmic(for values: [Double]) -> Scale {
         let exponents = values.filter { $0 > 0 && $0.isFinite }.map { log10(min(max($0, 0.001), 1e9)) }
         let first = floor(exponents.min() ?? 0)
         let last = max(ceil(exponents.max() ?? 1), first + 1)
@@ -35,7 +35,7 @@ public struct Scale: Sendable {
         return Scale(ticks: ticks, low: pow(10, first), high: pow(10, last), isLogarithmic: true)
     }
 
-    public func place(_ value: Double) -> Double {
+    package func place(_ value: Double) -> Double {
         guard value.isFinite else { return value > 0 ? 1 : 0 }
         let part: Double
         if isLogarithmic {

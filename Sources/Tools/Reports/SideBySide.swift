@@ -1,12 +1,12 @@
 /// A table that compares two runs. Each row has a figure or a condition of both.
-public struct SideBySide {
+package struct SideBySide {
     private var rows: Markup
 
     /// - Parameters:
     ///   - subject: what the first column names.
     ///   - first: the name of the first run.
     ///   - second: the name of the second run. The last column says whether it is better.
-    public init(_ subject: String, _ first: String, _ second: String) {
+    package init(_ subject: String, _ first: String, _ second: String) {
         // The samples of colour explain the bars.
         rows = """
             <tr><th>\(subject)</th><th><span class='key quiet'>\(first)</span></th>\
@@ -15,9 +15,9 @@ public struct SideBySide {
             """
     }
 
-    public var markup: Markup { "<table>\n\(rows)</table>\n" }
+    package var markup: Markup { "<table>\n\(rows)</table>\n" }
 
-    public mutating func add(
+    package mutating func add(
         _ name: String, _ first: Markup, _ second: Markup, bars: Markup = "", change: Markup = ""
     ) {
         rows += """
@@ -27,7 +27,7 @@ public struct SideBySide {
     }
 
     /// Adds a condition. Figures can be compared only if the conditions were the same.
-    public mutating func add(condition name: String, _ first: String, _ second: String) {
+    package mutating func add(condition name: String, _ first: String, _ second: String) {
         let change: Markup = first == second ? "" : Mark.doubt.around("not the same")
         add(name, "\(first)", "\(second)", change: change)
     }
@@ -35,7 +35,7 @@ public struct SideBySide {
     /// Adds a figure. `nil` = it was not measured.
     ///
     /// - Parameter text: how people read a value.
-    public mutating func add(
+    package mutating func add(
         figure name: String, _ first: Double?, _ second: Double?, aim: Change.Aim, text: (Double) -> String
     ) {
         var bars: Markup = ""

@@ -1,11 +1,11 @@
 /// How often something happened, in short columns: one strip for each thing. Gaps and bursts show at once.
-public struct Strips {
-    public struct Row: Sendable {
-        public var name: String
+package struct Strips {
+    package struct Row: Sendable {
+        package var name: String
         /// One number for each column. The columns fill the time axis.
-        public var counts: [UInt32]
+        package var counts: [UInt32]
 
-        public init(_ name: String, _ counts: [UInt32]) {
+        package init(_ name: String, _ counts: [UInt32]) {
             self.name = name
             self.counts = counts
         }
@@ -21,14 +21,14 @@ public struct Strips {
     private let hasHeights: Bool
 
     /// - Parameter hasHeights: false = a column only shows whether something happened. That takes far fewer bytes.
-    public init(_ title: String, _ rows: [Row], on axis: TimeAxis, hasHeights: Bool = true) {
+    package init(_ title: String, _ rows: [Row], on axis: TimeAxis, hasHeights: Bool = true) {
         self.title = title
         self.rows = rows
         self.axis = axis
         self.hasHeights = hasHeights
     }
 
-    public var markup: Markup {
+    package var markup: Markup {
         let columns = rows.map(\.counts.count).max() ?? 0
         guard columns > 0 else { return "" }
         var canvas = Canvas(title, height: rows.count * Self.pitch)

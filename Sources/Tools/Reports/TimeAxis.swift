@@ -1,17 +1,17 @@
 /// A time axis that several charts share, so that they can stand one above the other. All times are in seconds.
-public struct TimeAxis: Sendable {
+package struct TimeAxis: Sendable {
     /// A time that every chart on the axis marks, such as the time of a fault.
-    public struct Band: Sendable {
-        public var begin: Double
-        public var end: Double
+    package struct Band: Sendable {
+        package var begin: Double
+        package var end: Double
         /// Short, because it stands in the drawing: a number, for example.
-        public var name: String
+        package var name: String
         /// What people read when the mouse rests on the name.
-        public var text: String
+        package var text: String
         /// The `id` of the element on the page that says more; `nil` = there is none.
-        public var id: String?
+        package var id: String?
 
-        public init(begin: Double, end: Double, name: String, text: String, id: String? = nil) {
+        package init(begin: Double, end: Double, name: String, text: String, id: String? = nil) {
             self.begin = begin
             self.end = end
             self.name = name
@@ -20,8 +20,8 @@ public struct TimeAxis: Sendable {
         }
     }
 
-    public let begin: Double
-    public let end: Double
+    package let begin: Double
+    package let end: Double
     private let bands: [Band]
     /// The labels count in this unit: 1 = seconds, 60 = minutes.
     private let unit: Double
@@ -29,7 +29,7 @@ public struct TimeAxis: Sendable {
 
     /// An axis that ends at 0 shows the time until now: its times are negative, and its charts are drawn again and
     /// again.
-    public init(from begin: Double = 0, to end: Double, bands: [Band] = []) {
+    package init(from begin: Double = 0, to end: Double, bands: [Band] = []) {
         let last = end.isFinite && end > begin ? end : begin + 1
         self.begin = begin
         self.end = last
@@ -49,7 +49,7 @@ public struct TimeAxis: Sendable {
     }
 
     /// Stands above or below the charts.
-    public var times: Markup {
+    package var times: Markup {
         var canvas = Canvas("Times", height: 20)
         for tick in scale.ticks {
             let x = Canvas.across(scale.place(tick))
@@ -60,7 +60,7 @@ public struct TimeAxis: Sendable {
     }
 
     /// The names of the bands. Bands at the same time stand in different rows.
-    public var names: Markup {
+    package var names: Markup {
         guard !bands.isEmpty else { return "" }
         var marks: Markup = ""
         // The position where each row becomes free again.
@@ -85,7 +85,7 @@ public struct TimeAxis: Sendable {
     }
 
     /// The texts of the bands, for a page that says no more about them.
-    public var texts: Markup {
+    package var texts: Markup {
         bands.isEmpty ? "" : "<p class='soft'>\(bands.map(\.text).joined(separator: " · "))</p>\n"
     }
 

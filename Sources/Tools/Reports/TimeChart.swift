@@ -1,18 +1,18 @@
 /// Values over time, as lines and areas.
-public struct TimeChart {
-    public struct Point: Sendable {
-        public var time: Double
+package struct TimeChart {
+    package struct Point: Sendable {
+        package var time: Double
         /// `nil` = there was none. The line has a gap here.
-        public var value: Double?
+        package var value: Double?
 
-        public init(_ time: Double, _ value: Double?) {
+        package init(_ time: Double, _ value: Double?) {
             self.time = time
             self.value = value
         }
     }
 
-    public struct Series: Sendable {
-        public enum Look: String, Sendable {
+    package struct Series: Sendable {
+        package enum Look: String, Sendable {
             /// Filled down to the axis.
             case area
             case thin
@@ -22,11 +22,11 @@ public struct TimeChart {
             case spikes
         }
 
-        public var name: String
-        public var look: Look
-        public var points: [Point]
+        package var name: String
+        package var look: Look
+        package var points: [Point]
 
-        public init(_ name: String, _ look: Look, _ points: [Point]) {
+        package init(_ name: String, _ look: Look, _ points: [Point]) {
             self.name = name
             self.look = look
             self.points = points
@@ -44,7 +44,7 @@ public struct TimeChart {
     private var limit: (value: Double, name: String)?
 
     /// - Parameter text: writes a value for people.
-    public init(
+    package init(
         _ title: String, _ series: [Series], on axis: TimeAxis, scale: Scale, text: @escaping (Double) -> String
     ) {
         self.title = title
@@ -55,13 +55,13 @@ public struct TimeChart {
     }
 
     /// The same chart with a line across.
-    public func with(limit: Double, name: String) -> TimeChart {
+    package func with(limit: Double, name: String) -> TimeChart {
         var chart = self
         chart.limit = (limit, name)
         return chart
     }
 
-    public var markup: Markup {
+    package var markup: Markup {
         var canvas = Canvas(title, height: Self.height)
         canvas.draw(axis.background)
         for tick in scale.ticks {

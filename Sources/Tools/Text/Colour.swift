@@ -1,12 +1,12 @@
 /// The colour of a word on a terminal.
-public enum Colour: Int, Sendable {
+package enum Colour: Int, Sendable {
     case red = 31
     case yellow = 33
 }
 
 extension String {
     /// The text with some of its words in colour. Only whole words count.
-    public func coloured(_ colours: [String: Colour]) -> String {
+    package func coloured(_ colours: [String: Colour]) -> String {
         func painted(_ word: String) -> String {
             guard let colour = colours[word] else { return word }
             return "\u{1b}[\(colour.rawValue)m\(word)\u{1b}[0m"

@@ -1,9 +1,9 @@
 extension String {
     /// How many columns of a terminal the text takes. A Chinese character takes two.
-    public var displayWidth: Int { reduce(0) { $0 + $1.displayWidth } }
+    package var displayWidth: Int { reduce(0) { $0 + $1.displayWidth } }
 
     /// The text, or as much of it as fits `width` columns together with an ellipsis.
-    public func shortened(to width: Int) -> String {
+    package func shortened(to width: Int) -> String {
         guard displayWidth > width else { return self }
         var used = 1
         let kept = prefix { character in

@@ -1,64 +1,25 @@
-/// A value that can write itself as JSON, without Foundation.
-public protocol JSONValue {
-    var json: String { get }
-}
+import FoundationEssentials
 
-/// An object that keeps the order of its fields.
-public struct JSONObject: JSONValue, ExpressibleByDictionaryLiteral {
-    private let fields: [(name: String, value: any JSONValue)]
+/// JSON as all commands and files have it: one line, with sorted keys. A field without a value is left out.
+package enum JSON {
+    package static func bytes(_ value: some Encodable) -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        encoder.nonConformingFloatEncodingStrategy =
+            .convertToString(positiveInfinity: "Infinity", negativeInfinity: "-Infinity", nan: "NaN")
+        // Only an `encode(to:)` that throws can fail now, and none of ours does.
+        return Array(try! encoder.encode(value))
+    }
 
-    public init(_ fields: [(String, any JSONValue)]) { self.fields = fields }
-    public init(dictionaryLiteral fields: (String, any JSONValue)...) { self.init(fields) }
+    package static func text(_ value: some Encodable) -> String { String(decoding: bytes(value), as: UTF8.self) }
 
-    public static func += (a: inout JSONObject, b: JSONObject) { a = a + b }
-    public static func + (a: JSONObject, b: JSONObject) -> JSONObject { JSONObject(a.fields + b.fields) }
-
-    public var json: String { "{\(fields.map { "\($0.name.json): \($0.value.json)" }.joined(separator: ", "))}" }
-}
-
-extension Array: JSONValue where Element: JSONValue {
-    public var json: String { "[\(map(\.json).joined(separator: ", "))]" }
-}
-
-extension Optional: JSONValue where Wrapped: JSONValue {
-    public var json: String { self?.json ?? "null" }
-}
-
-extension String: JSONValue {
-    /// In quotes. Characters that JSON does not allow in a string are escaped.
-    public var json: String {
-        var quoted = "\""
-        for scalar in unicodeScalars {
-            switch scalar {
-            case "\"": quoted += "\\\""
-            case "\\": quoted += "\\\\"
-            case "\n": quoted += "\\n"
-            case "\t": quoted += "\\t"
-            case _ where scalar.value < 0x20: quoted += "\\u" + scalar.value.zeroPadded(4, radix: 16)
-            default: quoted.unicodeScalars.append(scalar)
-            }
-        }
-        return quoted + "\""
+    /// - Throws: `DecodingError`.
+    package static func decode<Value: Decodable>(
+        _ type: Value.Type = Value.self, from bytes: some Collection<UInt8>
+    ) throws -> Value {
+        let decoder = JSONDecoder()
+        decoder.nonConformingFloatDecodingStrategy =
+            .convertFromString(positiveInfinity: "Infinity", negativeInfinity: "-Infinity", nan: "NaN")
+        return try decoder.decode(type, from: Data(bytes))
     }
 }
-
-extension Double: JSONValue {
-    /// At most six decimals. JSON has no infinity and no NaN, so they become `null`.
-    public var json: String {
-        guard isFinite else { return "null" }
-        let value = rounded(places: 6)
-        return value == value.rounded() && abs(value) < 1e15 ? "\(Int(value))" : "\(value)"
-    }
-}
-
-extension JSONValue where Self: CustomStringConvertible {
-    public var json: String { description }
-}
-
-extension Bool: JSONValue {}
-extension Int: JSONValue {}
-extension UInt16: JSONValue {}
-extension UInt32: JSONValue {}
-extension UInt64: JSONValue {}
-extension UInt128: JSONValue {}
-extension Int128: JSONValue {}

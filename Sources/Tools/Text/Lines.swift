@@ -3,7 +3,7 @@ extension [String] {
     /// after the first begin with `indent`.
     ///
     /// The last column stays free. The code that clears the rest of a line would also clear a character there.
-    public func wrapped(indent: String, columns: Int = 80) -> [String] {
+    package func wrapped(indent: String, columns: Int = 80) -> [String] {
         var lines: [String] = []
         for word in self {
             if let last = lines.last, last.width + 1 + word.width < columns {
@@ -19,7 +19,7 @@ extension [String] {
 extension String {
     /// The text for a terminal with so many columns. Lines that are too long are broken between words. JSON and rows of
     /// tables stay as they are. A command stays in one piece, because people copy it from the screen.
-    public func wrapped(columns: Int) -> String {
+    package func wrapped(columns: Int) -> String {
         split(separator: "\n", omittingEmptySubsequences: false).map { line -> String in
             let text = line.drop { $0 == " " }
             // The columns of a table have at least two spaces between them.

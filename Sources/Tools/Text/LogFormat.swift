@@ -2,7 +2,7 @@
 ///
 ///     2026-11-23T12:00:00.123Z ERROR node=3 event=clock_jump msg="the wall clock jumped" seconds=60
 ///     {"time":"2026-11-23T12:00:00.123Z","level":"error","node":"3","event":"clock_jump","msg":"…","seconds":"60"}
-public enum LogFormat: String, CaseIterable, Sendable {
+package enum LogFormat: String, CaseIterable, Sendable {
     case text
     /// One object on each line. All values are strings.
     case json
@@ -10,7 +10,7 @@ public enum LogFormat: String, CaseIterable, Sendable {
     /// Splits a line of either format into its time and the line without the time.
     ///
     /// - Returns: `nil` for any other line, for example a line of a backtrace.
-    public static func split(_ line: String) -> (format: LogFormat, time: Substring, rest: String)? {
+    package static func split(_ line: String) -> (format: LogFormat, time: Substring, rest: String)? {
         let opening = #"{"time":""#
         let format: LogFormat = line.hasPrefix(opening) ? .json : .text
         let start = line.dropFirst(format == .json ? opening.count : 0)

@@ -1,6 +1,6 @@
 extension Metric {
     /// One line that describes the metric.
-    public var help: String {
+    package var help: String {
         switch self {
         case .build: "The version of the program. The value is always 1."
         case .cpu: "User and system CPU time of the process."

@@ -1,8 +1,8 @@
 /// All metrics that a node writes to `/metrics`. The raw value is the name.
 ///
 /// A new metric begins here. The compiler then requires its help and for its value (`ClearingNode+Metrics.swift`).
-public enum Metric: String, CaseIterable, Sendable {
-    public enum Kind: String, Sendable {
+package enum Metric: String, CaseIterable, Sendable {
+    package enum Kind: String, Sendable {
         /// A number that only grows. Its name ends in `_total`.
         case counter
         case gauge
@@ -98,7 +98,7 @@ public enum Metric: String, CaseIterable, Sendable {
     case shardTableFill = "suanpan_shard_table_fill_ratio"
     case shardCreditsInFlight = "suanpan_shard_credits_in_flight_minor_units"
 
-    public var kind: Kind {
+    package var kind: Kind {
         switch self {
         case .commitTime, .writeTime, .syncTime, .failoverTime: .histogram
         default: rawValue.hasSuffix("_total") ? .counter : .gauge
@@ -106,12 +106,12 @@ public enum Metric: String, CaseIterable, Sendable {
     }
 
     /// The names under which Prometheus stores the metric.
-    public var samples: [String] {
+    package var samples: [String] {
         kind == .histogram ? ["_bucket", "_sum", "_count"].map { rawValue + $0 } : [rawValue]
     }
 
     /// The names of its labels.
-    public var labels: [String] {
+    package var labels: [String] {
         switch self {
         case .build: ["version"]
         case .activeFaults: ["kind", "peer"]

@@ -3,31 +3,31 @@ import ClearingModel
 /// An amount with its currency, as people read and type it: `CNY 9,920,195.88`.
 ///
 /// The ledger, the protocol and JSON have minor units, so this type's JSON is a whole number too.
-public struct Money: Hashable, Sendable, CustomStringConvertible, JSONValue {
+package struct Money: Hashable, Sendable, CustomStringConvertible, JSONValue {
     /// The ISO 4217 number.
-    public let currency: UInt16
+    package let currency: UInt16
     private let magnitude: UInt128
     private let isNegative: Bool
 
-    public init(_ minorUnits: some BinaryInteger, currency: UInt16) {
+    package init(_ minorUnits: some BinaryInteger, currency: UInt16) {
         self.currency = currency
         magnitude = UInt128(minorUnits.magnitude)
         isNegative = minorUnits < 0
     }
 
     /// `CNY -5,200.00`. In a currency that ISO 4217 does not have: `-520,000 minor units of currency 1`.
-    public var description: String { code.map { "\($0.letters) \(number)" } ?? "\(number) of currency \(currency)" }
+    package var description: String { code.map { "\($0.letters) \(number)" } ?? "\(number) of currency \(currency)" }
 
     /// `-5,200.00`, for a column next to a currency column.
-    public var number: String { text { $0.grouped } }
+    package var number: String { text { $0.grouped } }
 
     /// `-5200.00`, for options and files.
-    public var decimal: String { text { "\($0)" } }
+    package var decimal: String { text { "\($0)" } }
 
-    public var json: String { "\(isNegative ? "-" : "")\(magnitude)" }
+    package var json: String { "\(isNegative ? "-" : "")\(magnitude)" }
 
     /// `CNY`, for a currency column. A currency that ISO 4217 does not have keeps its number.
-    public static func letters(_ currency: UInt16) -> String {
+    package static func letters(_ currency: UInt16) -> String {
         CurrencyCode(number: currency)?.letters ?? "\(currency)"
     }
 
@@ -45,7 +45,7 @@ extension Money {
     /// Reads an amount that somebody has typed, and returns its minor units.
     ///
     /// The text needs exactly the currency's decimals. So `5200` is no amount of CNY: it could mean 52.00 too.
-    public static func minorUnits(
+    package static func minorUnits(
         _ text: String, in currency: CurrencyCode, range: ClosedRange<UInt64> = 0...UInt64.max
     ) throws(MoneyError) -> UInt64 {
         func error(_ kind: MoneyError.Kind) -> MoneyError { MoneyError(kind: kind, currency: currency) }
@@ -68,8 +68,8 @@ extension Money {
 }
 
 /// Why a text is no amount. The caller adds the text and where it stands.
-public struct MoneyError: Error, Hashable, Sendable, CustomStringConvertible {
-    public enum Kind: Hashable, Sendable {
+package struct MoneyError: Error, Hashable, Sendable, CustomStringConvertible {
+    package enum Kind: Hashable, Sendable {
         case notANumber
         case signed
         case separators
@@ -81,10 +81,10 @@ public struct MoneyError: Error, Hashable, Sendable, CustomStringConvertible {
         case outOfRange(ClosedRange<UInt64>)
     }
 
-    public let kind: Kind
-    public let currency: CurrencyCode
+    package let kind: Kind
+    package let currency: CurrencyCode
 
-    public var description: String {
+    package var description: String {
         let scale = DecimalAmount.scale(currency.places)
         let example = "as in \(money(5_200 * scale).decimal)"
         let decimals = "\(currency.letters) has \(currency.places == 0 ? "no" : "\(currency.places)") decimals"
@@ -108,11 +108,11 @@ public struct MoneyError: Error, Hashable, Sendable, CustomStringConvertible {
 
 extension Instruction {
     /// The amount, for people.
-    public var money: Money { Money(amount, currency: currency) }
+    package var money: Money { Money(amount, currency: currency) }
 }
 
 extension ExchangeDebt: CustomStringConvertible {
-    public var description: String {
+    package var description: String {
         "participant \(debtor) owes \(Money(amount, currency: currency)) to participant \(creditor)"
     }
 }

@@ -1,12 +1,12 @@
 extension BinaryInteger {
     /// With zeros in front, up to a width: `7.zeroPadded(2)` is `07`.
-    public func zeroPadded(_ width: Int, radix: Int = 10) -> String {
+    package func zeroPadded(_ width: Int, radix: Int = 10) -> String {
         let digits = String(self, radix: radix)
         return String(repeating: "0", count: max(0, width - digits.count)) + digits
     }
 
     /// With a comma between thousands: `14,870`.
-    public var grouped: String {
+    package var grouped: String {
         let digits = Array(String(magnitude))
         let text = digits.indices.map { index in
             index > 0 && (digits.count - index) % 3 == 0 ? ",\(digits[index])" : "\(digits[index])"
@@ -15,13 +15,13 @@ extension BinaryInteger {
     }
 
     /// With a noun: `1 payment`, `2 payments`.
-    public func counted(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
+    package func counted(_ noun: String) -> String { "\(grouped) \(noun)\(self == 1 ? "" : "s")" }
 }
 
 extension [UInt8] {
     /// Appends the digits of a number, with zeros in front up to a width of at most 20. It makes no String, so it is
     /// for output with millions of numbers.
-    public mutating func append(number: UInt64, width: Int = 1) {
+    package mutating func append(number: UInt64, width: Int = 1) {
         var rest = number
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
             var first = 20
@@ -37,17 +37,17 @@ extension [UInt8] {
 
 extension Double {
     /// The nearest number with so many decimals.
-    public func rounded(places: Int) -> Double {
+    package func rounded(places: Int) -> Double {
         let factor = (0..<places).reduce(1.0) { factor, _ in factor * 10 }
         return (self * factor).rounded() / factor
     }
 }
 
 /// A number that is not negative, with exactly so many decimals: `1.500`.
-public struct Fixed: JSONValue, CustomStringConvertible {
-    public let description: String
+package struct Fixed: JSONValue, CustomStringConvertible {
+    package let description: String
 
-    public init(_ value: Double, _ places: Int = 3) {
+    package init(_ value: Double, _ places: Int = 3) {
         let unit = (0..<places).reduce(UInt64(1)) { unit, _ in unit * 10 }
         let (whole, rest) = UInt64((max(value, 0) * Double(unit)).rounded()).quotientAndRemainder(dividingBy: unit)
         description = "\(whole).\(rest.zeroPadded(places))"

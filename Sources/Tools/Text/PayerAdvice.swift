@@ -13,7 +13,7 @@ extension Outcome {
     ///   - creditor: `nil` = the caller knows only the id.
     ///   - command: resumes the purchase.
     ///   - end: until when the purchase can be resumed. `nil` = its business day is over.
-    public func advice(
+    package func advice(
         on id: TransactionID, to creditor: ParticipantID? = nil, resuming command: String, until end: WallTime?
     ) -> String? {
         let name = creditor.map { "creditor \($0)" } ?? "creditor"

@@ -4,9 +4,9 @@ import ClearingModel
 ///
 /// A subscriber may catch up with millions of payments. So a JSON line needs no new String and no `JSONObject`, and
 /// texts that many lines share are kept.
-public struct PaymentLines: Sendable {
+package struct PaymentLines: Sendable {
     /// Every line ends with a line feed.
-    public private(set) var bytes: [UInt8] = []
+    package private(set) var bytes: [UInt8] = []
 
     private var ids = IDWriter()
     /// The second of the last ledger time, and its text: `HH:MM:SS.`.
@@ -27,13 +27,13 @@ public struct PaymentLines: Sendable {
         return fields.withoutBraces
     }
 
-    public init() {}
+    package init() {}
 
     /// Begins again with an empty buffer, in the same memory.
-    public mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
+    package mutating func removeAll() { bytes.removeAll(keepingCapacity: true) }
 
     /// Appends a line for people: `20:05:11.177  17-1-20261218-42  CNY 52.00 to 2  accepted; approved by 17`.
-    public mutating func appendText(_ payment: Instruction, _ decision: Decision) {
+    package mutating func appendText(_ payment: Instruction, _ decision: Decision) {
         append(timeOf: decision)
         append("  ")
         ids.append(payment.id, to: &bytes)
@@ -57,7 +57,7 @@ public struct PaymentLines: Sendable {
     /// Appends a JSON object in the format of `JSONObject`.
     ///
     /// - Parameter cursor: where a subscriber continues after this line.
-    public mutating func appendJSON(_ payment: Instruction, _ decision: Decision, cursor: String) {
+    package mutating func appendJSON(_ payment: Instruction, _ decision: Decision, cursor: String) {
         append("{\"id\": \"")
         ids.append(payment.id, to: &bytes)
         append("\", ")
@@ -124,13 +124,13 @@ public struct PaymentLines: Sendable {
 
 /// Writes the text form of transaction ids. Most ids have the same business day as the one before, so the text of the
 /// day is kept.
-public struct IDWriter: Sendable {
+package struct IDWriter: Sendable {
     private var day: BusinessDay?
     private var dayText: [UInt8] = []
 
-    public init() {}
+    package init() {}
 
-    public mutating func append(_ id: TransactionID, to bytes: inout [UInt8]) {
+    package mutating func append(_ id: TransactionID, to bytes: inout [UInt8]) {
         if id.day != day {
             day = id.day
             dayText = Array(id.day.compactText.utf8)

@@ -1,12 +1,12 @@
 /// A word that a user has typed, perhaps with mistakes. Finds the word that was probably meant.
-public struct Spelling {
+package struct Spelling {
     private let letters: [Character]
 
-    public init(_ word: String) { letters = Array(word) }
+    package init(_ word: String) { letters = Array(word) }
 
     /// The candidate with the most similar name. If several names are equally similar, the first of them. `nil` if no
     /// name is similar.
-    public func closest<Candidate>(of candidates: [Candidate], name: (Candidate) -> String) -> Candidate? {
+    package func closest<Candidate>(of candidates: [Candidate], name: (Candidate) -> String) -> Candidate? {
         let mistakes = candidates.map { self.mistakes(if: name($0)) }
         // A short word may have one mistake, a longer word one for every three letters.
         guard let fewest = mistakes.min(), fewest <= max(1, letters.count / 3) else { return nil }

@@ -1,5 +1,5 @@
 /// Columns of text, padded to their widest value; numbers and amounts to the right.
-public struct Table: Sendable {
+package struct Table: Sendable {
     /// The header first, where there is one.
     private var lines: [[String]]
     private let isRight: [Bool]
@@ -8,7 +8,7 @@ public struct Table: Sendable {
     ///   - header: names of the columns; empty = no header.
     ///   - right: columns that stand to the right though they hold more than numbers.
     ///   - left: columns of names, which may consist of digits.
-    public init(_ header: [String] = [], rows: [[String]], right: [Int] = [], left: [Int] = []) {
+    package init(_ header: [String] = [], rows: [[String]], right: [Int] = [], left: [Int] = []) {
         lines = header.isEmpty ? rows : [header] + rows
         isRight = (lines.first ?? []).indices.map { column -> Bool in
             if right.contains(column) { return true }
@@ -25,7 +25,7 @@ public struct Table: Sendable {
             && (groups + parts.dropFirst()).joined().allSatisfy(\.isNumber)
     }
 
-    public var text: String {
+    package var text: String {
         let widths = widths
         return lines.map { row in
             let cells = row.indices.map { column -> String in
@@ -40,7 +40,7 @@ public struct Table: Sendable {
     private var widths: [Int] { isRight.indices.map { column in lines.map { $0[column].displayWidth }.max() ?? 0 } }
 
     /// The same table, with the cells of one column shortened until it fits 80 columns. They keep at least 8.
-    public func shortening(column: Int) -> Table {
+    package func shortening(column: Int) -> Table {
         let widths = widths
         let room = max(80 - (widths.reduce(0, +) - widths[column] + 2 * (widths.count - 1)), 8)
         var table = self
@@ -53,7 +53,7 @@ public struct Table: Sendable {
     /// - Parameters:
     ///   - columns: their names, wide enough for the cells.
     ///   - cells: empty = the row with the names.
-    public static func row(_ columns: [String], _ cells: [String] = []) -> String {
+    package static func row(_ columns: [String], _ cells: [String] = []) -> String {
         let table = Table(columns, rows: cells.isEmpty ? [] : [cells], right: Array(1..<columns.count))
         return table.text.split(separator: "\n").last.map(String.init) ?? ""
     }

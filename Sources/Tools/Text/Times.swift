@@ -2,36 +2,36 @@ import ClearingModel
 
 extension WallTime {
     /// `YYYY-MM-DD`, in UTC.
-    public var date: String {
+    package var date: String {
         let (year, month, day) = BusinessDay(at: self, offsetMinutes: 0).civil
         return "\(year)-\(month.zeroPadded(2))-\(day.zeroPadded(2))"
     }
 
     /// `HH:MM:SS.mmm` of the day, in UTC.
-    public var timeOfDay: String {
+    package var timeOfDay: String {
         let (seconds, rest) = (milliseconds % 86_400_000).quotientAndRemainder(dividingBy: 1_000)
         return "\(hoursAndMinutes(seconds / 60)):\((seconds % 60).zeroPadded(2)).\(rest.zeroPadded(3))"
     }
 
     /// For names of files: `YYYY-MM-DD-HHMMSS`.
-    public var stamp: String {
+    package var stamp: String {
         let time = timeOfDay.prefix(8).filter { $0 != ":" }
         return "\(date)-\(time)"
     }
 
     /// `YYYY-MM-DD HH:MM UTC`.
-    public var minute: String { "\(date) \(timeOfDay.prefix(5)) UTC" }
+    package var minute: String { "\(date) \(timeOfDay.prefix(5)) UTC" }
 }
 
 /// `HH:MM`, of minutes since midnight.
-public func hoursAndMinutes(_ minutes: some BinaryInteger) -> String {
+package func hoursAndMinutes(_ minutes: some BinaryInteger) -> String {
     "\((minutes / 60).zeroPadded(2)):\((minutes % 60).zeroPadded(2))"
 }
 
 extension Double {
     /// Reads a time with its unit, as seconds: `500ms`, `30s`, `5m` or `1h`. `nil` = the text is no such time, or the
     /// time is longer than 10 million seconds. So the callers can count it in nanoseconds.
-    public init?(seconds text: String) {
+    package init?(seconds text: String) {
         let units: [(name: String, seconds: Double)] = [("ms", 0.001), ("s", 1), ("m", 60), ("h", 3_600)]
         guard let unit = units.first(where: { text.hasSuffix($0.name) }) else { return nil }
         guard let value = Double(text.dropLast(unit.name.count)) else { return nil }

@@ -1,6 +1,6 @@
 import ClearingModel
 import Client
-import ClientConnection
+import SuanpanClient
 import Synchronization
 
 /// What a load observes, for each shard and millisecond: how many payments were accepted, and the latest ledger time
@@ -8,7 +8,7 @@ import Synchronization
 ///
 /// The load's event loop collects the rows without a lock, and hands them over 50 times a second. Other threads may
 /// read them at any time.
-public final class AcceptanceLog: Sendable {
+package final class AcceptanceLog: Sendable {
     private struct Part {
         /// No row of the part is later.
         var end: UInt32
@@ -20,10 +20,10 @@ public final class AcceptanceLog: Sendable {
     /// The rows count their milliseconds from here.
     private let start = Clocks.monotonic()
 
-    public init() {}
+    package init() {}
 
     /// What was recorded since a moment. While the load runs, the last 20 ms are missing.
-    public func recorded(since moment: MonotonicTime = .zero) -> Acceptances {
+    package func recorded(since moment: MonotonicTime = .zero) -> Acceptances {
         let first = Acceptances.milliseconds(from: start, to: moment)
         let parts = parts.withLock { $0 }
         let recent = parts.reversed().prefix { $0.end >= first }.reversed()

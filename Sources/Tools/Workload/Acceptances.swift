@@ -1,17 +1,17 @@
 import ClearingModel
 
 /// When shards accepted payments, as a load has observed it. It is exact to a millisecond.
-public struct Acceptances: Sendable {
+package struct Acceptances: Sendable {
     /// The payments of one shard whose acceptance the load observed within one millisecond.
-    public struct Row: Hashable, Sendable {
-        public var shard: ShardID
-        public var count: UInt16
+    package struct Row: Hashable, Sendable {
+        package var shard: ShardID
+        package var count: UInt16
         /// Since the beginning of the recording.
-        public var millisecond: UInt32
+        package var millisecond: UInt32
         /// The latest ledger time among these payments.
-        public var ledgerTime: WallTime
+        package var ledgerTime: WallTime
 
-        public init(shard: ShardID, millisecond: UInt32, count: UInt16, ledgerTime: WallTime) {
+        package init(shard: ShardID, millisecond: UInt32, count: UInt16, ledgerTime: WallTime) {
             self.shard = shard
             self.count = count
             self.millisecond = millisecond
@@ -25,7 +25,7 @@ public struct Acceptances: Sendable {
     /// - Parameters:
     ///   - start: the beginning of the recording.
     ///   - rows: in the order of time, at least those of the same shard.
-    public init(start: MonotonicTime, rows: [Row]) {
+    package init(start: MonotonicTime, rows: [Row]) {
         self.start = start
         self.rows = Dictionary(grouping: rows) { $0.shard }
     }
@@ -37,13 +37,13 @@ public struct Acceptances: Sendable {
     private func milliseconds(_ time: MonotonicTime) -> UInt32 { Self.milliseconds(from: start, to: time) }
 
     /// The number of payments that a shard accepted from one moment to the other.
-    public func count(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> UInt64 {
+    package func count(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> UInt64 {
         let range = milliseconds(begin)..<max(milliseconds(begin), milliseconds(end))
         return (rows[shard] ?? []).reduce(0) { $0 + (range.contains($1.millisecond) ? UInt64($1.count) : 0) }
     }
 
     /// The number of accepted payments in each hundredth of a second.
-    public func hundredths(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> [UInt32] {
+    package func hundredths(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> [UInt32] {
         let (first, last) = (milliseconds(begin), milliseconds(end))
         var counts = [UInt32](repeating: 0, count: Int(max(first, last) - first) / 10)
         for row in rows[shard] ?? [] where row.millisecond >= first {
@@ -54,7 +54,7 @@ public struct Acceptances: Sendable {
     }
 
     /// When the load observed the first payment that a shard decided after a moment, and accepted. `nil` = of none.
-    public func first(of shard: ShardID, decidedAfter time: WallTime) -> MonotonicTime? {
+    package func first(of shard: ShardID, decidedAfter time: WallTime) -> MonotonicTime? {
         rows[shard]?.first { $0.ledgerTime > time }.map { start + .milliseconds(UInt64($0.millisecond) + 1) }
     }
 
@@ -65,7 +65,7 @@ public struct Acceptances: Sendable {
     /// is no such payment.
     ///
     /// Nobody knows exactly when a fault begins. So `begin` is a moment just before, and `time` a moment just after.
-    public func gap(of shard: ShardID, from begin: MonotonicTime, toDecisionAfter time: WallTime) -> Double? {
+    package func gap(of shard: ShardID, from begin: MonotonicTime, toDecisionAfter time: WallTime) -> Double? {
         // If the clock of the old leader was ahead, its last decisions seem to be later than `time`. But the load has
         // received all of them after 100 ms.
         let lastReply = milliseconds(begin) + 100
@@ -74,7 +74,7 @@ public struct Acceptances: Sendable {
 
     /// The longest gap that begins between the two moments. In milliseconds; `nil` = the shard accepted nothing
     /// more from `end` on.
-    public func gap(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double? {
+    package func gap(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double? {
         let end = milliseconds(end)
         return gap(of: shard, from: begin) { $0.millisecond >= end }
     }
@@ -91,7 +91,7 @@ public struct Acceptances: Sendable {
     }
 
     /// The median of the gaps between the two moments, in milliseconds; 0 if there are none.
-    public func usualGap(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double {
+    package func usualGap(of shard: ShardID, from begin: MonotonicTime, to end: MonotonicTime) -> Double {
         let range = milliseconds(begin)...max(milliseconds(begin), milliseconds(end))
         let moments = (rows[shard] ?? []).map(\.millisecond).filter { range.contains($0) }
         let gaps = zip(moments, moments.dropFirst()).map { $1 - $0 }.filter { $0 > 0 }.sorted()

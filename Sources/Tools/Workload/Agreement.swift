@@ -1,8 +1,8 @@
 import ClearingModel
 
 /// An agreement, as the payer's bank keeps it: one institution may debit one account.
-public struct Agreement: Hashable, Sendable {
-    public enum Status: String, Sendable {
+package struct Agreement: Hashable, Sendable {
+    package enum Status: String, Sendable {
         /// The bank has approved, and does not know yet how the signing has ended. Nobody uses the agreement too early,
         /// because only the accepted record carries its number.
         case signing
@@ -16,25 +16,25 @@ public struct Agreement: Hashable, Sendable {
     }
 
     /// No other agreement of the cluster has this number.
-    public internal(set) var number: UInt64
+    package internal(set) var number: UInt64
     /// The id of the signing names the bank as the debtor, and the institution that may debit.
-    public let signing: TransactionID
-    public let account: UInt64
+    package let signing: TransactionID
+    package let account: UInt64
     /// The largest amount of a later payment; 0 = no limit.
-    public let maximumAmount: UInt64
+    package let maximumAmount: UInt64
     /// The last business day; `none` = the agreement has no end.
-    public let validUntil: BusinessDay
-    public var status = Status.signing
+    package let validUntil: BusinessDay
+    package var status = Status.signing
 
     /// The number of the agreement that a payer has signed for this account before the banks were simulated. The banks
     /// do not keep such agreements, and take them as valid. The payments of a load name them.
-    @inlinable public static func earlierNumber(account: UInt64) -> UInt64 { account >> 2 | 1 << 62 }
+    package static func earlierNumber(account: UInt64) -> UInt64 { account >> 2 | 1 << 62 }
 
     /// The agreement that a bank makes when it approves a signing.
     ///
     /// Its number is the position of the request in the log. So if two programs respond for the same bank, they give
     /// the same number. If another agreement has this number, `AgreementBook.add` chooses the next free one.
-    public init(signing request: Instruction, at place: Decision) {
+    package init(signing request: Instruction, at place: Decision) {
         number = (place.index << 13 | UInt64(place.slot)) << 9 | UInt64(place.shard.rawValue)
         signing = request.id
         account = request.debtorAccount
@@ -43,7 +43,7 @@ public struct Agreement: Hashable, Sendable {
     }
 
     /// Why the bank refuses a debit by this agreement; `nil` = the agreement allows it.
-    public func refusal(of debit: Instruction) -> Outcome? {
+    package func refusal(of debit: Instruction) -> Outcome? {
         guard debit.id.debtor == signing.debtor, debit.id.instructing == signing.instructing,
             debit.debtorAccount == account
         else { return .agreementMissing }

@@ -5,7 +5,7 @@ import Glibc
 ///
 /// Each change is a new line, which replaces the earlier lines of the same agreement. So banks and commands can use the
 /// file at the same time, without a lock.
-public final class AgreementBook {
+package final class AgreementBook {
     /// The end of a line that was not written completely, because the disk was full. Nobody reads such a line.
     private static let cutOff = "(cut off)"
 
@@ -18,7 +18,7 @@ public final class AgreementBook {
     private var unfinished: [UInt8] = []
 
     /// Makes the file if there is none.
-    public init(path: String) throws(LoadError) {
+    package init(path: String) throws(LoadError) {
         self.path = path
         descriptor = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw .file(path: path, code: errno) }
@@ -27,13 +27,13 @@ public final class AgreementBook {
     deinit { close(descriptor) }
 
     /// In the order of their numbers.
-    public func all() throws(LoadError) -> [Agreement] {
+    package func all() throws(LoadError) -> [Agreement] {
         try readChanges()
         return agreements.values.filter { $0.status != .void }.sorted { $0.number < $1.number }
     }
 
     /// `nil` = no bank keeps an agreement with this number.
-    public func find(_ number: UInt64) throws(LoadError) -> Agreement? {
+    package func find(_ number: UInt64) throws(LoadError) -> Agreement? {
         try readChanges()
         guard let agreement = agreements[number], agreement.status != .void else { return nil }
         return agreement
@@ -44,7 +44,7 @@ public final class AgreementBook {
     /// - Returns: the agreement as the bank keeps it. It has another number if its own one was taken: after a loss of
     ///   payments, new requests get the positions of the lost ones in the log.
     @discardableResult
-    public func add(_ agreement: Agreement) throws(LoadError) -> Agreement {
+    package func add(_ agreement: Agreement) throws(LoadError) -> Agreement {
         try readChanges()
         var agreement = agreement
         while let known = agreements[agreement.number] {
@@ -58,12 +58,12 @@ public final class AgreementBook {
     /// The cluster has decided the signing of an agreement.
     ///
     /// - Parameter isSigned: whether the signing was accepted.
-    public func end(_ number: UInt64, isSigned: Bool) throws(LoadError) {
+    package func end(_ number: UInt64, isSigned: Bool) throws(LoadError) {
         guard let agreement = try find(number), agreement.status == .signing || !isSigned else { return }
         try change(agreement, to: isSigned ? .active : .void)
     }
 
-    public func change(_ agreement: Agreement, to status: Agreement.Status) throws(LoadError) {
+    package func change(_ agreement: Agreement, to status: Agreement.Status) throws(LoadError) {
         var changed = agreement
         changed.status = status
         try write(changed)

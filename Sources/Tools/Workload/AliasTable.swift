@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// Draws a random index with given weights, in constant time (alias method: Walker 1977, Vose 1991).
-public struct AliasTable: Sendable {
+package struct AliasTable: Sendable {
     private struct Cell: Sendable {
         /// A random number below `threshold` means this cell; otherwise it means `alias`.
         var threshold: UInt32
@@ -11,7 +11,7 @@ public struct AliasTable: Sendable {
     private var cells: [Cell]
 
     /// - Precondition: there is at least one weight, no weight is negative, and at least one is above zero.
-    public init(weights: [Double]) {
+    package init(weights: [Double]) {
         let total = weights.reduce(0, +)
         precondition(total > 0 && weights.allSatisfy { $0 >= 0 }, "weights to draw from")
         var probability = weights.map { $0 / total * Double(weights.count) }
@@ -27,7 +27,7 @@ public struct AliasTable: Sendable {
 
     /// Draws an index. Uses one random number.
     @inline(__always)
-    public func draw(_ random: inout SeededRandom) -> Int {
+    package func draw(_ random: inout SeededRandom) -> Int {
         let bits = random.next()
         // The high half of the bits chooses the cell. The low half chooses between the cell and its alias.
         let index = Int(((bits >> 32) &* UInt64(cells.count)) >> 32)

@@ -2,36 +2,36 @@ import ClearingModel
 import Glibc
 
 /// How simulated banks respond to authorisation requests. The same request always gets the same responses.
-public struct BankBehaviour: Hashable, Sendable {
-    public struct Decline: Hashable, Sendable {
+package struct BankBehaviour: Hashable, Sendable {
+    package struct Decline: Hashable, Sendable {
         /// One of `Outcome.declineReasons`.
-        public var reason: Outcome
+        package var reason: Outcome
         /// The share of all requests that get this response, from 0 to 1.
-        public var share: Double
-        public init(_ reason: Outcome, share: Double) {
+        package var share: Double
+        package init(_ reason: Outcome, share: Double) {
             self.reason = reason
             self.share = share
         }
     }
 
     /// Half of the responses take at most `medianMilliseconds`, and 99% at most `tailMilliseconds`. 0 = at once.
-    public var medianMilliseconds = 0.0
-    public var tailMilliseconds = 0.0
+    package var medianMilliseconds = 0.0
+    package var tailMilliseconds = 0.0
     /// All other responses are approvals.
-    public var declines: [Decline] = []
+    package var declines: [Decline] = []
     /// In seconds from the start of the banks. A request that comes in this time gets no response.
-    public var outage: Range<Double>?
+    package var outage: Range<Double>?
     /// The share of responses that come after the time of their payment.
-    public var late = 0.0
+    package var late = 0.0
     /// The share of requests that get a response, and then the opposite one, as if two systems of a bank disagreed.
-    public var contradicting = 0.0
+    package var contradicting = 0.0
     /// The share of responses that come twice.
-    public var repeated = 0.0
-    public var seed: UInt64 = 1
+    package var repeated = 0.0
+    package var seed: UInt64 = 1
 
     /// As in reality: nearly all responses take 20 to 200 ms, and 4% of them are declines. Most of these payers lack
     /// money.
-    public static let usual: BankBehaviour = {
+    package static let usual: BankBehaviour = {
         var behaviour = BankBehaviour()
         (behaviour.medianMilliseconds, behaviour.tailMilliseconds) = (60, 200)
         behaviour.declines = [
@@ -45,7 +45,7 @@ public struct BankBehaviour: Hashable, Sendable {
     /// From a response to the second response to the same request.
     private static let pause: UInt64 = 10
 
-    public init() {}
+    package init() {}
 
     /// Whether all requests get an approval at once.
     private var isPlain: Bool {
@@ -53,7 +53,7 @@ public struct BankBehaviour: Hashable, Sendable {
     }
 
     /// - Parameter seconds: when the request came, in seconds from the start of the banks.
-    public func responses(to request: Instruction, at seconds: Double) -> BankResponses {
+    package func responses(to request: Instruction, at seconds: Double) -> BankResponses {
         if let outage, outage.contains(seconds) { return BankResponses() }
         if isPlain { return BankResponses(first: BankResponse()) }
         let id = request.id
@@ -112,12 +112,12 @@ extension Outcome {
 }
 
 /// A bank's responses to one authorisation request.
-public struct BankResponses: Hashable, Sendable {
+package struct BankResponses: Hashable, Sendable {
     /// `nil` = the bank does not respond.
-    public var first: BankResponse?
-    public var second: BankResponse?
+    package var first: BankResponse?
+    package var second: BankResponse?
 
-    public init(first: BankResponse? = nil, second: BankResponse? = nil) {
+    package init(first: BankResponse? = nil, second: BankResponse? = nil) {
         self.first = first
         self.second = second
     }
@@ -129,13 +129,13 @@ public struct BankResponses: Hashable, Sendable {
     }
 }
 
-public struct BankResponse: Hashable, Sendable {
+package struct BankResponse: Hashable, Sendable {
     /// Why the bank declines; `nil` = it approves.
-    public var reason: Outcome?
+    package var reason: Outcome?
     /// From the request to the response.
-    public var delayMilliseconds: UInt64
+    package var delayMilliseconds: UInt64
 
-    public init(reason: Outcome? = nil, delayMilliseconds: UInt64 = 0) {
+    package init(reason: Outcome? = nil, delayMilliseconds: UInt64 = 0) {
         self.reason = reason
         self.delayMilliseconds = delayMilliseconds
     }

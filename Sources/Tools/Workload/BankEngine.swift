@@ -1,7 +1,7 @@
 import ClearingModel
 import Client
-import ClientConnection
 import NIOCore
+import SuanpanClient
 import Wire
 
 /// Running banks, on one event loop. All responses of a loop iteration leave together.

@@ -2,29 +2,29 @@ import ClearingModel
 import Text
 
 /// The requests and responses of simulated banks, and what became of the payments.
-public struct BankResult: Hashable, Sendable {
-    public var requests: UInt64 = 0
+package struct BankResult: Hashable, Sendable {
+    package var requests: UInt64 = 0
     /// Requests that got no response, because the banks had an outage.
-    public var ignored: UInt64 = 0
-    public var approved: UInt64 = 0
-    public var declined: UInt64 = 0
+    package var ignored: UInt64 = 0
+    package var approved: UInt64 = 0
+    package var declined: UInt64 = 0
     /// Payments that were accepted.
-    public var booked: UInt64 = 0
+    package var booked: UInt64 = 0
     /// Payments that were not accepted although the bank had approved.
-    public var reversed: UInt64 = 0
+    package var reversed: UInt64 = 0
     /// Responses that the cluster has refused for good. Nobody knows how their payments have ended.
-    public var refused: UInt64 = 0
+    package var refused: UInt64 = 0
     /// Accepted payments of which the banks were notified.
-    public var notified: UInt64 = 0
+    package var notified: UInt64 = 0
     /// Whether somebody has stopped the banks.
-    public var interrupted = false
+    package var interrupted = false
     /// Problems with connections, as text.
-    public var errors: [String] = []
+    package var errors: [String] = []
     /// How often each code was the reason of a decline, and the outcome of a payment with a response.
     private var reasons = [UInt64](repeating: 0, count: 256)
     private var outcomes = [UInt64](repeating: 0, count: 256)
 
-    public init() {}
+    package init() {}
 
     /// Counts a request. `response` is the first response to it.
     @inline(__always)
@@ -54,9 +54,9 @@ public struct BankResult: Hashable, Sendable {
     }
 
     /// Payments whose outcome the banks do not know, or not yet.
-    public var open: UInt64 { requests - ignored - outcomes.reduce(0, +) }
+    package var open: UInt64 { requests - ignored - outcomes.reduce(0, +) }
     /// Payments whose time was over before the response.
-    public var late: UInt64 {
+    package var late: UInt64 {
         outcomes[Int(Outcome.debtorTimeout.rawValue)] + outcomes[Int(Outcome.creditorTimeout.rawValue)]
     }
 
@@ -66,10 +66,10 @@ public struct BankResult: Hashable, Sendable {
     private static let columns = ["time   ", "requests", "responses", "approved", "declined", "   late", "   open"]
 
     /// The names of the columns of `text`.
-    public static var heading: String { Table.row(columns) }
+    package static var heading: String { Table.row(columns) }
 
     /// What has happened since `earlier`, for people, below `heading`. Only `open` counts from the start.
-    public func text(second: Int, since earlier: BankResult) -> String {
+    package func text(second: Int, since earlier: BankResult) -> String {
         let figures = { (one: BankResult) in
             [one.requests, one.approved + one.declined, one.approved, one.declined, one.late]
         }
@@ -77,7 +77,7 @@ public struct BankResult: Hashable, Sendable {
         return Table.row(Self.columns, ["\(second) s:"] + cells + ["\(open)"])
     }
 
-    public var json: String {
+    package var json: String {
         let fields: JSONObject = [
             "requests": requests, "ignored": ignored, "approved": approved, "declined": Self.object(reasons),
             "booked": booked,
@@ -87,7 +87,7 @@ public struct BankResult: Hashable, Sendable {
         return fields.json
     }
 
-    public var table: String {
+    package var table: String {
         var rows = [["requests", "\(requests)"], ["no response", "\(ignored)"], ["approved", "\(approved)"]]
         rows += Self.counts(reasons).map { ["declined: \($0.name)", "\($0.count)"] }
         rows += [["booked", "\(booked)"], ["reversed", "\(reversed)"]]

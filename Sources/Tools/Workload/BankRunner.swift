@@ -1,43 +1,43 @@
 import ClearingModel
-import ClientConnection
 import NIOCore
 import NIOPosix
+import SuanpanClient
 
-public struct BankConfiguration: Sendable {
-    public var topology: ClusterTopology
+package struct BankConfiguration: Sendable {
+    package var topology: ClusterTopology
     /// The certificates of the banks. The banks are all participants that they name.
-    public var identities: [ClientIdentity]
+    package var identities: [ClientIdentity]
     /// Where the banks keep the agreements that payers sign.
-    public var agreementFile: String
-    public var behaviour = BankBehaviour()
+    package var agreementFile: String
+    package var behaviour = BankBehaviour()
     /// Whether the banks also are notified of every payment that they pay or receive, as real banks do to book it.
-    public var subscribesToBookings = false
+    package var subscribesToBookings = false
     /// Whether the banks also respond to the requests that were pending before they started. For that, the nodes scan
     /// all retained payments.
-    public var isFromStart = false
+    package var isFromStart = false
     /// The banks end after this time. With `nil`, they end when somebody stops them.
-    public var seconds: Double?
+    package var seconds: Double?
     /// Called when the subscriptions to all shards are confirmed.
-    public var ready: @Sendable () -> Void = {}
+    package var ready: @Sendable () -> Void = {}
     /// Called with a line of progress after each second in which something has happened, and when the banks have to
     /// wait. `ready`, `live` and `stops` are called on the event loop of the banks.
-    public var live: @Sendable (String) -> Void = { _ in }
+    package var live: @Sendable (String) -> Void = { _ in }
     /// Called once a millisecond: how often a stop was requested. After the first time the banks take no more requests.
     /// The next time ends the wait for the last results.
-    public var stops: @Sendable () -> Int = { 0 }
+    package var stops: @Sendable () -> Int = { 0 }
 
-    public init(topology: ClusterTopology, identities: [ClientIdentity], agreementFile: String) {
+    package init(topology: ClusterTopology, identities: [ClientIdentity], agreementFile: String) {
         self.topology = topology
         self.identities = identities
         self.agreementFile = agreementFile
     }
 }
 
-public enum BankRunner {
+package enum BankRunner {
     /// Runs banks on an event loop of their own. Blocks the calling thread until they have ended.
     ///
     /// - Throws: `ClientError.refused` if the cluster refuses a subscription.
-    public static func run(_ configuration: BankConfiguration) throws -> BankResult {
+    package static func run(_ configuration: BankConfiguration) throws -> BankResult {
         guard !configuration.identities.isEmpty else { throw LoadError.invalid("there is no bank to simulate") }
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         defer { try? group.syncShutdownGracefully() }

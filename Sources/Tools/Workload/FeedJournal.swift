@@ -4,7 +4,7 @@ import Synchronization
 import Wire
 
 /// Writes the notifications of subscribers to a journal. An audit compares it with the log.
-public final class FeedJournal: Sendable {
+package final class FeedJournal: Sendable {
     private struct State {
         let file: LineFile
         var format = JournalFormat()
@@ -12,13 +12,13 @@ public final class FeedJournal: Sendable {
     }
     private let state: Mutex<State>
 
-    public init(path: String) throws { state = Mutex(State(file: try LineFile(path: path))) }
+    package init(path: String) throws { state = Mutex(State(file: try LineFile(path: path))) }
 
     /// The number of lines so far.
-    public var lines: UInt64 { state.withLock { $0.lines } }
+    package var lines: UInt64 { state.withLock { $0.lines } }
 
     /// - Parameter participants: those whom the subscription covers.
-    public func receive(_ part: FeedPart, for participants: Set<ParticipantID>) {
+    package func receive(_ part: FeedPart, for participants: Set<ParticipantID>) {
         state.withLock { state in
             let file = state.file
             for line in part.lines {
@@ -32,12 +32,12 @@ public final class FeedJournal: Sendable {
     }
 
     /// Writes the remaining lines and closes the file. Call it after the end of the subscriptions.
-    public func finish() throws { try state.withLock { try $0.file.finish() } }
+    package func finish() throws { try state.withLock { try $0.file.finish() } }
 }
 
 extension FeedLine {
     /// What these participants are in the payment. Only the instructing participant is notified of a rejected one.
-    public func role(of participants: Set<ParticipantID>) -> FeedFilter {
+    package func role(of participants: Set<ParticipantID>) -> FeedFilter {
         var role: FeedFilter = []
         if participants.contains(payment.id.instructing) { role.insert(.instructed) }
         guard decision.outcomeCode == Outcome.accepted.rawValue else { return role }

@@ -1,7 +1,7 @@
 import ClearingModel
 import Client
-import ClientConnection
 import Histogram
+import SuanpanClient
 import Synchronization
 import Wire
 
@@ -9,7 +9,7 @@ import Wire
 ///
 /// The delay counts from the ledger time of a payment. The leader takes this time before it writes the payment to disk,
 /// so the delay includes the disks.
-public final class FeedMeter: Sendable {
+package final class FeedMeter: Sendable {
     private struct State {
         /// In microseconds.
         var delays = LoadStatistics.histogram()
@@ -17,10 +17,10 @@ public final class FeedMeter: Sendable {
     }
     private let state = Mutex(State())
 
-    public init() {}
+    package init() {}
 
     /// Call this with every event of the subscriptions.
-    public func receive(_ event: FeedEvent) {
+    package func receive(_ event: FeedEvent) {
         switch event {
         case .refused(let refusal): state.withLock { $0.refusal = refusal }
         case .received(let part):
@@ -35,11 +35,11 @@ public final class FeedMeter: Sendable {
     }
 
     /// Begins a new measurement, and forgets everything before it.
-    public func begin() { state.withLock { $0.delays.reset() } }
+    package func begin() { state.withLock { $0.delays.reset() } }
 
     /// What was recorded since `begin`.
     /// - Throws: `ClientError.refused` if a subscription was refused.
-    public func figures() throws -> FeedFigures {
+    package func figures() throws -> FeedFigures {
         let recorded = state.withLock { $0 }
         if let refusal = recorded.refusal { throw ClientError.refused(refusal) }
         return FeedFigures(
@@ -49,14 +49,14 @@ public final class FeedMeter: Sendable {
 }
 
 /// The notifications of a measurement.
-public struct FeedFigures: Hashable, Sendable {
+package struct FeedFigures: Hashable, Sendable {
     /// A payment is a line for each certificate that names one of its participants.
-    public var lines: UInt64
+    package var lines: UInt64
     /// From the ledger time of a payment until a subscriber was notified.
-    public var p50Ms: Double
-    public var p99Ms: Double
+    package var p50Ms: Double
+    package var p99Ms: Double
 
-    public init(lines: UInt64, p50Ms: Double, p99Ms: Double) {
+    package init(lines: UInt64, p50Ms: Double, p99Ms: Double) {
         self.lines = lines
         self.p50Ms = p50Ms
         self.p99Ms = p99Ms

@@ -1,79 +1,79 @@
 import ClearingModel
 import Client
-import ClientConnection
+import SuanpanClient
 
-public struct LoadConfiguration: Sendable {
-    public var topology: ClusterTopology
+package struct LoadConfiguration: Sendable {
+    package var topology: ClusterTopology
     /// The certificates with which the load sends payments, and the participants that each certificate names.
-    public var identities: [ClientIdentity]
-    public var population: Population
-    public var plan: LoadPlan
-    public var mix = LoadMix.transfers
-    public var credits = LoadCredits.mixed
-    public var authorisations = LoadAuthorisations.mixed
+    package var identities: [ClientIdentity]
+    package var population: Population
+    package var plan: LoadPlan
+    package var mix = LoadMix.transfers
+    package var credits = LoadCredits.mixed
+    package var authorisations = LoadAuthorisations.mixed
     /// How long a bank may take to respond, in units of 100 ms.
-    public var responseTimeout = LoadAuthorisations.usualTimeout
+    package var responseTimeout = LoadAuthorisations.usualTimeout
     /// What payers do after a failure, if the load requests authorisations. Their next payments are a part of the
     /// plan's rate. With `nil`, all payers give up.
-    public var payers: PayerBehaviour?
+    package var payers: PayerBehaviour?
     /// If set, all payers are new: they sign an agreement, and pay for the first time. `mix` and `authorisations` do
     /// not count then.
-    public var signing: LoadSigning?
-    public var seed: UInt64 = 1
+    package var signing: LoadSigning?
+    package var seed: UInt64 = 1
     /// The most payments in one request. With 1, each payment has its own request.
-    public var batch = 1
+    package var batch = 1
     /// The longest time that a payment waits until its request is full, if `batch` is above 1.
-    public var lingerMilliseconds = 5
+    package var lingerMilliseconds = 5
     /// The number of connections of each identity, spread over the nodes. With `nil`, one connection to each node.
-    public var connections: Int?
+    package var connections: Int?
     /// The most requests in flight on one connection, and of one shard. With `nil`, a connection has as many as a node
     /// reads, and a shard has no limit. Further payments wait here, and this time counts as latency.
-    public var requestsPerConnection: Int?
-    public var requestsPerShard: Int?
+    package var requestsPerConnection: Int?
+    package var requestsPerShard: Int?
     /// How long the load waits for the outcome of a payment. After that the outcome is unknown.
-    public var timeoutSeconds = 10.0
+    package var timeoutSeconds = 10.0
     /// The most payments without an outcome in a step without a rate. Payments that wait for their bank count too, but
     /// not those in requests that are not full yet.
     /// With `nil`, the number follows from `requestsPerShard`; without that limit it is 32,768.
-    public var window: Int?
+    package var window: Int?
     /// Length of the warm-up at the beginning of the plan. Payments of the warm-up do not count.
-    public var warmUpSeconds = 0.0
+    package var warmUpSeconds = 0.0
     /// Polled during the warm-up: `true` ends it early.
-    public var endsWarmUp: @Sendable () -> Bool = { false }
+    package var endsWarmUp: @Sendable () -> Bool = { false }
     /// The most payments without an outcome. Payments that wait for their bank count too. Further payments are not
     /// sent, and count as `notSent`.
-    public var maximumPending = 1 << 20
+    package var maximumPending = 1 << 20
     /// New ids have this business day or a later one, because today may have been closed early.
-    public var firstDay = BusinessDay.none
+    package var firstDay = BusinessDay.none
     /// The first sequence number of new ids. With `nil`, the time of day decides, so that two loads use different ids.
-    public var sequence: UInt64?
+    package var sequence: UInt64?
     /// The payments of this debtor have outcomes and latencies of their own, in `LoadResult.apart`. All other outcomes
     /// and latencies, also those of the intervals, are then without them. Rates and CPU time still count every payment.
-    public var apart: ParticipantID?
+    package var apart: ParticipantID?
     /// The processes of the cluster, to measure the CPU time of a payment.
-    public var processes: [Int32] = []
-    public var journalPath: String?
+    package var processes: [Int32] = []
+    package var journalPath: String?
     /// If set, the journal stays in memory during the load (56 bytes for each payment), and does not disturb the
     /// measurement. Memory for this number of payments is reserved before the load begins.
-    public var journalKept: Int?
-    public var seriesPath: String?
+    package var journalKept: Int?
+    package var seriesPath: String?
     /// Called once a second with a line of progress, and when the load has to wait.
-    public var live: @Sendable (String) -> Void = { _ in }
+    package var live: @Sendable (String) -> Void = { _ in }
     /// Called at the end of every interval with its figures. `intervalSeconds` is the length of an interval.
     /// `interval`, `live` and `phase` are called on the load's event loop.
-    public var interval: @Sendable (LoadInterval) -> Void = { _ in }
-    public var intervalSeconds = 1.0
+    package var interval: @Sendable (LoadInterval) -> Void = { _ in }
+    package var intervalSeconds = 1.0
     /// Called when the measurement begins, and when it is over.
-    public var phase: @Sendable (LoadPhase) -> Void = { _ in }
+    package var phase: @Sendable (LoadPhase) -> Void = { _ in }
     /// Records when each shard accepts payments.
-    public var acceptances: AcceptanceLog?
+    package var acceptances: AcceptanceLog?
     /// Called at the end of every interval: the payments that took longer than this are its `LoadInterval.slow`.
-    public var slowMs: @Sendable () -> Double = { .infinity }
+    package var slowMs: @Sendable () -> Double = { .infinity }
     /// Called a few times a second: how often a stop was requested. The first time ends the plan early.
     /// Once the plan is over, the next time ends the wait for the last replies. The result is valid in both cases.
-    public var stops: @Sendable () -> Int = { 0 }
+    package var stops: @Sendable () -> Int = { 0 }
 
-    public init(topology: ClusterTopology, identities: [ClientIdentity], population: Population, plan: LoadPlan) {
+    package init(topology: ClusterTopology, identities: [ClientIdentity], population: Population, plan: LoadPlan) {
         self.topology = topology
         self.identities = identities
         self.population = population
@@ -103,20 +103,20 @@ public struct LoadConfiguration: Sendable {
     }
 }
 
-public enum LoadPhase: Sendable {
+package enum LoadPhase: Sendable {
     /// The warm-up is over. From now on everything counts.
     case measuring
     /// The load sends no new payments, and waits for the payments in flight.
     case draining
 }
 
-public enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum LoadError: Error, Hashable, Sendable, CustomStringConvertible {
     case noIdentity
     case notConnected([String])
     case file(path: String, code: Int32)
     case invalid(String)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .noIdentity:
             "no certificate of an instructing participant: the load needs one for each simulated institution"

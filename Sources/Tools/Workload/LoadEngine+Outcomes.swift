@@ -1,6 +1,6 @@
 import ClearingModel
 import Client
-import ClientConnection
+import SuanpanClient
 import Wire
 
 /// How payments end.

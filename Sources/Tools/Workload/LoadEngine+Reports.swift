@@ -1,7 +1,7 @@
 import ClearingModel
 import Client
-import ClientConnection
 import NIOCore
+import SuanpanClient
 
 /// What a running load reports, and its end.
 extension LoadEngine {

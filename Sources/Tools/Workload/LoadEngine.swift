@@ -1,7 +1,7 @@
 import ClearingModel
 import Client
-import ClientConnection
 import NIOCore
+import SuanpanClient
 import Wire
 
 /// A running load, on one event loop.

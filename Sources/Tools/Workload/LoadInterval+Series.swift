@@ -1,7 +1,7 @@
 /// What the tenths of a second of a load show together.
 extension [LoadInterval] {
     /// Whether the load has warmed up: between the last two seconds, rate and median latency differ by less than 10%.
-    public var isSteady: Bool {
+    package var isSteady: Bool {
         guard count >= 20 else { return false }
         let last = LoadInterval(joining: Array(suffix(10)), number: 2)
         let before = LoadInterval(joining: Array(suffix(20).prefix(10)), number: 1)
@@ -10,7 +10,7 @@ extension [LoadInterval] {
     }
 
     /// By how many a second the payments in flight become more. 0 = the difference may be chance.
-    public var growthPerSecond: Double {
+    package var growthPerSecond: Double {
         // Tenths are like their neighbours, so they would make chance look like growth. Whole seconds are not.
         let points = stride(from: 9, to: count, by: 10).map { last in
             (time: self[last].end, open: Double(self[last - 9...last].map(\.inFlight).sorted()[5]))
@@ -36,7 +36,7 @@ extension [LoadInterval] {
     /// - Parameters:
     ///   - moment: in seconds from the beginning of the load.
     ///   - late: the part of the payments that may take longer than `LoadConfiguration.slowMs`, or get no decision.
-    public func steadySecond(after moment: Double, late: Double) -> (begin: Double, end: Double)? {
+    package func steadySecond(after moment: Double, late: Double) -> (begin: Double, end: Double)? {
         guard let first = firstIndex(where: { $0.end - $0.seconds >= moment }) else { return nil }
         for position in first..<Swift.max(first, count - 9) {
             let second = self[position..<position + 10]

@@ -1,39 +1,39 @@
 import Text
 
 /// The figures of one interval of a load. An interval is usually a second.
-public struct LoadInterval: Hashable, Sendable {
+package struct LoadInterval: Hashable, Sendable {
     /// The first interval has the number 1.
-    public var number = 0
+    package var number = 0
     /// Seconds from the start of the load to the end of the interval.
-    public var end = 0.0
-    public var seconds = 0.0
-    public var isWarmUp = false
-    public var offered: UInt64 = 0
-    public var sent: UInt64 = 0
-    public var accepted: UInt64 = 0
-    public var rejected: UInt64 = 0
-    public var refused: UInt64 = 0
-    public var unknown: UInt64 = 0
-    public var late: UInt64 = 0
-    public var notSent: UInt64 = 0
+    package var end = 0.0
+    package var seconds = 0.0
+    package var isWarmUp = false
+    package var offered: UInt64 = 0
+    package var sent: UInt64 = 0
+    package var accepted: UInt64 = 0
+    package var rejected: UInt64 = 0
+    package var refused: UInt64 = 0
+    package var unknown: UInt64 = 0
+    package var late: UInt64 = 0
+    package var notSent: UInt64 = 0
     /// Latencies of the payments that ended in this interval, counted from the intended time of each payment.
-    public var p50Ms = 0.0
-    public var p99Ms = 0.0
-    public var maxMs = 0.0
+    package var p50Ms = 0.0
+    package var p99Ms = 0.0
+    package var maxMs = 0.0
     /// How many of these payments took longer than `LoadConfiguration.slowMs`.
-    public var slow: UInt64 = 0
+    package var slow: UInt64 = 0
     /// Payments in flight at the end of the interval.
-    public var inFlight = 0
+    package var inFlight = 0
     /// The share of the interval in which the generator's thread was busy.
-    public var generatorBusy = 0.0
+    package var generatorBusy = 0.0
     /// Why shards decided nothing at the end of the interval; empty = no reason is known.
-    public var reason = ""
+    package var reason = ""
 
-    public init() {}
+    package init() {}
 
     /// Joins intervals that follow one another into one. Its p50 is the median of their p50 values, and its p99 is the
     /// highest of their p99 values.
-    public init(joining parts: [LoadInterval], number: Int) {
+    package init(joining parts: [LoadInterval], number: Int) {
         self = parts.last ?? LoadInterval()
         self.number = number
         for part in parts.dropLast() {
@@ -65,10 +65,10 @@ public struct LoadInterval: Hashable, Sendable {
     private static let columns = ["time   ", "offered/s", "accepted/s", "p50 ms", "p99 ms", "in flight", "generator"]
 
     /// The names of the columns of `text`. `generator` is how busy the load generator was.
-    public static var heading: String { Table.row(columns) }
+    package static var heading: String { Table.row(columns) }
 
     /// The figures for people, below `heading`. What is unusual follows them in lines of its own.
-    public var text: String {
+    package var text: String {
         let rate = { (count: UInt64) in "\(UInt64(Double(count) / max(seconds, 1e-9)))" }
         // Without a decision there is no latency.
         let latency = { (value: Double) in maxMs > 0 ? "\(Fixed(value, value < 100 ? 2 : 1))" : "-" }

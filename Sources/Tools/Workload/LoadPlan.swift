@@ -2,32 +2,32 @@ import ClearingModel
 import Text
 
 /// How many payments per second a load sends, and for how long.
-public struct LoadPlan: Hashable, Sendable {
-    public struct Step: Hashable, Sendable {
+package struct LoadPlan: Hashable, Sendable {
+    package struct Step: Hashable, Sendable {
         /// Payments per second. With `nil`, as many as the cluster takes.
-        public var rate: Double?
-        public var seconds: Double
-        public init(rate: Double?, seconds: Double) {
+        package var rate: Double?
+        package var seconds: Double
+        package init(rate: Double?, seconds: Double) {
             self.rate = rate
             self.seconds = seconds
         }
     }
 
-    public var steps: [Step]
+    package var steps: [Step]
 
-    public init(steps: [Step]) {
+    package init(steps: [Step]) {
         precondition(!steps.isEmpty && steps.allSatisfy { $0.seconds > 0 && ($0.rate ?? 1) > 0 }, "steps of a load")
         self.steps = steps
     }
 
-    public static func rate(_ rate: Double, seconds: Double) -> LoadPlan {
+    package static func rate(_ rate: Double, seconds: Double) -> LoadPlan {
         LoadPlan(steps: [Step(rate: rate, seconds: seconds)])
     }
 
-    public static func maximum(seconds: Double) -> LoadPlan { LoadPlan(steps: [Step(rate: nil, seconds: seconds)]) }
+    package static func maximum(seconds: Double) -> LoadPlan { LoadPlan(steps: [Step(rate: nil, seconds: seconds)]) }
 
     /// Reads a text such as `80000`, `20000:30s` or `20000:30s,80000:2m`. A step without a duration lasts `seconds`.
-    public init?(_ text: String, seconds: Double) {
+    package init?(_ text: String, seconds: Double) {
         var steps: [Step] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             let fields = part.split(separator: ":", omittingEmptySubsequences: false)
@@ -45,11 +45,11 @@ public struct LoadPlan: Hashable, Sendable {
 
     /// Reads a duration such as `500ms`, `30s`, `5m` or `1h`. A number without a unit means seconds. `nil` = it is no
     /// duration, or is longer than 10 million seconds. So the callers can count it in nanoseconds.
-    public static func seconds(_ text: String) -> Double? {
+    package static func seconds(_ text: String) -> Double? {
         Double(seconds: Double(text) == nil ? text : text + "s")
     }
 
-    public var totalSeconds: Double { steps.reduce(0) { $0 + $1.seconds } }
+    package var totalSeconds: Double { steps.reduce(0) { $0 + $1.seconds } }
 }
 
 /// Goes through a plan step by step. Determines which payment is due, and its intended time.

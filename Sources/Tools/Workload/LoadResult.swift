@@ -5,74 +5,74 @@ import Text
 ///
 /// Numbers and latencies cover the payments whose intended time was in the measured time, even if they ended later. The
 /// accepted rate and the CPU time cover everything that ended in the measured time.
-public struct LoadResult: Hashable, Sendable {
-    public var offeredRate = 0.0
-    public var sent: UInt64 = 0
+package struct LoadResult: Hashable, Sendable {
+    package var offeredRate = 0.0
+    package var sent: UInt64 = 0
     /// Those of them that need authorisation.
-    public var withAuthorisation: UInt64 = 0
-    public var notSent: UInt64 = 0
-    public var late: UInt64 = 0
-    public var accepted: UInt64 = 0
-    public var acceptedPerSecond = 0.0
+    package var withAuthorisation: UInt64 = 0
+    package var notSent: UInt64 = 0
+    package var late: UInt64 = 0
+    package var accepted: UInt64 = 0
+    package var acceptedPerSecond = 0.0
     /// Payments that the ledger rejected, or that had a conflicting id. Sorted by reason.
-    public var rejected: [Rejection] = []
+    package var rejected: [Rejection] = []
     /// Payments that the cluster refused and did not decide. Sorted by reason.
-    public var refused: [Rejection] = []
-    public var unknown: UInt64 = 0
-    public var p50Ms = 0.0
-    public var p90Ms = 0.0
-    public var p99Ms = 0.0
-    public var p999Ms = 0.0
-    public var p9999Ms = 0.0
-    public var maxMs = 0.0
-    public var longestGapMs = 0.0
+    package var refused: [Rejection] = []
+    package var unknown: UInt64 = 0
+    package var p50Ms = 0.0
+    package var p90Ms = 0.0
+    package var p99Ms = 0.0
+    package var p999Ms = 0.0
+    package var p9999Ms = 0.0
+    package var maxMs = 0.0
+    package var longestGapMs = 0.0
     /// The generator's own thread was the bottleneck, not the cluster.
-    public var generatorLimited = false
-    public var cpuMicrosPerTransaction = 0.0
+    package var generatorLimited = false
+    package var cpuMicrosPerTransaction = 0.0
     /// `nil` = no payer of this load resumes after a failure.
-    public var payers: PayerFigures?
+    package var payers: PayerFigures?
     /// The payers who were done in the measured time; `nil` = there were no new payers.
-    public var signing: SigningFigures?
+    package var signing: SigningFigures?
     // The values from here on are not part of the JSON.
     /// The length of the measured time: from the end of the warm-up to the end of the plan.
-    public var seconds = 0.0
+    package var seconds = 0.0
     /// Payments that the ledger decided, and accepted, in the measured time. Some of them may have been sent earlier.
-    public var decidedInTime: UInt64 = 0
-    public var acceptedInTime: UInt64 = 0
+    package var decidedInTime: UInt64 = 0
+    package var acceptedInTime: UInt64 = 0
     /// CPU seconds in the measured time, of this process and of each given process.
-    public var ownCPUSeconds = 0.0
-    public var processCPUSeconds: [Double] = []
+    package var ownCPUSeconds = 0.0
+    package var processCPUSeconds: [Double] = []
     /// The largest share of time in which the generator's thread was busy, measured over half a second or more.
-    public var generatorBusy = 0.0
-    public var interrupted = false
+    package var generatorBusy = 0.0
+    package var interrupted = false
     /// How the payments of `LoadConfiguration.apart` ended.
-    public var apart: [Outcome: OutcomeFigures] = [:]
+    package var apart: [Outcome: OutcomeFigures] = [:]
     /// The payments that make up `unknown`, without those that were open when somebody ended the wait for replies.
-    public var unanswered: [TransactionID] = []
+    package var unanswered: [TransactionID] = []
     /// Problems with connections, as text.
-    public var errors: [String] = []
+    package var errors: [String] = []
     /// Why connections with one of the certificates were refused at the end. `nil` = none was.
-    public var refusal: String?
+    package var refusal: String?
 
-    public struct Rejection: Hashable, Sendable {
-        public var reason: String
-        public var count: UInt64
+    package struct Rejection: Hashable, Sendable {
+        package var reason: String
+        package var count: UInt64
     }
 
     /// The payments with the same outcome.
-    public struct OutcomeFigures: Hashable, Sendable {
-        public var count: UInt64
-        public var p99Ms: Double
-        public init(count: UInt64, p99Ms: Double) {
+    package struct OutcomeFigures: Hashable, Sendable {
+        package var count: UInt64
+        package var p99Ms: Double
+        package init(count: UInt64, p99Ms: Double) {
             self.count = count
             self.p99Ms = p99Ms
         }
     }
 
-    public init() {}
+    package init() {}
 
     /// The fields that `load --json` prints. `bench` adds its own fields.
-    public var fields: JSONObject {
+    package var fields: JSONObject {
         [
             "offeredRate": Fixed(offeredRate), "sent": sent, "withAuthorisation": withAuthorisation, "notSent": notSent,
             "late": late,
@@ -86,10 +86,10 @@ public struct LoadResult: Hashable, Sendable {
         ]
     }
 
-    public var json: String { fields.json }
+    package var json: String { fields.json }
 
     /// The result for people.
-    public var table: String {
+    package var table: String {
         var rows = [
             ["offered load, TPS", "\(UInt64(offeredRate.rounded()))"],
             ["throughput, TPS", "\(UInt64(acceptedPerSecond.rounded()))"],
@@ -117,7 +117,7 @@ public struct LoadResult: Hashable, Sendable {
     }
 
     /// The shares of the payments that the cluster has not decided, and why. `nil` if it has decided all of them.
-    public var undecided: String? {
+    package var undecided: String? {
         let share = { (count: UInt64) in "\(Fixed(Double(count) * 100 / Double(max(sent, 1)), 1))%" }
         var parts: [String] = []
         if !refused.isEmpty {

@@ -2,11 +2,11 @@ import ClearingModel
 import NIOCore
 import NIOPosix
 
-public enum LoadRunner {
+package enum LoadRunner {
     /// Runs a load on an event loop of its own. Blocks the calling thread until every sent payment has a result.
     ///
     /// - Throws: `LoadError` if the load cannot run. If the load runs but finds problems, the result contains them.
-    public static func run(_ configuration: LoadConfiguration) throws -> LoadResult {
+    package static func run(_ configuration: LoadConfiguration) throws -> LoadResult {
         try check(configuration)
         let journal = try configuration.journalPath.map { try LineFile(path: $0) }
         let series: LineFile?

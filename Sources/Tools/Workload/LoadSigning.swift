@@ -1,43 +1,43 @@
 import Text
 
 /// How the payers of a load sign their agreements. All of them are new, and pay by agreement for the first time.
-public struct LoadSigning: Hashable, Sendable {
-    public enum Way: String, Sendable, CaseIterable {
+package struct LoadSigning: Hashable, Sendable {
+    package enum Way: String, Sendable, CaseIterable {
         /// The payer first signs the agreement, and then pays by it. The bank authorises twice.
         case classic
         /// Agreement and first payment are one record, which the bank authorises once.
         case oneStep = "one-step"
     }
 
-    public var way: Way
+    package var way: Way
     /// The share of payers who sign and then leave before they pay, from 0 to 1. Only the classic way has such payers.
-    public var leaving: Double
+    package var leaving: Double
 
     /// An assumption, because nobody has published this share. With it, the two ways differ by ten points, like those
     /// of a national network.
-    public static let usualLeaving = 0.1
+    package static let usualLeaving = 0.1
 
-    public init(_ way: Way, leaving: Double = LoadSigning.usualLeaving) {
+    package init(_ way: Way, leaving: Double = LoadSigning.usualLeaving) {
         self.way = way
         self.leaving = leaving
     }
 }
 
 /// What has become of new payers.
-public struct SigningFigures: Hashable, Sendable {
-    public var paid: UInt64 = 0
+package struct SigningFigures: Hashable, Sendable {
+    package var paid: UInt64 = 0
     /// Their signing was rejected, so they could not pay.
-    public var notSigned: UInt64 = 0
+    package var notSigned: UInt64 = 0
     /// They have signed, and then left before they paid.
-    public var left: UInt64 = 0
+    package var left: UInt64 = 0
     /// Their payment was rejected. In one step, there is no agreement either.
-    public var notPaid: UInt64 = 0
+    package var notPaid: UInt64 = 0
 
-    public init() {}
+    package init() {}
 
-    public var payers: UInt64 { paid + notSigned + left + notPaid }
+    package var payers: UInt64 { paid + notSigned + left + notPaid }
     /// The share of payers who have paid.
-    public var successRate: Double { Double(paid) / Double(max(payers, 1)) }
+    package var successRate: Double { Double(paid) / Double(max(payers, 1)) }
 
     var fields: JSONObject {
         [

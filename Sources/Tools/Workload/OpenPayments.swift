@@ -9,7 +9,7 @@ import ClearingModel
 /// The sequences of a load follow one another. So the list is a ring with a slot for each sequence, from the oldest
 /// open payment to the newest one. A call takes a few nanoseconds, and only a larger ring allocates memory. A slot has
 /// 40 bytes: at 80,000 payments per second, the ring takes 42 MB if one of them stays open for 10 s.
-public struct OpenPayments: Sendable {
+package struct OpenPayments: Sendable {
     private struct Slot: Sendable {
         var id = TransactionID.none
         var intended: UInt64 = 0
@@ -23,7 +23,7 @@ public struct OpenPayments: Sendable {
     /// From the oldest open payment to the newest one. All slots outside of this range are free.
     private var sequences: Range<UInt64> = 0..<0
 
-    public init() {}
+    package init() {}
 
     private func index(of sequence: UInt64) -> Int { Int(truncatingIfNeeded: sequence) & (ring.count - 1) }
 
@@ -33,7 +33,7 @@ public struct OpenPayments: Sendable {
     ///   - intended: when the payment was due, in nanoseconds from the start of the load.
     ///   - sent: when it was sent, in the same unit.
     @inline(__always)
-    public mutating func add(_ id: TransactionID, intended: UInt64, sent: UInt64) {
+    package mutating func add(_ id: TransactionID, intended: UInt64, sent: UInt64) {
         let sequence = id.sequence
         var range = sequence..<sequence + 1
         if !sequences.isEmpty { range = min(sequences.lowerBound, sequence)..<max(sequences.upperBound, sequence + 1) }
@@ -54,7 +54,7 @@ public struct OpenPayments: Sendable {
 
     /// Ends a payment. Returns when it was due, or `nil` if it was not open.
     @inline(__always)
-    public mutating func end(_ id: TransactionID) -> UInt64? {
+    package mutating func end(_ id: TransactionID) -> UInt64? {
         let slot = index(of: id.sequence)
         guard ring[slot].count > 0, ring[slot].id == id else { return nil }
         ring[slot].count -= 1
@@ -66,10 +66,10 @@ public struct OpenPayments: Sendable {
     }
 
     /// When the oldest open payment was sent; `nil` = none is open.
-    public var oldestSent: UInt64? { sequences.isEmpty ? nil : ring[index(of: sequences.lowerBound)].sent }
+    package var oldestSent: UInt64? { sequences.isEmpty ? nil : ring[index(of: sequences.lowerBound)].sent }
 
     /// Ends the oldest payment if it was sent before this time. Returns `nil` if it was sent later, or if none is open.
-    public mutating func endOldest(sentBefore time: UInt64) -> (id: TransactionID, intended: UInt64)? {
+    package mutating func endOldest(sentBefore time: UInt64) -> (id: TransactionID, intended: UInt64)? {
         guard !sequences.isEmpty else { return nil }
         let oldest = ring[index(of: sequences.lowerBound)]
         guard oldest.sent < time, let intended = end(oldest.id) else { return nil }

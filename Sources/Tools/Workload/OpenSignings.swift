@@ -1,6 +1,6 @@
 import ClearingModel
 import Client
-import ClientConnection
+import SuanpanClient
 import Wire
 
 /// Signings whose outcome no bank has received, because the program that has approved is gone. New banks query the

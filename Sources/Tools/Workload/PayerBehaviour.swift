@@ -1,16 +1,16 @@
 import ClearingModel
 
 /// How the payers of a load resume after a failed payment. This is a model: real networks do not publish such figures.
-public struct PayerBehaviour: Hashable, Sendable {
+package struct PayerBehaviour: Hashable, Sendable {
     /// What payers do who get this guidance.
-    public struct Repair: Hashable, Sendable {
-        public var guidance: Outcome.Guidance
+    package struct Repair: Hashable, Sendable {
+        package var guidance: Outcome.Guidance
         /// The share of the payers who repair the cause, from 0 to 1. The others give up.
-        public var share: Double
+        package var share: Double
         /// How long the repair takes. Real people need longer, but then a short load would not show it.
-        public var seconds: Double
+        package var seconds: Double
 
-        public init(_ guidance: Outcome.Guidance, share: Double, seconds: Double) {
+        package init(_ guidance: Outcome.Guidance, share: Double, seconds: Double) {
             self.guidance = guidance
             self.share = share
             self.seconds = seconds
@@ -21,12 +21,12 @@ public struct PayerBehaviour: Hashable, Sendable {
     }
 
     /// At most one for each kind of guidance. After all other guidance, every payer gives up.
-    public var repairs: [Repair]
+    package var repairs: [Repair]
 
-    public init(repairs: [Repair]) { self.repairs = repairs }
+    package init(repairs: [Repair]) { self.repairs = repairs }
 
     /// Another account is at hand at once. A bank that must act takes longer.
-    public static let usual = PayerBehaviour(repairs: [
+    package static let usual = PayerBehaviour(repairs: [
         Repair(.fund, share: 0.6, seconds: 2), Repair(.rebind, share: 0.5, seconds: 2),
         Repair(.wait, share: 0.4, seconds: 3), Repair(.verify, share: 0.7, seconds: 4),
         Repair(.sign, share: 0.6, seconds: 5), Repair(.raiseLimit, share: 0.5, seconds: 5),

@@ -9,15 +9,15 @@ import Text
 ///        └──────────────────── fails too ──────────────┼───────────────────┘
 ///                                                      └──another payment was first──▶ nothing
 /// ```
-public struct Payers: Sendable {
+package struct Payers: Sendable {
     /// A purchase that is resumed.
-    public struct Purchase: Sendable {
+    package struct Purchase: Sendable {
         /// The last record of the failed payment.
-        public var failed: Instruction
+        package var failed: Instruction
         /// The certificate that has sent it.
-        public var identity: Int
+        package var identity: Int
         /// Whether the payer now pays from an account at another bank.
-        public var changesBank: Bool
+        package var changesBank: Bool
     }
 
     /// Payers who repair the same kind of cause. All of them need the same time, so they stand in the order of time.
@@ -53,15 +53,15 @@ public struct Payers: Sendable {
     private var lastToken: UInt64 = 0
     /// Payments that have replaced failed ones, and have not ended.
     private var successors: Set<TransactionID> = []
-    public private(set) var figures = PayerFigures()
+    package private(set) var figures = PayerFigures()
 
-    public init(_ behaviour: PayerBehaviour, seed: UInt64) {
+    package init(_ behaviour: PayerBehaviour, seed: UInt64) {
         queues = behaviour.repairs.map { Queue($0) }
         random = SeededRandom(seed: seed)
     }
 
     /// Begins a new measurement. Purchases that have failed before do not count, so their payers give up.
-    public mutating func begin() {
+    package mutating func begin() {
         queues = queues.map { Queue($0.repair) }
         named = [:]
         successors = []
@@ -73,7 +73,7 @@ public struct Payers: Sendable {
     /// - Parameters:
     ///   - payment: its last record.
     ///   - time: in nanoseconds from the start of the load.
-    public mutating func ended(_ payment: Instruction, _ outcome: Outcome, identity: Int, at time: UInt64) {
+    package mutating func ended(_ payment: Instruction, _ outcome: Outcome, identity: Int, at time: UInt64) {
         let isSuccessor = !successors.isEmpty && successors.remove(payment.id) != nil
         if outcome == .accepted {
             if isSuccessor { figures.recovered += 1 }
@@ -90,7 +90,7 @@ public struct Payers: Sendable {
     }
 
     /// The next purchase that can be resumed at this time.
-    public mutating func next(at time: UInt64) -> Purchase? {
+    package mutating func next(at time: UInt64) -> Purchase? {
         for queue in queues.indices {
             if let purchase = queues[queue].next(at: time) { return purchase }
         }
@@ -98,7 +98,7 @@ public struct Payers: Sendable {
     }
 
     /// Keeps a payment until there is a reply to the note that names it. Returns the token for the note.
-    public mutating func name(_ payment: Instruction, identity: Int) -> UInt64 {
+    package mutating func name(_ payment: Instruction, identity: Int) -> UInt64 {
         lastToken += 1
         named[lastToken] = (payment, identity)
         return lastToken
@@ -107,7 +107,7 @@ public struct Payers: Sendable {
     /// Returns the payment that may be sent now. `nil` = another payment has replaced the failed one, or nobody knows.
     ///
     /// - Parameter isFirst: whether the note is the first one about its payment.
-    public mutating func noted(_ token: UInt64, isFirst: Bool) -> (payment: Instruction, identity: Int)? {
+    package mutating func noted(_ token: UInt64, isFirst: Bool) -> (payment: Instruction, identity: Int)? {
         guard let next = named.removeValue(forKey: token), isFirst else { return nil }
         successors.insert(next.payment.id)
         figures.resumed += 1
@@ -116,14 +116,14 @@ public struct Payers: Sendable {
 }
 
 /// What became of the purchases of a load whose first payment has failed for a reason that somebody can repair.
-public struct PayerFigures: Hashable, Sendable {
-    public var failed: UInt64 = 0
+package struct PayerFigures: Hashable, Sendable {
+    package var failed: UInt64 = 0
     /// Payments that have replaced failed ones. A purchase may need several.
-    public var resumed: UInt64 = 0
+    package var resumed: UInt64 = 0
     /// Purchases that were paid after all.
-    public var recovered: UInt64 = 0
+    package var recovered: UInt64 = 0
 
-    public init() {}
+    package init() {}
 
     var fields: JSONObject { ["failed": failed, "resumed": resumed, "recovered": recovered] }
 

@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// Which payments a load sends.
-public enum LoadMix: String, Sendable, CaseIterable {
+package enum LoadMix: String, Sendable, CaseIterable {
     /// Only payments that the debtor can pay, without duplicates. They need no authorisation.
     case transfers
     /// What a national network does, in its proportions: all kinds of payments, refunds, signings with a first payment,
@@ -14,7 +14,7 @@ public enum LoadMix: String, Sendable, CaseIterable {
 }
 
 /// Which payments the debtor's bank authorises before money moves.
-public enum LoadAuthorisations: String, Sendable, CaseIterable {
+package enum LoadAuthorisations: String, Sendable, CaseIterable {
     /// Those that the `LoadMix` names.
     case mixed = "mix"
     /// All of them. The debtor of a payout or refund is the institution that sends it, so the institution authorises it
@@ -25,24 +25,24 @@ public enum LoadAuthorisations: String, Sendable, CaseIterable {
     case none = "never"
 
     /// How long a bank may take to respond, in units of 100 ms.
-    public static let usualTimeout: UInt16 = 30
+    package static let usualTimeout: UInt16 = 30
 }
 
 /// Draws random payments, in constant time and without allocation. As in reality, a few participants make most of them.
 ///
 /// Agreement debits and gateway payments go from a bank to the institution that sends them. QR payments go from a bank
 /// to any institution. Payouts and refunds go from the sending institution to a bank.
-public struct PaymentGenerator {
-    public enum Step {
+package struct PaymentGenerator {
+    package enum Step {
         case payment(identity: Int)
         /// Query the outcome of this id.
         case query(TransactionID, identity: Int)
     }
 
     /// The newest payment.
-    public private(set) var instruction = Instruction.queryOrVoid(.none)
+    package private(set) var instruction = Instruction.queryOrVoid(.none)
     /// The business day for new ids.
-    public var day: BusinessDay
+    package var day: BusinessDay
 
     private let mix: LoadMix
     /// Whether institutions authorise their own payouts and refunds.
@@ -88,7 +88,7 @@ public struct PaymentGenerator {
     ///     then.
     ///   - sequence: the first sequence number. Two loads must not use the same ids.
     /// - Returns: `nil` if no certificate names an institution of the population.
-    public init?(
+    package init?(
         population: Population, identities: [[ParticipantID]], mix: LoadMix, credits: LoadCredits = .mixed,
         slots: SlotMap = SlotMap(shardCount: 1), authorisations: LoadAuthorisations = .mixed,
         responseTimeout: UInt16 = LoadAuthorisations.usualTimeout, signing: LoadSigning? = nil, seed: UInt64,
@@ -128,14 +128,14 @@ public struct PaymentGenerator {
     }
 
     /// Whether payments with such creditors are possible. If not, do not call `next`.
-    public var canCredit: Bool { choice?.isPossible ?? true }
+    package var canCredit: Bool { choice?.isPossible ?? true }
 
     /// Whether some of the payments need authorisation.
-    public var banksAuthorise: Bool { authorisesPayouts || authorisesOthers }
+    package var banksAuthorise: Bool { authorisesPayouts || authorisesOthers }
 
     /// Draws the next step. A new payment is in `instruction`.
     @inline(__always)
-    public mutating func next() -> Step {
+    package mutating func next() -> Step {
         if newPayers != nil { return nextOfNewPayers() }
         guard mix == .clearing else { return .payment(identity: draw()) }
         return nextOfClearing()
@@ -206,7 +206,7 @@ public struct PaymentGenerator {
     ///   - failed: the last record of the failed payment.
     ///   - changesBank: whether the payer now pays from an account at another bank. Where the creditors are not mixed,
     ///     the bank stays the same, because its shard decides who is credited.
-    public mutating func resume(_ failed: Instruction, changesBank: Bool) -> Instruction {
+    package mutating func resume(_ failed: Instruction, changesBank: Bool) -> Instruction {
         var debtor = failed.id.debtor
         if changesBank, choice == nil, debtor != failed.id.instructing {
             let position = banks.draw(&random)
@@ -265,7 +265,7 @@ public struct PaymentGenerator {
     ///
     /// - Parameter identity: the certificate that has sent the payment.
     @inline(__always)
-    public mutating func accepted(_ payment: Instruction, identity: Int) {
+    package mutating func accepted(_ payment: Instruction, identity: Int) {
         // Only the payee can refund. Its certificate is there if it has sent the payment itself.
         guard mix == .clearing, payment.creditor == payment.id.instructing, refundable.count < Self.recentCount else {
             return

@@ -1,18 +1,18 @@
 import Glibc
 
 /// The CPU time that a process has used, in nanoseconds.
-public struct ProcessCPU: Hashable, Sendable {
-    public var user: UInt64
-    public var system: UInt64
-    public var total: UInt64 { user + system }
+package struct ProcessCPU: Hashable, Sendable {
+    package var user: UInt64
+    package var system: UInt64
+    package var total: UInt64 { user + system }
 
-    public init(user: UInt64 = 0, system: UInt64 = 0) {
+    package init(user: UInt64 = 0, system: UInt64 = 0) {
         self.user = user
         self.system = system
     }
 
     /// The CPU time of this process, with all its threads.
-    public static var own: ProcessCPU {
+    package static var own: ProcessCPU {
         var usage = rusage()
         getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage)
         let nanoseconds = { (time: timeval) in UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_usec) * 1_000 }
@@ -20,7 +20,7 @@ public struct ProcessCPU: Hashable, Sendable {
     }
 
     /// The CPU time of another process, in steps of 10 ms. `nil` if the process does not exist.
-    public static func of(_ process: Int32) -> ProcessCPU? {
+    package static func of(_ process: Int32) -> ProcessCPU? {
         guard let file = fopen("/proc/\(process)/stat", "r") else { return nil }
         defer { fclose(file) }
         var bytes = [UInt8](repeating: 0, count: 1_024)

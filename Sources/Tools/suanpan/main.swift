@@ -1,6 +1,3 @@
-import ClearingModel
-import CommandSupport
-import Glibc
+import Commands
 
-Limits.check()
-exit(Terminal.exitCode(Program.run()))
+Program.main()

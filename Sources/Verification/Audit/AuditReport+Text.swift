@@ -3,7 +3,7 @@ import Text
 
 extension AuditReport {
     /// The report as one line of JSON. The keys that scripts use come first, the explanations after them.
-    public var json: String {
+    package var json: String {
         let fields: JSONObject = [
             "verdict": verdict.rawValue, "payments": payments, "acknowledged": acknowledged, "missing": missing,
             "duplicated": duplicated, "imbalance": imbalance, "problems": problems, "problemCount": problemCount,
@@ -20,7 +20,7 @@ extension AuditReport {
     }
 
     /// The report for people: a table of shards, the sums, everything that was found, and the verdict.
-    public var table: String {
+    package var table: String {
         let shardRows = shards.map {
             [
                 "\($0.shard)", "\($0.replicas)", "\($0.committed)", "\($0.records)", "\($0.accepted)",

@@ -2,7 +2,7 @@ import ClearingModel
 import Text
 
 /// The result of an audit.
-public enum AuditVerdict: String, Sendable {
+package enum AuditVerdict: String, Sendable {
     /// Everything was checked and is correct.
     case valid
     /// Something is wrong.
@@ -11,7 +11,7 @@ public enum AuditVerdict: String, Sendable {
     case unknown
 
     /// The exit code of the command.
-    public var exitCode: Int32 {
+    package var exitCode: Int32 {
         switch self {
         case .valid: 0
         case .invalid: 1
@@ -21,33 +21,33 @@ public enum AuditVerdict: String, Sendable {
 }
 
 /// The result of `Auditor.run`.
-public struct AuditReport: Sendable {
+package struct AuditReport: Sendable {
     /// The replay of one shard.
-    public struct Shard: Sendable {
-        public var shard: ShardID
+    package struct Shard: Sendable {
+        package var shard: ShardID
         /// Number of nodes whose replica of the log was read.
-        public var replicas: Int
+        package var replicas: Int
         /// Everything up to here is committed and was replayed.
-        public var committed: LogIndex
-        public var records: UInt64
-        public var accepted: UInt64
-        public var isComplete: Bool
+        package var committed: LogIndex
+        package var records: UInt64
+        package var accepted: UInt64
+        package var isComplete: Bool
     }
 
     /// The sums of all shards for one window and currency, in minor units.
     ///
     /// A restart of credits books corrections in other windows than the payments. So all windows up to that time have
     /// one sum.
-    public struct Balance: Sendable {
-        public var first: WindowID
+    package struct Balance: Sendable {
+        package var first: WindowID
         /// The last window of the sum. Nearly always it is also the first.
-        public var window: WindowID
-        public var currency: UInt16
-        public var debits: UInt128 = 0
-        public var credits: UInt128 = 0
-        public var inFlight: UInt128 = 0
+        package var window: WindowID
+        package var currency: UInt16
+        package var debits: UInt128 = 0
+        package var credits: UInt128 = 0
+        package var inFlight: UInt128 = 0
         /// Credits of lost payments, which a restart will take back.
-        public var overpaid: UInt128 = 0
+        package var overpaid: UInt128 = 0
 
         var difference: UInt128 {
             let (paid, received) = (debits + overpaid, credits + inFlight)
@@ -74,18 +74,18 @@ public struct AuditReport: Sendable {
     }
 
     /// The money of all participants at the central bank, in one currency and in minor units.
-    public struct Cash: Hashable, Sendable {
-        public var currency: UInt16
+    package struct Cash: Hashable, Sendable {
+        package var currency: UInt16
         /// What they had when the replay began. 0 if it began with the first entry.
-        public var before: Int128 = 0
-        public var deposited: UInt128 = 0
-        public var withdrawn: UInt128 = 0
+        package var before: Int128 = 0
+        package var deposited: UInt128 = 0
+        package var withdrawn: UInt128 = 0
         /// Collected from participants whose money did not cover their positions.
-        public var collected: UInt128 = 0
+        package var collected: UInt128 = 0
         /// What they have now: Σ (prefunded + settled).
         ///
         /// A window counts only if all shards have added its positions to the money of their participants.
-        public var held: Int128 = 0
+        package var held: Int128 = 0
 
         /// Adds the sums of another shard.
         mutating func add(_ other: Cash) {
@@ -105,61 +105,61 @@ public struct AuditReport: Sendable {
         }
     }
 
-    public var verdict: AuditVerdict { problemCount > 0 ? .invalid : uncheckedCount > 0 ? .unknown : .valid }
+    package var verdict: AuditVerdict { problemCount > 0 ? .invalid : uncheckedCount > 0 ? .unknown : .valid }
     /// Number of accepted payments in the committed logs.
-    public var payments: UInt64 { shards.reduce(0) { $0 + $1.accepted } }
+    package var payments: UInt64 { shards.reduce(0) { $0 + $1.accepted } }
     /// Number of records in the committed logs, with any outcome.
-    public var records: UInt64 { shards.reduce(0) { $0 + $1.records } }
+    package var records: UInt64 { shards.reduce(0) { $0 + $1.records } }
     /// Number of records whose id was decided earlier. They changed nothing.
-    public internal(set) var repeated: UInt64 = 0
+    package internal(set) var repeated: UInt64 = 0
     /// Number of payments that are still reserved, because the authoriser has not responded.
-    public internal(set) var reserved: UInt64 = 0
+    package internal(set) var reserved: UInt64 = 0
     /// Number of journal lines with a decision.
-    public internal(set) var acknowledged: UInt64 = 0
+    package internal(set) var acknowledged: UInt64 = 0
     /// Number of these decisions that are not in the committed log.
-    public internal(set) var missing: UInt64 = 0
+    package internal(set) var missing: UInt64 = 0
     /// The ids of the missing decisions, in the order of the journal.
-    public internal(set) var lost: [TransactionID] = []
+    package internal(set) var lost: [TransactionID] = []
     /// Number of duplicated payments: ids with two accepted decisions.
-    public internal(set) var duplicated: UInt64 = 0
+    package internal(set) var duplicated: UInt64 = 0
     /// Σ |debits − credits − in flight| over all windows and currencies, in minor units.
-    public var imbalance: UInt128 { balances.reduce(0) { $0 + $1.difference } }
+    package var imbalance: UInt128 { balances.reduce(0) { $0 + $1.difference } }
     /// Number of journal lines with a refusal.
-    public internal(set) var refused: UInt64 = 0
+    package internal(set) var refused: UInt64 = 0
     /// Number of journal lines without a reply, divided by what the log contains for their ids.
-    public internal(set) var unknownAccepted: UInt64 = 0
-    public internal(set) var unknownRejected: UInt64 = 0
-    public internal(set) var unknownNeverDecided: UInt64 = 0
+    package internal(set) var unknownAccepted: UInt64 = 0
+    package internal(set) var unknownRejected: UInt64 = 0
+    package internal(set) var unknownNeverDecided: UInt64 = 0
 
     /// Number of notifications that subscribers have received.
-    public internal(set) var notifications: UInt64 = 0
+    package internal(set) var notifications: UInt64 = 0
     /// Number of these notifications that are not what the log decided, that came twice, or that concern somebody else.
-    public internal(set) var wrongNotifications: UInt64 = 0
+    package internal(set) var wrongNotifications: UInt64 = 0
     /// Number of decisions whose notification did not reach a party.
-    public internal(set) var missingNotifications: UInt64 = 0
+    package internal(set) var missingNotifications: UInt64 = 0
 
     /// What is wrong: the first descriptions, and their total number.
-    public internal(set) var problems: [String] = []
-    public internal(set) var problemCount = 0
+    package internal(set) var problems: [String] = []
+    package internal(set) var problemCount = 0
     /// What could not be checked.
-    public internal(set) var unchecked: [String] = []
-    public internal(set) var uncheckedCount = 0
+    package internal(set) var unchecked: [String] = []
+    package internal(set) var uncheckedCount = 0
     /// Payments of which a participant has refunded more than it was paid, perhaps nothing. The cluster believes what
     /// the participant says of the payment. So this is no error of the cluster, and the verdict does not depend on it.
-    public internal(set) var overRefunds: [String] = []
-    public internal(set) var overRefundCount = 0
+    package internal(set) var overRefunds: [String] = []
+    package internal(set) var overRefundCount = 0
     /// Other facts, for example damage that another replica could replace.
-    public internal(set) var notes: [String] = []
-    public internal(set) var noteCount = 0
+    package internal(set) var notes: [String] = []
+    package internal(set) var noteCount = 0
 
-    public internal(set) var shards: [Shard] = []
+    package internal(set) var shards: [Shard] = []
     /// The open window and the last settled one, as the directory has decided.
-    public internal(set) var windows = WindowState.first
+    package internal(set) var windows = WindowState.first
     /// The last window that all shards have closed; 0 = none.
-    public internal(set) var closedThrough = WindowID.zero
-    public internal(set) var balances: [Balance] = []
-    public internal(set) var cash: [Cash] = []
-    public internal(set) var nodesRead = 0
+    package internal(set) var closedThrough = WindowID.zero
+    package internal(set) var balances: [Balance] = []
+    package internal(set) var cash: [Cash] = []
+    package internal(set) var nodesRead = 0
     /// Number of checkpoints whose running hash was compared with the replay.
-    public internal(set) var checkpointsCompared = 0
+    package internal(set) var checkpointsCompared = 0
 }

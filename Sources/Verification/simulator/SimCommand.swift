@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
-import Settings
+import Configuration
 import Simulation
 
 /// Simulates one cluster from a seed, or many clusters from many seeds.

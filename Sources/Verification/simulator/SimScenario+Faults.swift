@@ -1,6 +1,6 @@
 import ClearingModel
+import Configuration
 import Faults
-import Settings
 import Simulation
 
 /// Translates the faults of a scenario.

@@ -1,7 +1,7 @@
 import ClearingModel
+import Configuration
 import Faults
 import Glibc
-import Settings
 import Simulation
 
 /// A scenario for real processes, as a simulated world.

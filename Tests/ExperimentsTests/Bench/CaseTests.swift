@@ -1,5 +1,5 @@
-import Bench
 import ClearingModel
+import Experiments
 import LocalCluster
 import TestKit
 import Testing

@@ -1,6 +1,6 @@
 import Audit
-import Bench
 import ClearingModel
+import Experiments
 import Foundation
 import LocalCluster
 import Testing

@@ -1,5 +1,5 @@
+import Experiments
 import Foundation
-import Planning
 import Testing
 
 struct ForecastTests {

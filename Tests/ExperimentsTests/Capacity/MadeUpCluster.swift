@@ -1,5 +1,5 @@
 import ClearingModel
-import Planning
+import Experiments
 
 /// A cluster that responds to a load by a formula.
 struct MadeUpCluster {

@@ -1,5 +1,5 @@
+import Experiments
 import LocalCluster
-import Planning
 import Testing
 
 struct PlanRequirementsTests {

@@ -1,4 +1,4 @@
-import Planning
+import Experiments
 import Testing
 
 @Suite("The search for the highest rate")

@@ -1,4 +1,4 @@
-import Chaos
+import Experiments
 import Faults
 
 /// Runs to evaluate. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.

@@ -1,4 +1,4 @@
-import Chaos
+import Experiments
 import Foundation
 import TestKit
 import Testing

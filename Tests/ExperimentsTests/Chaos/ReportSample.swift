@@ -1,4 +1,4 @@
-import Chaos
+import Experiments
 import Faults
 
 /// The record of a run that never happened. Its numbers look like those of a real one.

@@ -1,4 +1,4 @@
-import Chaos
+import Experiments
 import Faults
 import Testing
 

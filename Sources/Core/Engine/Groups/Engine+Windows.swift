@@ -55,7 +55,7 @@ extension Engine {
     // MARK: Status
 
     /// How far a shard is with its windows; `nil` for the directory, and without a replica on this node. O(shards).
-    public func windowStatus(of shard: ShardID) -> NodeStatus.Windows? {
+    package func windowStatus(of shard: ShardID) -> NodeStatus.Windows? {
         guard let clearing = groups[shard]?.clearing else { return nil }
         let ledger = clearing.ledger
         return NodeStatus.Windows(

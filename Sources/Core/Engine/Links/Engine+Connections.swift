@@ -7,7 +7,7 @@ extension Engine {
 
     /// A TLS connection is ready, and its certificate has been checked.
     /// - Parameter dialled: the peer to which this node opened the connection; `nil` if the other side opened it.
-    public func opened(authority: Authority, dialled: NodeID?, now: MonotonicTime) -> ConnectionID {
+    package func opened(authority: Authority, dialled: NodeID?, now: MonotonicTime) -> ConnectionID {
         let connection = connections.add(authority: authority, dialled: dialled, now: now)
         metrics.connectionsOpened += 1
         if dialled != nil { sendHello(connection, as: .peer) }
@@ -16,7 +16,7 @@ extension Engine {
 
     /// Decrypted bytes have arrived on a connection. The engine reads them in place, and does not need them after this
     /// call.
-    public func received(_ bytes: UnsafeRawBufferPointer, on id: ConnectionID, now: MonotonicTime) {
+    package func received(_ bytes: UnsafeRawBufferPointer, on id: ConnectionID, now: MonotonicTime) {
         advance(to: now)
         guard phase != .failed, let connection = connections[id], !connection.isClosing else { return }
         metrics.bytesReceived += UInt64(bytes.count)
@@ -35,13 +35,13 @@ extension Engine {
 
     /// Bytes that this connection keeps in memory: a frame that has not arrived whole, and output of this loop
     /// iteration.
-    public func unfinishedBytes(on id: ConnectionID) -> Int {
+    package func unfinishedBytes(on id: ConnectionID) -> Int {
         connections[id].map { $0.decoder.pendingBytes + $0.output.byteCount } ?? 0
     }
 
     /// A connection has ended. Its open payments are still decided, but their replies cannot be delivered, and no
     /// originals are read for them. The client sends the same requests again.
-    public func closed(_ id: ConnectionID, now: MonotonicTime) {
+    package func closed(_ id: ConnectionID, now: MonotonicTime) {
         advance(to: now)
         guard phase != .failed, let connection = connections[id] else { return }
         connections.remove(connection)
@@ -54,7 +54,7 @@ extension Engine {
     }
 
     /// Returns the bytes that wait to be sent on a connection, and removes them from the queue.
-    public func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
+    package func takeOutput(_ id: ConnectionID) -> [OutputQueue.Part] {
         guard let connection = connections[id] else { return [] }
         connection.isDirty = false
         metrics.bytesSent += UInt64(connection.output.byteCount)
@@ -135,7 +135,7 @@ extension Engine {
     }
 
     /// Ends a connection whose certificate is not trusted any more.
-    public func distrust(_ id: ConnectionID, why: String) {
+    package func distrust(_ id: ConnectionID, why: String) {
         guard let connection = connections[id] else { return }
         refuseAndClose(connection, .unauthorised, why)
     }

@@ -49,7 +49,7 @@ extension Engine {
     }
 
     /// This node has tried to connect to a peer, without success.
-    public func notReached(_ node: NodeID, why: String) {
+    package func notReached(_ node: NodeID, why: String) {
         guard let peer = peer(node), !peer.isConnected else { return }
         peer.absence = why
     }
@@ -115,7 +115,7 @@ extension Engine {
     }
 
     /// Whether this node has a connection to a peer. If not, the node tries to connect.
-    public func isConnected(to node: NodeID) -> Bool { peer(node)?.isConnected ?? true }
+    package func isConnected(to node: NodeID) -> Bool { peer(node)?.isConnected ?? true }
 
     // MARK: Sending
 

@@ -2,13 +2,13 @@ import ClearingModel
 import Wire
 
 /// The hash of a group's complete state after an entry.
-public struct StateHash: WireStruct, Hashable {
-    public var shard: ShardID
-    public var index: LogIndex
-    public var hash: UInt64
+package struct StateHash: WireStruct, Hashable {
+    package var shard: ShardID
+    package var index: LogIndex
+    package var hash: UInt64
 
-    public static let blank = StateHash(shard: .directory, index: .zero, hash: 0)
-    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+    package static let blank = StateHash(shard: .directory, index: .zero, hash: 0)
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&shard)
         try coder.field(&index)
         try coder.field(&hash)

@@ -10,7 +10,7 @@ import ClearingModel
 ///     silence                     ◀─── 140 ms ───▶           210 ms: suspicious
 ///
 /// All shards share the connection. Every byte on it shows that the process lives.
-public struct PeerSilence: Sendable {
+package struct PeerSilence: Sendable {
     private static let memory = MonotonicTime.Span.seconds(5)
     /// If more time passes between two ticks, this node was stalled itself. The rest of that time does not count.
     private static let longestStep = MonotonicTime.Span.milliseconds(25)
@@ -21,10 +21,10 @@ public struct PeerSilence: Sendable {
     private var (longest, longestBefore) = (MonotonicTime.Span.zero, MonotonicTime.Span.zero)
     private var memoryEnds = MonotonicTime(0)
 
-    public init() {}
+    package init() {}
 
     /// How long the node may be silent.
-    public var timeout: MonotonicTime.Span {
+    package var timeout: MonotonicTime.Span {
         let usual = max(longest, longestBefore)
         return max(Limits.minimumTimeout, MonotonicTime.Span(nanoseconds: usual.nanoseconds * 3 / 2))
     }
@@ -32,7 +32,7 @@ public struct PeerSilence: Sendable {
     /// Whether the silence has just become longer than the timeout. Call it at every tick, after reading the sockets.
     ///
     /// - Parameter heardAt: when the last bytes arrived.
-    public mutating func becomesSuspicious(heardAt: MonotonicTime, now: MonotonicTime) -> Bool {
+    package mutating func becomesSuspicious(heardAt: MonotonicTime, now: MonotonicTime) -> Bool {
         defer { checkedAt = now }
         guard heardAt < checkedAt else {
             remember(now)

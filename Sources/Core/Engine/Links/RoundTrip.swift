@@ -5,21 +5,21 @@ import ClearingModel
 ///     this node ──sentAt──▶ the peer keeps it for 30 ms ──sentAt + 30 ms──▶ this node subtracts that from now
 ///
 /// Each node uses only its own clock, so the clocks of the two nodes may differ.
-public struct RoundTrip: Sendable {
+package struct RoundTrip: Sendable {
     /// `nil` = not known yet.
-    public private(set) var span: MonotonicTime.Span?
+    package private(set) var span: MonotonicTime.Span?
     /// What the peer sent last, and when it came.
     private var heard: (sentAt: MonotonicTime, at: MonotonicTime)?
 
-    public init() {}
+    package init() {}
 
     /// What the next notice returns to the peer.
-    public func echo(now: MonotonicTime) -> MonotonicTime? { heard.map { $0.sentAt + (now - $0.at) } }
+    package func echo(now: MonotonicTime) -> MonotonicTime? { heard.map { $0.sentAt + (now - $0.at) } }
 
     /// A notice of the peer has come.
     ///
     /// - Parameter echo: what the peer returns; `nil` = it had no notice of this node yet.
-    public mutating func hear(sentAt: MonotonicTime, echo: MonotonicTime?, now: MonotonicTime) {
+    package mutating func hear(sentAt: MonotonicTime, echo: MonotonicTime?, now: MonotonicTime) {
         heard = (sentAt, now)
         guard let echo else { return }
         let last = (now - echo).nanoseconds

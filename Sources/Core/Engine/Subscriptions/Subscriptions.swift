@@ -237,16 +237,16 @@ final class Subscriptions {
 extension Engine {
     /// The node calls this after it has given output to a connection, if the socket has not taken all of it. And then
     /// in each tick, for the connections in `slowReaders`.
-    public func unsent(_ bytes: Int, on id: ConnectionID) {
+    package func unsent(_ bytes: Int, on id: ConnectionID) {
         guard let connection = connections[id], !connection.feeds.isEmpty || connection.unsentBytes > 0 else { return }
         subscriptions.unsent(bytes, on: connection)
     }
 
     /// Subscribers that have not taken all output yet.
-    public var slowReaders: [ConnectionID] { subscriptions.slow.map(\.id) }
+    package var slowReaders: [ConnectionID] { subscriptions.slow.map(\.id) }
 
     /// Number of subscriptions of this node, each to one shard.
-    public var subscriptionCount: Int { groups.clearing.reduce(0) { $0 + $1.feeds.count } }
+    package var subscriptionCount: Int { groups.clearing.reduce(0) { $0 + $1.feeds.count } }
 }
 
 extension Authority {

@@ -26,10 +26,10 @@ struct Party: BitwiseCopyable {
 
 extension ShardLedger {
     /// Number of payments that wait for authorisation.
-    public var reservationCount: Int { reservations.count }
+    package var reservationCount: Int { reservations.count }
 
     /// The records that end the reservations that have timed out.
-    public func overdue(at time: WallTime, atMost limit: Int) -> [Instruction] {
+    package func overdue(at time: WallTime, atMost limit: Int) -> [Instruction] {
         reservations.overdue(at: time.rawValue, atMost: limit).map(\.expiring)
     }
 

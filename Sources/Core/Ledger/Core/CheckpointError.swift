@@ -2,7 +2,7 @@ import ClearingModel
 import Wire
 
 /// Why a checkpoint cannot be used. The replica then needs an earlier checkpoint, or a snapshot from another replica.
-public enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible {
     case malformed(WireError)
     /// Another version of the program wrote the checkpoint.
     case otherSchema(UInt16)
@@ -13,7 +13,7 @@ public enum CheckpointError: Error, Hashable, Sendable, CustomStringConvertible 
     /// Parts of the index are missing, or do not belong to this state.
     case indexIncomplete(day: BusinessDay, wanted: Int, found: Int)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .malformed(let error): "checkpoint: \(error)"
         case .otherSchema(let schema):

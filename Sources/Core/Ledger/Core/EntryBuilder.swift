@@ -3,28 +3,28 @@ import Wire
 
 /// An entry that is being filled. Records are copied once, directly to their final position after the header. Sections
 /// are collected separately, and follow the records when the entry is sealed.
-public struct EntryBuilder: ~Copyable {
+package struct EntryBuilder: ~Copyable {
     private var slab: SlabBuilder
     private var sections = WireWriter()
-    public private(set) var recordCount = 0
-    public private(set) var sectionCount = 0
+    package private(set) var recordCount = 0
+    package private(set) var sectionCount = 0
 
-    public init() {
+    package init() {
         slab = SlabBuilder(capacity: Limits.maximumEntryBytes)
         slab.zeros(EntryHeader.size)
     }
 
-    public var isEmpty: Bool { recordCount == 0 && sectionCount == 0 }
+    package var isEmpty: Bool { recordCount == 0 && sectionCount == 0 }
     /// Number of records that still fit.
-    public var recordRoom: Int {
+    package var recordRoom: Int {
         min(Limits.maximumRecords - recordCount, (slab.room - sections.count) / Instruction.size)
     }
     /// Number of bytes that still fit into the body of one more section.
-    public var sectionRoom: Int { min(Limits.maximumSectionBytes - sections.count, slab.room - sections.count) - 8 }
+    package var sectionRoom: Int { min(Limits.maximumSectionBytes - sections.count, slab.room - sections.count) - 8 }
 
     /// Appends records without changing their bytes.
     /// - Precondition: `records` has at most `recordRoom` whole records. `Instruction.error` is `nil` for each.
-    public mutating func append(records: UnsafeRawBufferPointer) {
+    package mutating func append(records: UnsafeRawBufferPointer) {
         let count = records.count / Instruction.size
         precondition(records.count % Instruction.size == 0, "records of \(Instruction.size) bytes")
         precondition(count <= recordRoom, "more records than the entry has room for")
@@ -32,31 +32,31 @@ public struct EntryBuilder: ~Copyable {
         recordCount += count
     }
 
-    public mutating func append(_ instruction: Instruction) { instruction.withBytes { append(records: $0) } }
+    package mutating func append(_ instruction: Instruction) { instruction.withBytes { append(records: $0) } }
 
     // Each of these functions adds a section. It returns `false` if the section does not fit any more.
 
-    public mutating func add(_ batch: CreditBatch) -> Bool { add(.creditBatch) { $0.raw(batch.bytes.bytes) } }
-    public mutating func add(_ update: DirectoryUpdate) -> Bool { add(.directoryUpdate) { update.encode(into: &$0) } }
+    package mutating func add(_ batch: CreditBatch) -> Bool { add(.creditBatch) { $0.raw(batch.bytes.bytes) } }
+    package mutating func add(_ update: DirectoryUpdate) -> Bool { add(.directoryUpdate) { update.encode(into: &$0) } }
 
-    public mutating func add(_ confirmation: CreditConfirmation) -> Bool {
+    package mutating func add(_ confirmation: CreditConfirmation) -> Bool {
         add(.creditConfirmation) { confirmation.encode(into: &$0) }
     }
 
-    public mutating func add(_ restart: CreditRestart) -> Bool {
+    package mutating func add(_ restart: CreditRestart) -> Bool {
         add(.creditRestart) { restart.encode(into: &$0) }
     }
 
-    public mutating func add(_ marker: Marker) -> Bool { add(marker.type) { marker.encode(into: &$0) } }
-    public mutating func add(_ operation: WindowOperation) -> Bool {
+    package mutating func add(_ marker: Marker) -> Bool { add(marker.type) { marker.encode(into: &$0) } }
+    package mutating func add(_ operation: WindowOperation) -> Bool {
         add(.windowOperation) { operation.encode(into: &$0) }
     }
 
-    public mutating func add(_ command: DirectoryChangeRequest) -> Bool {
+    package mutating func add(_ command: DirectoryChangeRequest) -> Bool {
         add(.directoryChange) { command.encode(into: &$0) }
     }
 
-    public mutating func add(_ secret: ClusterSecret) -> Bool { add(.secret) { secret.encode(into: &$0) } }
+    package mutating func add(_ secret: ClusterSecret) -> Bool { add(.secret) { secret.encode(into: &$0) } }
 
     private mutating func add(_ type: SectionType, _ body: (inout WireWriter) -> Void) -> Bool {
         let before = sections.count
@@ -82,7 +82,7 @@ public struct EntryBuilder: ~Copyable {
     ///   - windows: the records are booked in the open one.
     ///   - flush: whether the entry closes the open credit batches after its records.
     ///   - timeShift: see `EntryHeader.timeShift`.
-    public mutating func seal(
+    package mutating func seal(
         ledgerTime: WallTime, firstOrdinal: Ordinal, windows: WindowState, flush: Bool, timeShift: Int64 = 0
     ) -> Slab {
         defer {
@@ -106,27 +106,27 @@ public struct EntryBuilder: ~Copyable {
 ///
 /// A new leader takes the first values from its ledger, after it has applied the first entry of its own term. Before
 /// that, entries of earlier terms may still be unapplied, and the values would be wrong.
-public struct EntrySequence: Hashable, Sendable {
-    public private(set) var ledgerTime: WallTime
-    public private(set) var nextOrdinal: Ordinal
+package struct EntrySequence: Hashable, Sendable {
+    package private(set) var ledgerTime: WallTime
+    package private(set) var nextOrdinal: Ordinal
     /// The leader raises them to the directory's latest known windows, before it seals an entry.
-    public var windows: WindowState
+    package var windows: WindowState
 
-    public init(ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState) {
+    package init(ledgerTime: WallTime, nextOrdinal: Ordinal, windows: WindowState) {
         self.ledgerTime = ledgerTime
         self.nextOrdinal = nextOrdinal
         self.windows = windows
     }
 
     /// Number of records that can still get an ordinal. No replica could ever apply an entry with more records.
-    public var recordRoom: Int { Int(Ordinal.count - nextOrdinal.rawValue) }
+    package var recordRoom: Int { Int(Ordinal.count - nextOrdinal.rawValue) }
 
     /// The ledger time of the next entry: the later one of `wall` and the last time + 1.
-    public func nextTime(at wall: WallTime) -> WallTime { max(WallTime(ledgerTime.rawValue + 1), wall) }
+    package func nextTime(at wall: WallTime) -> WallTime { max(WallTime(ledgerTime.rawValue + 1), wall) }
 
     /// Seals an entry with `nextTime`. Its records get the next ordinals.
     /// - Precondition: the entry has at most `recordRoom` records.
-    public mutating func seal(_ builder: inout EntryBuilder, wall: WallTime, flush: Bool, timeShift: Int64 = 0) -> Slab
+    package mutating func seal(_ builder: inout EntryBuilder, wall: WallTime, flush: Bool, timeShift: Int64 = 0) -> Slab
     {
         precondition(builder.recordCount <= recordRoom, "a record without an ordinal")
         ledgerTime = nextTime(at: wall)

@@ -5,30 +5,30 @@ import Wire
 ///
 /// Integers are little endian; docs/reference/entries.md has the table. After the header come `recordCount` records of
 /// 128 bytes each. Then come `sectionCount` sections, which have `sectionBytes` bytes together. Nothing else follows.
-public struct EntryHeader: Hashable, Sendable {
-    public static let size = 64
+package struct EntryHeader: Hashable, Sendable {
+    package static let size = 64
     /// The version of the formats of entries, states and index parts. Whoever changes it also changes
     /// `NodeLog.formatVersion`, so that a node does not start on an old disk.
-    public static let schema: UInt16 = 7
+    package static let schema: UInt16 = 7
 
     /// This flag is set if the entry closes the open credit batches after its records.
-    public static let flushFlag: UInt32 = 1
+    package static let flushFlag: UInt32 = 1
 
-    public var recordCount: Int
+    package var recordCount: Int
     /// The time that the leader gave the entry. It is later than the time of every earlier entry of the shard.
-    public var ledgerTime: WallTime
+    package var ledgerTime: WallTime
     /// Ordinal of the first record. If the entry has no records: the ordinal that the next record will get.
-    public var firstOrdinal: Ordinal
-    public var sectionBytes: Int
-    public var sectionCount: Int
-    public var flags: UInt32
+    package var firstOrdinal: Ordinal
+    package var sectionBytes: Int
+    package var sectionCount: Int
+    package var flags: UInt32
     /// The records are booked in the open window. Both numbers are at least those of the entry before.
-    public var windows: WindowState
+    package var windows: WindowState
     /// By how many microseconds ledger time has moved further than elapsed time since the entry before. Negative if
     /// the clock went back. All running timeouts move by as much, so that they keep their length.
-    public var timeShift: Int64
+    package var timeShift: Int64
 
-    public init(
+    package init(
         recordCount: Int, ledgerTime: WallTime, firstOrdinal: Ordinal, sectionBytes: Int, sectionCount: Int,
         flags: UInt32, windows: WindowState, timeShift: Int64 = 0
     ) {
@@ -42,16 +42,16 @@ public struct EntryHeader: Hashable, Sendable {
         self.timeShift = timeShift
     }
 
-    @inlinable public var isFlush: Bool { flags & Self.flushFlag != 0 }
+    package var isFlush: Bool { flags & Self.flushFlag != 0 }
 
     /// Size of the whole payload in bytes, according to this header.
-    @inlinable public var payloadBytes: Int { Self.size + recordCount * Instruction.size + sectionBytes }
+    package var payloadBytes: Int { Self.size + recordCount * Instruction.size + sectionBytes }
 
     /// Position of the record `slot` in the payload, in bytes.
-    @inlinable public static func recordOffset(_ slot: Int) -> Int { size + slot * Instruction.size }
+    package static func recordOffset(_ slot: Int) -> Int { size + slot * Instruction.size }
 }
 
-public enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
     case truncated(wanted: Int, found: Int)
     case unsupportedSchema(UInt16)
     case recordSize(UInt16)
@@ -67,7 +67,7 @@ public enum EntryError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The body of a section has a wrong format, or this kind of group does not allow the section.
     case section(type: UInt16, WireError)
 
-    public var description: String {
+    package var description: String {
         switch self {
         case .truncated(let wanted, let found): "entry of \(found) bytes ends before byte \(wanted)"
         case .unsupportedSchema(let schema): "entry schema \(schema); this version reads \(EntryHeader.schema)"
@@ -90,7 +90,7 @@ extension EntryHeader {
     /// Reads and checks a header from the first 64 bytes of a payload. The rest of the payload may be missing.
     ///
     /// Never traps, whatever the bytes are.
-    public static func parse(_ payload: UnsafeRawBufferPointer) throws(EntryError) -> EntryHeader {
+    package static func parse(_ payload: UnsafeRawBufferPointer) throws(EntryError) -> EntryHeader {
         guard payload.count >= size else { throw .truncated(wanted: size, found: payload.count) }
         func load<T: FixedWidthInteger & BitwiseCopyable>(_ offset: Int, _: T.Type) -> T {
             T(littleEndian: payload.loadUnaligned(fromByteOffset: offset, as: T.self))
@@ -118,9 +118,9 @@ extension EntryHeader {
     }
 
     /// The header of a payload; `nil` if the payload does not start with a valid header.
-    public static func peek(_ payload: UnsafeRawBufferPointer) -> EntryHeader? { try? parse(payload) }
+    package static func peek(_ payload: UnsafeRawBufferPointer) -> EntryHeader? { try? parse(payload) }
 
-    public func encode(into writer: inout some ByteSink & ~Copyable) {
+    package func encode(into writer: inout some ByteSink & ~Copyable) {
         writer.u16(Self.schema)
         writer.u16(UInt16(Instruction.size))
         writer.u32(UInt32(recordCount))

@@ -10,7 +10,7 @@ import ClearingModel
 /// shares, all pages would become full and split at the same time. The index would then be half full at some times and
 /// nearly full at others. With unequal shares, the regions split at different times. So a record needs 26 to 27 bytes
 /// at any time (`IndexPartitionTests` measures this).
-public final class IndexPartition {
+package final class IndexPartition {
     static let pageBytes = 4_096
     static let slotsPerPage = 256
     static let regionCount = 64
@@ -63,15 +63,15 @@ public final class IndexPartition {
     private var chunks: [(base: UnsafeMutableRawPointer, pages: Int)] = []
     private var pagesUsedInLastChunk = 0
     private var directoryEntries = regionCount
-    public private(set) var count = 0
+    package private(set) var count = 0
     /// Sum of the digests of all slots.
-    public private(set) var digest: UInt64 = 0
+    package private(set) var digest: UInt64 = 0
     /// `lookAhead` stores a result here. Without a result, the compiler would remove its memory reads.
     private var touched: UInt64 = 0
     /// True after the day was closed. Nothing may be inserted any more.
-    public internal(set) var isSealed = false
+    package internal(set) var isSealed = false
 
-    public init() {
+    package init() {
         regions = .allocate(capacity: Self.regionCount)
         for i in 0..<Self.regionCount {
             let directory = UnsafeMutablePointer<UInt>.allocate(capacity: 1)
@@ -89,18 +89,18 @@ public final class IndexPartition {
     var reader: Reader { Reader(regions: regions, regionOfPrefix: Self.regionOfPrefix.base) }
 
     /// Memory of pages and directories, in bytes.
-    public var byteCount: Int {
+    package var byteCount: Int {
         chunks.reduce(0) { $0 + $1.pages } * Self.pageBytes + directoryEntries * 8 + Self.regionCount * 16
     }
 
-    public func find(_ fingerprint: UInt64) -> IndexSlot? {
+    package func find(_ fingerprint: UInt64) -> IndexSlot? {
         guard let slot = reader.probe(fingerprint), slot.pointee.word != 0 else { return nil }
         return slot.pointee
     }
 
     /// Inserts a slot. Returns `false` and changes nothing if the index already has a slot with this fingerprint.
     @discardableResult
-    public func insert(_ slot: IndexSlot) -> Bool {
+    package func insert(_ slot: IndexSlot) -> Bool {
         let target = reader.probe(slot.fingerprint) ?? makeRoom(slot.fingerprint)
         guard target.pointee.word == 0 else { return false }
         target.pointee = slot

@@ -1,10 +1,10 @@
 import ClearingModel
 
 /// One slot of the transaction index, 16 bytes: fingerprint (64), then ordinal (40), outcome (8) and body check (16).
-public struct IndexSlot: Hashable, Sendable, BitwiseCopyable {
-    public var fingerprint: UInt64
+package struct IndexSlot: Hashable, Sendable, BitwiseCopyable {
+    package var fingerprint: UInt64
     /// 0 in a free slot. A used slot never has 0 here, because no outcome has the code 0.
-    public var word: UInt64
+    package var word: UInt64
 
     @inline(__always)
     init(fingerprint: UInt64, word: UInt64) {
@@ -12,7 +12,7 @@ public struct IndexSlot: Hashable, Sendable, BitwiseCopyable {
         self.word = word
     }
 
-    public init(fingerprint: UInt64, ordinal: Ordinal, outcome: Outcome, bodyCheck: UInt16) {
+    package init(fingerprint: UInt64, ordinal: Ordinal, outcome: Outcome, bodyCheck: UInt16) {
         self.init(
             fingerprint: fingerprint,
             word: IndexSlot.word(ordinal: ordinal.rawValue, outcome: outcome.rawValue, check: UInt64(bodyCheck)))
@@ -23,10 +23,10 @@ public struct IndexSlot: Hashable, Sendable, BitwiseCopyable {
         ordinal | UInt64(outcome) << 40 | check << 48
     }
 
-    public var ordinal: Ordinal { Ordinal(word & ((1 << 40) - 1)) }
+    package var ordinal: Ordinal { Ordinal(word & ((1 << 40) - 1)) }
     var outcomeCode: UInt8 { UInt8(truncatingIfNeeded: word >> 40) }
-    public var outcome: Outcome? { Outcome(rawValue: outcomeCode) }
-    public var bodyCheck: UInt16 { UInt16(truncatingIfNeeded: word >> 48) }
+    package var outcome: Outcome? { Outcome(rawValue: outcomeCode) }
+    package var bodyCheck: UInt16 { UInt16(truncatingIfNeeded: word >> 48) }
 
     /// What this slot adds to the digest of its partition. That is a sum, so it does not depend on the order of slots.
     @inline(__always)
@@ -37,17 +37,17 @@ public struct IndexSlot: Hashable, Sendable, BitwiseCopyable {
 }
 
 /// Computes the fingerprint of a transaction id: SipHash-1-3 of its 16 bytes. The key comes from the cluster's secret.
-public struct Fingerprint: Sendable {
+package struct Fingerprint: Sendable {
     let key: SipHash
     let mask: UInt64
 
     /// - Parameter mask: the bits of a fingerprint that are kept; see `LedgerOptions.fingerprintMask`.
-    public init(secret: ClusterSecret, mask: UInt64 = .max) {
+    package init(secret: ClusterSecret, mask: UInt64 = .max) {
         key = SipHash(.fingerprints, of: secret)
         self.mask = mask
     }
 
-    public func callAsFunction(_ id: TransactionID) -> UInt64 {
+    package func callAsFunction(_ id: TransactionID) -> UInt64 {
         self(UInt64(id.debtor.rawValue) | UInt64(id.instructing.rawValue) << 32, id.dayAndSequence)
     }
 

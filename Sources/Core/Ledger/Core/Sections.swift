@@ -2,7 +2,7 @@ import ClearingModel
 import Wire
 
 /// The type of a section. The log contains the raw values, so they never change.
-public enum SectionType: UInt16, Sendable, CaseIterable {
+package enum SectionType: UInt16, Sendable, CaseIterable {
     case creditBatch = 1
     case creditConfirmation = 2
     case directoryUpdate = 3
@@ -16,22 +16,22 @@ public enum SectionType: UInt16, Sendable, CaseIterable {
     case secret = 17
     case windowOperation = 18
 
-    public func belongs(to group: EntryGroup) -> Bool { (rawValue >= 16) == (group == .directory) }
+    package func belongs(to group: EntryGroup) -> Bool { (rawValue >= 16) == (group == .directory) }
 }
 
-public enum EntryGroup: Hashable, Sendable {
+package enum EntryGroup: Hashable, Sendable {
     case clearing
     /// Group 0. Its entries have no records.
     case directory
 }
 
 /// An event of the calendar that is written to the log.
-public enum Marker: Hashable, Sendable {
+package enum Marker: Hashable, Sendable {
     case openDay(BusinessDay)
     case closeDay(BusinessDay)
 }
 
-public enum EntrySection: Hashable, Sendable {
+package enum EntrySection: Hashable, Sendable {
     case creditBatch(CreditBatch)
     case creditConfirmation(CreditConfirmation)
     case directoryUpdate(DirectoryUpdate)
@@ -42,7 +42,7 @@ public enum EntrySection: Hashable, Sendable {
     case windowOperation(WindowOperation)
 
     /// Reads the body of a section. `key` is the key for the hashes of credit batches.
-    public init(type: SectionType, body: UnsafeRawBufferPointer, key: SipHash) throws(WireError) {
+    package init(type: SectionType, body: UnsafeRawBufferPointer, key: SipHash) throws(WireError) {
         switch type {
         case .creditBatch: self = .creditBatch(try CreditBatch(decoding: body, key: key))
         case .creditConfirmation: self = .creditConfirmation(try CreditConfirmation.decode(body))
@@ -95,12 +95,12 @@ extension Marker {
 /// Gives access to the header, records and sections in an entry's payload. `read` checks all of them once.
 ///
 /// The view does not own the bytes of the payload. Use the view only as long as these bytes exist.
-public struct EntryView {
-    public let header: EntryHeader
-    public let payload: UnsafeRawBufferPointer
+package struct EntryView {
+    package let header: EntryHeader
+    package let payload: UnsafeRawBufferPointer
 
     /// Reads a payload, and checks its structure and the limits for its sizes. Never traps.
-    public static func read(_ payload: UnsafeRawBufferPointer, group: EntryGroup) throws(EntryError) -> EntryView {
+    package static func read(_ payload: UnsafeRawBufferPointer, group: EntryGroup) throws(EntryError) -> EntryView {
         let header = try EntryHeader.parse(payload)
         guard header.payloadBytes == payload.count else {
             throw .length(promised: header.payloadBytes, found: payload.count)
@@ -116,7 +116,7 @@ public struct EntryView {
     }
 
     /// All sections in their order. `key` is the cluster's key for the hashes of credit batches.
-    public func sections(key: SipHash) -> [EntrySection] {
+    package func sections(key: SipHash) -> [EntrySection] {
         var sections: [EntrySection] = []
         let error = walk { type, body throws(WireError) in
             sections.append(try EntrySection(type: type, body: body, key: key))

@@ -10,7 +10,7 @@ extension ShardLedger {
     /// - Precondition: `EntryView.read` accepts the payload, and `index` is larger than `appliedIndex`. The header
     ///   continues ledger time, ordinals and windows as `EntrySequence` does. Otherwise the log is not the log on which
     ///   the replicas agreed. Then the process stops, because its ledger could become different from the others.
-    public func apply(_ payload: UnsafeRawBufferPointer, index: LogIndex, term: Term, decisions: inout [Decision]) {
+    package func apply(_ payload: UnsafeRawBufferPointer, index: LogIndex, term: Term, decisions: inout [Decision]) {
         let view: EntryView
         do throws(EntryError) { view = try EntryView.read(payload, group: .clearing) } catch {
             preconditionFailure("entry \(index) of shard \(shard) is malformed: \(error)")
@@ -40,7 +40,7 @@ extension ShardLedger {
     }
 
     /// Applies the payload in a slab, and keeps the slab alive until this is done.
-    public func apply(_ payload: Slab, index: LogIndex, term: Term, decisions: inout [Decision]) {
+    package func apply(_ payload: Slab, index: LogIndex, term: Term, decisions: inout [Decision]) {
         withExtendedLifetime(payload) { apply(payload.bytes, index: index, term: term, decisions: &decisions) }
     }
 

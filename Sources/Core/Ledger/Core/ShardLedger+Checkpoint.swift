@@ -5,14 +5,14 @@ extension ShardLedger {
     /// Encodes the state after `appliedIndex`, and the index slots that were added since the last call. A restore needs
     /// the newest state, and the index parts of all checkpoints from `indexNeededFrom` on, oldest first.
     /// - Parameter isFull: whether the parts contain the whole index. Then a restore needs no earlier checkpoint.
-    public func encodeCheckpoint(isFull: Bool = false) -> CheckpointContent {
+    package func encodeCheckpoint(isFull: Bool = false) -> CheckpointContent {
         checkpointedBytes = appliedBytes
         let gained = (closedDays + days).flatMap { $0.delta.drain() }
         return isFull ? encodeWhole() : CheckpointContent(state: encodeState(), index: gained)
     }
 
     /// Encodes the state and the whole index, for a snapshot. Does not change what the next checkpoint contains.
-    public func encodeWhole() -> CheckpointContent {
+    package func encodeWhole() -> CheckpointContent {
         var parts: [Slab] = []
         for day in closedDays + days {
             let all = IndexDelta(day.day)
@@ -23,10 +23,10 @@ extension ShardLedger {
     }
 
     /// A hash of the whole encoded state. The state has only the counts and digests of the index. Cost: O(state).
-    public var stateHash: UInt64 { hashKey.hash(encodeState()) }
+    package var stateHash: UInt64 { hashKey.hash(encodeState()) }
 
     /// Encodes the state. All replicas produce the same bytes. docs/reference/entries.md, "State", describes them.
-    public func encodeState() -> Slab {
+    package func encodeState() -> Slab {
         let reportBytes = reports.reduce(0) { $0 + $1.bytes.count }
         let paymentBytes = reservations.count * 145 + refunds.count * RefundSums.rowBytes
         var writer = WireWriter(reserving: 4_096 + accounts.count * 128 + paymentBytes + reportBytes)

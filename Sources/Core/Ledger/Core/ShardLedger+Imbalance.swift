@@ -8,7 +8,7 @@ extension ShardLedger {
     /// Every payment changes both sides, each in separate code. The result has the differences of all
     /// participants, added up without their signs. Everything but 0 is a bug. After a restart, the left side is
     /// computed from the right side, so the result begins with 0 again. O(participants of this shard).
-    public func imbalances() -> [(currency: UInt16, amount: UInt128)] {
+    package func imbalances() -> [(currency: UInt16, amount: UInt128)] {
         let funds = accounts.funds
         // The right side without the net debit cap, by the participant's row in `funds`.
         var own = (0..<funds.count).map { row -> Int128 in

@@ -2,33 +2,33 @@ import ClearingModel
 import Wire
 
 /// What the index knows about an id: the ordinal, outcome and check of the record with the same fingerprint.
-public struct IndexHit: Hashable, Sendable {
-    public var ordinal: Ordinal
-    public var outcome: Outcome
-    public var bodyCheck: UInt16
+package struct IndexHit: Hashable, Sendable {
+    package var ordinal: Ordinal
+    package var outcome: Outcome
+    package var bodyCheck: UInt16
 }
 
 /// Totals of one currency on one shard, in minor units.
-public struct CurrencyBalance: Hashable, Sendable {
-    public var currency: UInt16
-    public var postedDebits: UInt128 = 0
-    public var postedCredits: UInt128 = 0
+package struct CurrencyBalance: Hashable, Sendable {
+    package var currency: UInt16
+    package var postedDebits: UInt128 = 0
+    package var postedCredits: UInt128 = 0
     /// Credits to other shards that are in open batches, or in closed batches that the destination has not confirmed.
-    public var creditsInFlight: UInt128 = 0
+    package var creditsInFlight: UInt128 = 0
 }
 
 extension ShardLedger {
     /// Finds the record that has the fingerprint of this id; `nil` if there is none. The record may belong to another
     /// id with the same fingerprint, so read the record and compare the ids. `nil` proves nothing if `isExpired` is
     /// true for the day of the id.
-    public func lookup(_ id: TransactionID) -> IndexHit? {
+    package func lookup(_ id: TransactionID) -> IndexHit? {
         let slot = keptDay(id.day)?.partition.find(fingerprint(id))
         guard let slot, let outcome = slot.outcome else { return nil }
         return IndexHit(ordinal: slot.ordinal, outcome: outcome, bodyCheck: slot.bodyCheck)
     }
 
     /// Prepares `lookup` for these ids, which are usually of one day. Without this, each of them waits for main memory.
-    public func lookAhead(count: Int, _ id: (Int) -> TransactionID) {
+    package func lookAhead(count: Int, _ id: (Int) -> TransactionID) {
         guard count > 0, let partition = keptDay(id(0).day)?.partition else { return }
         withUnsafeTemporaryAllocation(of: UInt64.self, capacity: count) { fingerprints in
             for position in 0..<count {
@@ -47,7 +47,7 @@ extension ShardLedger {
     ///
     /// The shard always forgets the earliest closed day. So a day without an index that is later than a closed day was
     /// never opened, and nothing was decided in it.
-    public func isExpired(_ day: BusinessDay) -> Bool {
+    package func isExpired(_ day: BusinessDay) -> Bool {
         guard day <= newestDay, keptDay(day) == nil else { return false }
         return closedDays.first.map { day < $0.day } ?? true
     }
@@ -56,23 +56,23 @@ extension ShardLedger {
     ///
     /// If one of the two records is a `queryOrVoid`, only the ids are compared. So a `queryOrVoid` gets the result of
     /// the original payment. A payment that arrives after the `queryOrVoid` gets the outcome `voided`.
-    public static func compare(new: Instruction, stored: Instruction) -> SubmitStatus {
+    package static func compare(new: Instruction, stored: Instruction) -> SubmitStatus {
         if new.id != stored.id { return .chooseAnotherSequence }
         if new.kind == .queryOrVoid || stored.kind == .queryOrVoid { return .duplicate }
         return new.hasSameBody(as: stored) ? .duplicate : .idConflict
     }
 
     /// The open days, ascending.
-    public var openDays: [BusinessDay] { days.map(\.day) }
+    package var openDays: [BusinessDay] { days.map(\.day) }
     /// The closed days whose index is still kept, ascending.
-    public var retainedDays: [BusinessDay] { closedDays.map(\.day) }
+    package var retainedDays: [BusinessDay] { closedDays.map(\.day) }
 
     /// A restore does not need the index parts of checkpoints before this log index.
-    public var indexNeededFrom: LogIndex { (closedDays + days).map(\.openedAt).min() ?? appliedIndex }
+    package var indexNeededFrom: LogIndex { (closedDays + days).map(\.openedAt).min() ?? appliedIndex }
 
     /// The markers that a leader puts into its next entry, in this order, so that the open days follow the calendar.
     /// Days are closed before others are opened. No day is opened twice, and none before the shard has the secret.
-    public func dueMarkers(at wall: WallTime) -> [Marker] {
+    package func dueMarkers(at wall: WallTime) -> [Marker] {
         guard secret != .none else { return [] }
         let wanted = calendar.openDays(at: wall)
         let kept = openDays.filter { wanted.contains($0) }
@@ -92,22 +92,22 @@ extension ShardLedger {
     }
 
     /// Whether the ledger accepts this marker now. Otherwise the marker changes nothing.
-    public func admits(_ marker: Marker) -> Bool {
+    package func admits(_ marker: Marker) -> Bool {
         switch marker {
         case .openDay(let day): secret != .none && day > newestDay && days.count < Limits.maximumOpenDays
         case .closeDay(let day): days.contains { $0.day == day && $0.reservations == 0 }
         }
     }
 
-    public var participants: [Participant] { accounts.slotsByID().map { accounts.rows[$0].participant } }
-    public func participant(_ id: ParticipantID) -> Participant? {
+    package var participants: [Participant] { accounts.slotsByID().map { accounts.rows[$0].participant } }
+    package func participant(_ id: ParticipantID) -> Participant? {
         accounts.slot(of: id).map { accounts.rows[$0].participant }
     }
 
     /// All permissions, ascending by instructing participant and then by debtors.
-    public var permissionList: [Permission] { permissions.slotsByKey().map { permissions.rows[$0].permission } }
+    package var permissionList: [Permission] { permissions.slotsByKey().map { permissions.rows[$0].permission } }
 
-    public func position(of id: ParticipantID) -> PositionReply {
+    package func position(of id: ParticipantID) -> PositionReply {
         let slot = accounts.slot(of: id)
         let account = slot.map { accounts.rows[$0] } ?? .nobody
         var rows: [PositionRow] = []
@@ -135,7 +135,7 @@ extension ShardLedger {
 
     /// Calls `body` for every participant whose payments this shard decides, with its available liquidity. The
     /// participants come in the order in which the shard learned of them.
-    public func forEachAvailable(_ body: (ParticipantID, Int128) -> Void) {
+    package func forEachAvailable(_ body: (ParticipantID, Int128) -> Void) {
         for slot in 0..<accounts.count where accounts.rows[slot].rights & Account.decides != 0 {
             body(ParticipantID(accounts.rows[slot].id), accounts.rows[slot].available)
         }
@@ -151,7 +151,7 @@ extension ShardLedger {
     /// `creditsInFlight(to:after:)` can leave out such batches.
     ///
     /// After a restart of a stream, the sums are equal again when the destination has the totals of the source.
-    public func balances() -> [CurrencyBalance] {
+    package func balances() -> [CurrencyBalance] {
         var totals: [CurrencyBalance] = []
         func add(_ currency: UInt16, _ change: (inout CurrencyBalance) -> Void) {
             let position = totals.firstIndex { $0.currency >= currency } ?? totals.count
@@ -179,7 +179,7 @@ extension ShardLedger {
     }
 
     /// Sum of the credits to a destination, without the batches up to `number`. Includes credits in no batch yet.
-    public func creditsInFlight(to destination: ShardID, after number: BatchNumber) -> UInt128 {
+    package func creditsInFlight(to destination: ShardID, after number: BatchNumber) -> UInt128 {
         amountsInFlight(to: Int(destination.rawValue), after: number).reduce(0) { $0 + $1.amount }
     }
 

@@ -6,7 +6,7 @@ extension ShardLedger {
     /// checkpoints that are still needed, oldest first.
     ///
     /// The restored ledger behaves like the original, and has the same hash. Everything that is read is checked.
-    public convenience init(
+    package convenience init(
         restoring state: Slab, deltas: [Slab], shard: ShardID, cluster: ClusterID, slots: SlotMap, shardCount: Int,
         options: LedgerOptions = LedgerOptions()
     ) throws(CheckpointError) {

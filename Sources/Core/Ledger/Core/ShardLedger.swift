@@ -1,21 +1,21 @@
 import ClearingModel
 
 /// All replicas of a shard must always have the same settings. Otherwise their ledgers would become different.
-public struct LedgerOptions: Hashable, Sendable {
+package struct LedgerOptions: Hashable, Sendable {
     /// Number of closed business days whose index is kept at least. Ids of forgotten days are `expired`. The state
     /// contains this number, and only a ledger with the same number can be restored from it.
-    public var retainedClosedDays: Int
-    public var checkpointIntervalBytes: Int
+    package var retainedClosedDays: Int
+    package var checkpointIntervalBytes: Int
     /// The bits of a fingerprint that are kept: all, except in tests that need two ids with the same fingerprint.
-    public var fingerprintMask: UInt64
+    package var fingerprintMask: UInt64
     /// Number of payments that may be reserved at the same time.
-    public var reservations: Int
+    package var reservations: Int
     /// Number of business days on which a payment can be refunded.
-    public var refundDays: Int
+    package var refundDays: Int
     /// Number of payments whose refunds the shard counts.
-    public var refundedPayments: Int
+    package var refundedPayments: Int
 
-    public init(
+    package init(
         retainedClosedDays: Int = Limits.usualRetainedDays,
         checkpointIntervalBytes: Int = Limits.checkpointIntervalBytes, fingerprintMask: UInt64 = .max,
         reservations: Int = Limits.reservations, refundDays: Int = Limits.refundDays,
@@ -51,51 +51,51 @@ public struct LedgerOptions: Hashable, Sendable {
 /// The same entries give the same state on every replica, byte for byte (`stateHash`). For this reason the ledger never
 /// reads a clock, a disk or a random source. The ledger is a class with one owner and is never copied, because the
 /// index is large. docs/reference/entries.md has the rules and the formats.
-public final class ShardLedger {
-    public let shard: ShardID
-    public let cluster: ClusterID
-    public let slots: SlotMap
-    public let shardCount: Int
-    public let options: LedgerOptions
+package final class ShardLedger {
+    package let shard: ShardID
+    package let cluster: ClusterID
+    package let slots: SlotMap
+    package let shardCount: Int
+    package let options: LedgerOptions
     /// Key for the hashes of credit batches and states.
-    public let hashKey: SipHash
+    package let hashKey: SipHash
     /// The cluster's secret, from the first page of the directory that had it. Before that, no business day opens.
-    public private(set) var secret = ClusterSecret.none
+    package private(set) var secret = ClusterSecret.none
     /// Has a meaning only after the shard has the secret.
-    public private(set) var fingerprint: Fingerprint
+    package private(set) var fingerprint: Fingerprint
 
     // Position in the log
-    public internal(set) var appliedIndex = LogIndex.zero
-    public internal(set) var appliedTerm = Term.zero
-    public internal(set) var lastLedgerTime = WallTime.zero
-    public internal(set) var nextOrdinal = Ordinal.zero
+    package internal(set) var appliedIndex = LogIndex.zero
+    package internal(set) var appliedTerm = Term.zero
+    package internal(set) var lastLedgerTime = WallTime.zero
+    package internal(set) var nextOrdinal = Ordinal.zero
     /// Size of all entries that were ever applied, in bytes.
-    public internal(set) var appliedBytes: UInt64 = 0
+    package internal(set) var appliedBytes: UInt64 = 0
     var checkpointedBytes: UInt64 = 0
     /// A hash over all applied entries and their decisions. Each entry adds to the hash of the entries before. Two
     /// replicas that have applied the same index can compare their ledgers with this hash at almost no cost.
-    public internal(set) var runningHash: UInt64 = 0
+    package internal(set) var runningHash: UInt64 = 0
 
     // Directory
-    public internal(set) var calendar: ClearingCalendar
+    package internal(set) var calendar: ClearingCalendar
     /// The shard knows all changes of the directory up to this version.
-    public internal(set) var directoryVersion = DirectoryVersion.zero
+    package internal(set) var directoryVersion = DirectoryVersion.zero
     /// The next page of changes must start after this version. Above `directoryVersion` while more pages are to come.
-    public internal(set) var directoryCursor = DirectoryVersion.zero
+    package internal(set) var directoryCursor = DirectoryVersion.zero
     /// The newest version that any page has named. What changed between a page's end and this version comes later.
     /// The shard has the calendar of this version.
-    public internal(set) var newestDirectory = DirectoryVersion.zero
+    package internal(set) var newestDirectory = DirectoryVersion.zero
     let accounts = AccountTable()
     let permissions = PermissionTable()
 
     // Windows
     /// The windows in the header of the last entry.
-    public internal(set) var windowState = WindowState.first
+    package internal(set) var windowState = WindowState.first
     /// The last closed window; 0 = none.
-    public internal(set) var closedThrough = WindowID.zero
+    package internal(set) var closedThrough = WindowID.zero
     /// The last window whose settlement this shard has applied to the settled balances; 0 = none. It is behind
     /// `windowState.settled` while a settled window is not closed here.
-    public internal(set) var settledThrough = WindowID.zero
+    package internal(set) var settledThrough = WindowID.zero
     /// The positions in the open window. The row number is the account slot.
     let positions = Storage(repeating: Position(), count: 0)
     /// All windows between `settledThrough` and the open one, ascending.
@@ -124,14 +124,14 @@ public final class ShardLedger {
     /// What this shard has put into batches for each participant of another shard, by `Account.cell`.
     var sent = CreditSums()
     /// What the totals of other shards have changed in the last entry. They are not part of the state.
-    public internal(set) var corrections: [CreditCorrection] = []
+    package internal(set) var corrections: [CreditCorrection] = []
 
     /// Numbers of sections that changed nothing since the process started. They are not part of the state.
-    public internal(set) var ignored = (batches: 0, confirmations: 0, updates: 0, markers: 0)
+    package internal(set) var ignored = (batches: 0, confirmations: 0, updates: 0, markers: 0)
     let scratch = RecordScratch()
 
     /// A ledger before its first entry. No day is open, and the directory is empty.
-    public init(
+    package init(
         shard: ShardID, cluster: ClusterID, slots: SlotMap, shardCount: Int, calendar: ClearingCalendar,
         options: LedgerOptions = LedgerOptions()
     ) {
@@ -162,10 +162,10 @@ public final class ShardLedger {
     }
 
     /// The values from which a new leader continues to count its entries.
-    public var sequence: EntrySequence {
+    package var sequence: EntrySequence {
         EntrySequence(ledgerTime: lastLedgerTime, nextOrdinal: nextOrdinal, windows: windowState)
     }
 
     /// Whether all replicas take a checkpoint at this log index. `encodeCheckpoint` sets this to false again.
-    public var checkpointDue: Bool { options.isCheckpointDue(after: appliedBytes, last: checkpointedBytes) }
+    package var checkpointDue: Bool { options.isCheckpointDue(after: appliedBytes, last: checkpointedBytes) }
 }

@@ -75,11 +75,11 @@ struct IndexRestore {
 
 /// Restores a shard's ledger while its snapshot is still arriving. The whole state is read at once. The index is read
 /// in pieces of any size. So the event loop can do other work between two pieces.
-public struct ShardRestore {
+package struct ShardRestore {
     private let ledger: ShardLedger
     private var index = IndexRestore()
 
-    public init(
+    package init(
         state: Slab, shard: ShardID, cluster: ClusterID, slots: SlotMap, shardCount: Int,
         options: LedgerOptions = LedgerOptions()
     ) throws(CheckpointError) {
@@ -90,12 +90,12 @@ public struct ShardRestore {
         try ledger.restoreState(state)
     }
 
-    public mutating func add(_ bytes: UnsafeRawBufferPointer) throws(CheckpointError) {
+    package mutating func add(_ bytes: UnsafeRawBufferPointer) throws(CheckpointError) {
         try index.add(bytes, to: ledger)
     }
 
     /// Returns the ledger, if its index has the counts and digests from the state. Call this once.
-    public func finish() throws(CheckpointError) -> ShardLedger {
+    package func finish() throws(CheckpointError) -> ShardLedger {
         try index.end()
         try ledger.finishRestore()
         return ledger

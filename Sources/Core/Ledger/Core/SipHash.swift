@@ -3,20 +3,20 @@ import Wire
 
 /// SipHash-1-3 (Aumasson and Bernstein, "SipHash: a fast short-input PRF"): one compression round, three finalisation
 /// rounds. It hashes ids, credit batches and states. All words are little endian.
-public struct SipHash: Hashable, Sendable {
-    public let key0: UInt64
-    public let key1: UInt64
+package struct SipHash: Hashable, Sendable {
+    package let key0: UInt64
+    package let key1: UInt64
 
-    public init(key0: UInt64, key1: UInt64) {
+    package init(key0: UInt64, key1: UInt64) {
         self.key0 = key0
         self.key1 = key1
     }
 
     /// The hash for states and credit batches. The key is the cluster's id, which everybody knows.
-    public init(cluster: ClusterID) { self.init(key0: cluster.high, key1: cluster.low) }
+    package init(cluster: ClusterID) { self.init(key0: cluster.high, key1: cluster.low) }
 
     /// What a key is for that comes from the secret. Each hash table whose keys clients choose has its own purpose.
-    public enum Purpose: UInt64, Sendable {
+    package enum Purpose: UInt64, Sendable {
         /// The transaction index. The log and the checkpoints depend on this number, so it never changes.
         case fingerprints = 1
         /// The sums under daily caps.
@@ -28,14 +28,14 @@ public struct SipHash: Hashable, Sendable {
     }
 
     /// The hash for one purpose. Its key is made from the secret, and reveals nothing about other keys.
-    public init(_ purpose: Purpose, of secret: ClusterSecret) {
+    package init(_ purpose: Purpose, of secret: ClusterSecret) {
         let root = SipHash(key0: secret.high, key1: secret.low)
         self.init(key0: root.hash(purpose.rawValue, 0), key1: root.hash(purpose.rawValue, 1))
     }
 
     /// An odd factor for a small table that multiplies its keys. Keys that were chosen without knowing the factor are
     /// spread like any others (Dietzfelbinger, Hagerup, Katajainen and Penttonen, J. Algorithms 25, 1997).
-    public static func factor(_ purpose: Purpose, of secret: ClusterSecret) -> UInt64 {
+    package static func factor(_ purpose: Purpose, of secret: ClusterSecret) -> UInt64 {
         SipHash(purpose, of: secret).key0 | 1
     }
 
@@ -94,7 +94,7 @@ public struct SipHash: Hashable, Sendable {
         return state.finish()
     }
 
-    public func hash(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+    package func hash(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
         var state = State(key0, key1)
         let whole = bytes.count & ~7
         var offset = 0
@@ -114,5 +114,5 @@ public struct SipHash: Hashable, Sendable {
     }
 
     /// Hash of a slab's bytes. Keeps the slab alive until the hash is complete.
-    public func hash(_ slab: Slab) -> UInt64 { withExtendedLifetime(slab) { hash(slab.bytes) } }
+    package func hash(_ slab: Slab) -> UInt64 { withExtendedLifetime(slab) { hash(slab.bytes) } }
 }

@@ -1,14 +1,14 @@
 import ClearingModel
 
 /// How full one of a ledger's bounded tables is.
-public struct TableFill: Hashable, Sendable {
-    public enum Table: String, CaseIterable, Sendable {
+package struct TableFill: Hashable, Sendable {
+    package enum Table: String, CaseIterable, Sendable {
         case reservations, refunds, ordinals, windows, participants, permissions, merchants, days
     }
 
-    public let table: Table
+    package let table: Table
     /// 0 = empty. From 1 on, the table refuses more.
-    public let ratio: Double
+    package let ratio: Double
 
     init(_ table: Table, _ used: some BinaryInteger, of capacity: some BinaryInteger) {
         self.table = table
@@ -18,7 +18,7 @@ public struct TableFill: Hashable, Sendable {
 
 extension ShardLedger {
     /// O(participants).
-    public var tableFills: [TableFill] {
+    package var tableFills: [TableFill] {
         // A bank gets no more authorisation requests when as many payments wait for it as there are free rows.
         let waiting = (0..<accounts.count).lazy.map { Int(self.accounts.parties[$0].waiting) }.max() ?? 0
         // Days have no limit but the disk. One late day is usual if windows are settled once a day.
@@ -33,7 +33,7 @@ extension ShardLedger {
 }
 
 extension DirectoryLedger {
-    public var tableFills: [TableFill] {
+    package var tableFills: [TableFill] {
         [
             TableFill(.windows, windows.open.rawValue - windows.settled.rawValue, of: Limits.unsettledWindows),
             TableFill(.participants, participants.count, of: maximumParticipants),

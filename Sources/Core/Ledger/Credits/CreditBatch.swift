@@ -5,18 +5,18 @@ import Wire
 /// totals, it is the sum of all payments so far.
 ///
 /// A line has 24 bytes in memory and on the wire, with the fields in this order.
-public struct CreditLine: Hashable, Sendable {
-    public static let size = 24
+package struct CreditLine: Hashable, Sendable {
+    package static let size = 24
 
-    public var participant: ParticipantID
+    package var participant: ParticipantID
     /// The part of a total that does not fit into `amount`. 0 in all other lines.
     fileprivate var upperAmount: UInt32 = 0
     /// Sum in minor units of the participant's currency.
-    public var amount: UInt64
+    package var amount: UInt64
     /// Number of payments in the sum.
-    public var count: UInt64
+    package var count: UInt64
 
-    public init(participant: ParticipantID, amount: UInt64, count: UInt64) {
+    package init(participant: ParticipantID, amount: UInt64, count: UInt64) {
         self.participant = participant
         self.amount = amount
         self.count = count
@@ -38,39 +38,39 @@ public struct CreditLine: Hashable, Sendable {
 /// Nodes send `bytes` to each other, and the destination writes the same bytes to its log. They are shared, not copied.
 /// `hash` is computed over exactly these bytes. Every batch contains the hash of the batch before. So the destination
 /// notices if a batch does not continue the batches that it has applied.
-public struct CreditBatch: Hashable, Sendable {
+package struct CreditBatch: Hashable, Sendable {
     /// Size of the head before the lines, in bytes.
-    public static let headerSize = 56
+    package static let headerSize = 56
     /// Largest number of lines in a batch. With them the batch has 64 KiB, and fits into the sections of an entry.
-    public static let maximumLines = 2_728
+    package static let maximumLines = 2_728
     static let maximumBytes = headerSize + maximumLines * CreditLine.size
 
-    public let source: ShardID
-    public let destination: ShardID
-    public let number: BatchNumber
+    package let source: ShardID
+    package let destination: ShardID
+    package let number: BatchNumber
     /// The entry in the source's log that closed the batch.
-    public let sourceIndex: LogIndex
-    public let sourceTerm: Term
+    package let sourceIndex: LogIndex
+    package let sourceTerm: Term
     /// The destination applies the batch only after it has all changes of the directory up to this version.
-    public let directoryVersion: DirectoryVersion
+    package let directoryVersion: DirectoryVersion
     /// Hash of the batch before; 0 for the first batch.
-    public let previousHash: UInt64
+    package let previousHash: UInt64
     /// All lines are credits of this window. The destination applies the batch only when it has this window too. 0: the
     /// lines are totals.
-    public let window: WindowID
+    package let window: WindowID
     /// No credits of this window, or of earlier windows, follow in later batches. In a batch of totals, this is a
     /// participant: see `notifiedThrough`.
-    public let completeThrough: WindowID
+    package let completeThrough: WindowID
     /// A batch without lines only says up to which window the credits are complete.
-    public let lineCount: Int
+    package let lineCount: Int
     /// SipHash-1-3 of `bytes`. The key is the cluster id.
-    public let hash: UInt64
-    public let bytes: Slab
+    package let hash: UInt64
+    package let bytes: Slab
 
-    public func hash(into hasher: inout Hasher) { hasher.combine(hash) }
+    package func hash(into hasher: inout Hasher) { hasher.combine(hash) }
 
     /// Closes a batch with these lines. They must be in strictly ascending order of participants.
-    public init(
+    package init(
         source: ShardID, destination: ShardID, number: BatchNumber, sourceIndex: LogIndex, sourceTerm: Term,
         directoryVersion: DirectoryVersion, previousHash: UInt64, window: WindowID, completeThrough: WindowID,
         lines: [CreditLine], key: SipHash
@@ -103,7 +103,7 @@ public struct CreditBatch: Hashable, Sendable {
     }
 
     /// Reads and checks a batch from `bytes`, which must contain nothing else. Copies the bytes.
-    public init(decoding bytes: UnsafeRawBufferPointer, key: SipHash) throws(WireError) {
+    package init(decoding bytes: UnsafeRawBufferPointer, key: SipHash) throws(WireError) {
         var reader = WireReader(bytes)
         source = try reader.id()
         destination = try reader.id()
@@ -161,43 +161,43 @@ public struct CreditBatch: Hashable, Sendable {
     }
 
     /// The line at `position`, which must be below `lineCount`.
-    public subscript(position: Int) -> CreditLine {
+    package subscript(position: Int) -> CreditLine {
         precondition(position >= 0 && position < lineCount, "a line beyond the batch")
         return bytes.bytes.loadUnaligned(
             fromByteOffset: Self.headerSize + position * CreditLine.size, as: CreditLine.self)
     }
 
-    public var lines: [CreditLine] { (0..<lineCount).map { self[$0] } }
+    package var lines: [CreditLine] { (0..<lineCount).map { self[$0] } }
 
     /// Whether a line says how much the source has paid so far, and not how much more it pays now.
-    public var isTotals: Bool { window == .zero }
+    package var isTotals: Bool { window == .zero }
     /// In a batch of totals: all participants of the destination up to this one are covered. Without a line, the source
     /// has paid nothing to them.
     var notifiedThrough: ParticipantID { ParticipantID(completeThrough.rawValue) }
 
     /// The cursor of a destination after it has applied this batch.
-    public var cursor: CreditCursor {
+    package var cursor: CreditCursor {
         CreditCursor(number: number, sourceIndex: sourceIndex, sourceTerm: sourceTerm, hash: hash)
     }
 }
 
 /// Names one batch in the stream from a source to a destination, usually the last batch that was applied.
-public struct CreditCursor: WireStruct, Hashable {
-    public var number: BatchNumber
-    public var sourceIndex: LogIndex
-    public var sourceTerm: Term
-    public var hash: UInt64
+package struct CreditCursor: WireStruct, Hashable {
+    package var number: BatchNumber
+    package var sourceIndex: LogIndex
+    package var sourceTerm: Term
+    package var hash: UInt64
 
     /// The cursor before the first batch.
-    public static let start = CreditCursor(number: .zero, sourceIndex: .zero, sourceTerm: .zero, hash: 0)
-    public static let blank = start
+    package static let start = CreditCursor(number: .zero, sourceIndex: .zero, sourceTerm: .zero, hash: 0)
+    package static let blank = start
 
     /// The cursor before the first batch after a restart.
-    public static func start(of restart: UInt32) -> CreditCursor {
+    package static func start(of restart: UInt32) -> CreditCursor {
         CreditCursor(number: .start(of: restart), sourceIndex: .zero, sourceTerm: .zero, hash: 0)
     }
 
-    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&number)
         try coder.check(number.rawValue >> 63 == 0, "batch number", number.rawValue)
         try coder.field(&sourceIndex)
@@ -207,20 +207,20 @@ public struct CreditCursor: WireStruct, Hashable {
 }
 
 /// The message with which a destination confirms that it has applied every batch up to the cursor.
-public struct CreditConfirmation: WireStruct, Hashable {
-    public var source: ShardID
-    public var destination: ShardID
-    public var cursor: CreditCursor
+package struct CreditConfirmation: WireStruct, Hashable {
+    package var source: ShardID
+    package var destination: ShardID
+    package var cursor: CreditCursor
 
-    public init(source: ShardID, destination: ShardID, cursor: CreditCursor) {
+    package init(source: ShardID, destination: ShardID, cursor: CreditCursor) {
         self.source = source
         self.destination = destination
         self.cursor = cursor
     }
 
-    public static let blank = CreditConfirmation(source: .directory, destination: .directory, cursor: .blank)
+    package static let blank = CreditConfirmation(source: .directory, destination: .directory, cursor: .blank)
 
-    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&source)
         try coder.field(&destination)
         try coder.zeros(4, "confirmation reserved")

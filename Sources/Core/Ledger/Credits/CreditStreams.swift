@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// Why a credit stream is halted. This is part of the ledger's state. A halted stream continues only after a restart.
-public enum StreamHalt: UInt8, Sendable, CaseIterable {
+package enum StreamHalt: UInt8, Sendable, CaseIterable {
     case running = 0
     /// At the destination: the hash, source index or source term of a batch does not fit the batches before.
     case mismatch = 1
@@ -17,12 +17,12 @@ public enum StreamHalt: UInt8, Sendable, CaseIterable {
 }
 
 /// A halted stream, for the status and for alerts.
-public struct HaltedStream: Hashable, Sendable {
-    public var source: ShardID
-    public var destination: ShardID
-    public var reason: StreamHalt
+package struct HaltedStream: Hashable, Sendable {
+    package var source: ShardID
+    package var destination: ShardID
+    package var reason: StreamHalt
 
-    public init(source: ShardID, destination: ShardID, reason: StreamHalt) {
+    package init(source: ShardID, destination: ShardID, reason: StreamHalt) {
         self.source = source
         self.destination = destination
         self.reason = reason
@@ -30,17 +30,17 @@ public struct HaltedStream: Hashable, Sendable {
 }
 
 /// The state of the two credit streams between this shard and another shard. Used for checks from outside the ledger.
-public struct StreamInspection: Hashable, Sendable {
+package struct StreamInspection: Hashable, Sendable {
     /// The last batch from the other shard that was applied here.
-    public var applied = CreditCursor.start
+    package var applied = CreditCursor.start
     /// The last batch for the other shard that was closed, and the last batch that the other shard confirmed.
-    public var closed = BatchNumber.zero
-    public var confirmed = BatchNumber.zero
+    package var closed = BatchNumber.zero
+    package var confirmed = BatchNumber.zero
 
-    public init() {}
+    package init() {}
 }
 
-public enum BatchAdmission: Hashable, Sendable {
+package enum BatchAdmission: Hashable, Sendable {
     case apply
     /// The batch is already applied. Send the confirmation again.
     case alreadyApplied

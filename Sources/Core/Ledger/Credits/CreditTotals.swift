@@ -61,13 +61,13 @@ struct CreditSums {
 }
 
 /// What the totals of a source have changed at the destination.
-public struct CreditCorrection: Hashable, Sendable {
-    public var source: ShardID
+package struct CreditCorrection: Hashable, Sendable {
+    package var source: ShardID
     /// Number of participants whose position has changed.
-    public var participants = 0
+    package var participants = 0
     /// In minor units, over all currencies.
-    public var added: UInt128 = 0
-    public var taken: UInt128 = 0
+    package var added: UInt128 = 0
+    package var taken: UInt128 = 0
 
     /// Records the change of one participant's position.
     mutating func add(_ change: Int128) {

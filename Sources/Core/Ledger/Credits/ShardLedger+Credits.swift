@@ -24,10 +24,10 @@ import ClearingModel
 extension ShardLedger {
     /// Whether a flush mark would close a batch now, also one without lines after a cut-off. If so, the leader sets a
     /// flush mark as soon as `Limits.flushInterval` has passed since the last one.
-    public var hasClosableCredits: Bool { (1...shardCount).contains { owesBatch(to: $0) && hasRoom(to: $0) } }
+    package var hasClosableCredits: Bool { (1...shardCount).contains { owesBatch(to: $0) && hasRoom(to: $0) } }
 
     /// Whether any credits are in no batch yet. This includes credits for which no batch can be closed now.
-    public var hasOpenCredits: Bool { (1...shardCount).contains { hasOpenLines(to: $0) } }
+    package var hasOpenCredits: Bool { (1...shardCount).contains { hasOpenLines(to: $0) } }
 
     private func hasOpenLines(to destination: Int) -> Bool {
         openCredits.lineCounts[destination] > 0 || !outgoing[destination].waiting.isEmpty
@@ -49,11 +49,11 @@ extension ShardLedger {
     }
 
     /// Closed batches that the destination has not confirmed, oldest first. A leader sends them again until it does.
-    public func unconfirmedBatches(to destination: ShardID) -> [CreditBatch] {
+    package func unconfirmedBatches(to destination: ShardID) -> [CreditBatch] {
         outgoing[Int(destination.rawValue)].unconfirmed
     }
 
-    public func inspectStream(with other: ShardID) -> StreamInspection {
+    package func inspectStream(with other: ShardID) -> StreamInspection {
         var found = StreamInspection()
         found.applied = incomingCursor(from: other)
         found.closed = lastClosed(to: other).number
@@ -61,19 +61,19 @@ extension ShardLedger {
         return found
     }
 
-    public func incomingCursor(from source: ShardID) -> CreditCursor { incoming[Int(source.rawValue)].cursor }
-    public func lastClosed(to destination: ShardID) -> CreditCursor { outgoing[Int(destination.rawValue)].last }
-    public func confirmed(by destination: ShardID) -> CreditCursor { outgoing[Int(destination.rawValue)].confirmed }
+    package func incomingCursor(from source: ShardID) -> CreditCursor { incoming[Int(source.rawValue)].cursor }
+    package func lastClosed(to destination: ShardID) -> CreditCursor { outgoing[Int(destination.rawValue)].last }
+    package func confirmed(by destination: ShardID) -> CreditCursor { outgoing[Int(destination.rawValue)].confirmed }
 
     /// The confirmation that a leader sends to a source for all applied batches; `nil` if there are none.
-    public func confirmation(for source: ShardID) -> CreditConfirmation? {
+    package func confirmation(for source: ShardID) -> CreditConfirmation? {
         let cursor = incomingCursor(from: source)
         guard cursor.number > .zero else { return nil }
         return CreditConfirmation(source: source, destination: shard, cursor: cursor)
     }
 
     /// O(shards), and fast while all streams run: leaders look at it all the time.
-    public var haltedStreams: [HaltedStream] {
+    package var haltedStreams: [HaltedStream] {
         var halted: [HaltedStream] = []
         for other in 1...shardCount {
             let id = ShardID(UInt16(other))
@@ -91,7 +91,7 @@ extension ShardLedger {
     /// it.
     ///
     /// - Parameter after: the cursor after the batches that the leader has proposed but not applied yet.
-    public func admission(of batch: CreditBatch, after proposed: CreditCursor? = nil) -> BatchAdmission {
+    package func admission(of batch: CreditBatch, after proposed: CreditCursor? = nil) -> BatchAdmission {
         let source = Int(batch.source.rawValue)
         guard batch.destination == shard, source <= shardCount else { return .wrongDestination }
         let (restart, halt) = (batch.number.restart, incoming[source].halt)

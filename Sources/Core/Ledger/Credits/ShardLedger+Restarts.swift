@@ -8,19 +8,19 @@ import Wire
 //     destination                      corrects what it has credited, and then continues as before
 
 /// An operator's command to restart the credit stream to another shard. It is in the log of the source.
-public struct CreditRestart: WireStruct, Hashable {
-    public var destination: ShardID
+package struct CreditRestart: WireStruct, Hashable {
+    package var destination: ShardID
     /// How often the stream is restarted, this time included.
-    public var number: UInt32
+    package var number: UInt32
 
-    public static let blank = CreditRestart(destination: .directory, number: 0)
+    package static let blank = CreditRestart(destination: .directory, number: 0)
 
-    public init(destination: ShardID, number: UInt32) {
+    package init(destination: ShardID, number: UInt32) {
         self.destination = destination
         self.number = number
     }
 
-    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&destination)
         try coder.check(
             (1...UInt16(Limits.maximumShards)).contains(destination.rawValue), "restart destination",
@@ -35,7 +35,7 @@ public struct CreditRestart: WireStruct, Hashable {
 
 extension ShardLedger {
     /// Whether the stream to a destination was restarted, and the destination has not confirmed any batch since then.
-    public func isRestarting(to destination: ShardID) -> Bool {
+    package func isRestarting(to destination: ShardID) -> Bool {
         let confirmed = confirmed(by: destination).number
         return confirmed.restart > 0 && confirmed.count == 0
     }

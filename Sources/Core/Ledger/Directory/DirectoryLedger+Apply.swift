@@ -2,7 +2,7 @@ import ClearingModel
 import Wire
 
 /// What the directory replies to one command.
-public enum DirectoryReply: Hashable, Sendable {
+package enum DirectoryReply: Hashable, Sendable {
     /// To a `directoryChange`. If it has failures, the command changed nothing.
     case change(DirectoryChangeReply)
     /// To a `windowOperation`.
@@ -14,7 +14,7 @@ extension DirectoryLedger {
     ///
     /// - Parameter replies: is replaced by one reply for each `directoryChange` and `windowOperation`, in their order.
     /// - Precondition: the same as for `ShardLedger.apply`.
-    public func apply(
+    package func apply(
         _ payload: UnsafeRawBufferPointer, index: LogIndex, term: Term, replies: inout [DirectoryReply]
     ) {
         let view: EntryView
@@ -48,7 +48,7 @@ extension DirectoryLedger {
     }
 
     /// The errors that a command would have in the current state. Changes nothing.
-    public func errors(in changes: [DirectoryChange]) -> [DirectoryChangeReply.Failure] {
+    package func errors(in changes: [DirectoryChange]) -> [DirectoryChangeReply.Failure] {
         var new = Additions()
         return changes.enumerated().compactMap { position, change in
             error(in: change, &new).map { DirectoryChangeReply.Failure(change: position, error: $0) }

@@ -7,7 +7,7 @@ extension DirectoryLedger {
     /// A shard with cursor 0 always gets a page, even from an empty directory, because it needs the calendar.
     ///
     /// - Parameter maxBytes: largest size of the page. The page has at least one record, even if this record is larger.
-    public func update(after cursor: DirectoryVersion, maxBytes: Int) -> DirectoryUpdate? {
+    package func update(after cursor: DirectoryVersion, maxBytes: Int) -> DirectoryUpdate? {
         guard cursor < version || cursor == .zero else { return nil }
         var page = DirectoryUpdate(
             after: cursor, through: cursor, newest: version, calendar: calendar, secret: secret, participants: [],
@@ -30,16 +30,16 @@ extension DirectoryLedger {
     }
 
     /// A hash of the whole state, 64 bits.
-    public var stateHash: UInt64 { hashKey.hash(encodeState()) }
+    package var stateHash: UInt64 { hashKey.hash(encodeState()) }
 
     /// The content of a checkpoint. The directory has no transaction index, so the state is everything.
-    public func encodeCheckpoint() -> CheckpointContent {
+    package func encodeCheckpoint() -> CheckpointContent {
         checkpointedBytes = appliedBytes
         return CheckpointContent(state: encodeState())
     }
 
     /// Encodes the state. The records are in order of version, so the bytes are the same after a restore.
-    public func encodeState() -> Slab {
+    package func encodeState() -> Slab {
         var writer = WireWriter(reserving: 128 + history.count * 48)
         writer.u16(EntryHeader.schema)
         writer.id(ShardID.directory)
@@ -68,7 +68,7 @@ extension DirectoryLedger {
     }
 
     /// Restores the directory that encoded `state`.
-    public convenience init(
+    package convenience init(
         restoring state: Slab, cluster: ClusterID, maximumParticipants: Int, options: LedgerOptions = LedgerOptions()
     ) throws(CheckpointError) {
         var reader = WireReader(state.bytes)

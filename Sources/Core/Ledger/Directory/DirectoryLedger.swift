@@ -7,22 +7,22 @@ import Wire
 /// A command is one `directoryChange` section. If one of its changes is invalid, nothing of the command is applied.
 /// Otherwise each change gets the next version. So a shard can fetch all changes after the version that it knows.
 /// Merchants and profiles take no versions, because shards never fetch them.
-public final class DirectoryLedger {
-    public let cluster: ClusterID
-    public let hashKey: SipHash
-    public internal(set) var calendar: ClearingCalendar
+package final class DirectoryLedger {
+    package let cluster: ClusterID
+    package let hashKey: SipHash
+    package internal(set) var calendar: ClearingCalendar
     /// The cluster's secret. The first leader of a new cluster logs it. No reply to a client contains it.
-    public internal(set) var secret = ClusterSecret.none
+    package internal(set) var secret = ClusterSecret.none
     /// How often another secret was in an applied entry, since the process started. In a correct log there is only one.
-    public internal(set) var refusedSecrets = 0
+    package internal(set) var refusedSecrets = 0
 
-    public internal(set) var appliedIndex = LogIndex.zero
-    public internal(set) var appliedTerm = Term.zero
-    public internal(set) var lastLedgerTime = WallTime.zero
+    package internal(set) var appliedIndex = LogIndex.zero
+    package internal(set) var appliedTerm = Term.zero
+    package internal(set) var lastLedgerTime = WallTime.zero
     /// Version of the last change.
-    public internal(set) var version = DirectoryVersion.zero
+    package internal(set) var version = DirectoryVersion.zero
     /// Number of all commands in the applied entries, including invalid commands.
-    public internal(set) var commandCount: UInt64 = 0
+    package internal(set) var commandCount: UInt64 = 0
     /// Which settlement window is open, and which one was settled last.
     var book = WindowBook()
     var appliedBytes: UInt64 = 0
@@ -46,7 +46,7 @@ public final class DirectoryLedger {
         var position: Int
     }
 
-    public init(
+    package init(
         cluster: ClusterID, calendar: ClearingCalendar = ClearingCalendar(), maximumParticipants: Int,
         options: LedgerOptions = LedgerOptions()
     ) {
@@ -58,26 +58,26 @@ public final class DirectoryLedger {
     }
 
     /// The values from which a new leader continues to count its entries.
-    public var sequence: EntrySequence {
+    package var sequence: EntrySequence {
         EntrySequence(ledgerTime: lastLedgerTime, nextOrdinal: .zero, windows: .first)
     }
 
-    public var checkpointDue: Bool { options.isCheckpointDue(after: appliedBytes, last: checkpointedBytes) }
+    package var checkpointDue: Bool { options.isCheckpointDue(after: appliedBytes, last: checkpointedBytes) }
 
-    public func participant(_ id: ParticipantID) -> Versioned<Participant>? {
+    package func participant(_ id: ParticipantID) -> Versioned<Participant>? {
         participantPositions[id].map { participants[$0] }
     }
 
     /// All participants, ascending by id.
-    public var participantList: [Participant] { participants.map(\.record).sorted { $0.id < $1.id } }
+    package var participantList: [Participant] { participants.map(\.record).sorted { $0.id < $1.id } }
 
     /// All permissions, ascending by instructing participant and then by debtors.
-    public var permissionList: [Permission] {
+    package var permissionList: [Permission] {
         permissions.map(\.record).sorted { PermissionKey($0) < PermissionKey($1) }
     }
 
     /// One page of the directory. The request's cursor is the number of items on earlier pages, or the last merchant.
-    public func list(_ request: DirectoryListRequest) -> DirectoryListReply {
+    package func list(_ request: DirectoryListRequest) -> DirectoryListReply {
         func page<Item>(_ items: [Item], _ change: (Item) -> DirectoryChange) -> DirectoryListReply {
             let start = Int(min(request.cursor, UInt64(items.count)))
             let end = min(start + request.maximumItems, items.count)

@@ -29,21 +29,21 @@ extension PermissionKey {
 }
 
 /// A participant or permission, with the version of its last change.
-public struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
-    public var version: DirectoryVersion
-    public var record: Record
+package struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
+    package var version: DirectoryVersion
+    package var record: Record
 
-    public init(version: DirectoryVersion, record: Record) {
+    package init(version: DirectoryVersion, record: Record) {
         self.version = version
         self.record = record
     }
 
-    public func encode(into writer: inout WireWriter) {
+    package func encode(into writer: inout WireWriter) {
         writer.id(version)
         record.encode(into: &writer)
     }
 
-    public init(decoding reader: inout WireReader) throws(WireError) {
+    package init(decoding reader: inout WireReader) throws(WireError) {
         version = try reader.id()
         record = try Record(decoding: &reader)
     }
@@ -56,26 +56,26 @@ public struct Versioned<Record: WireValue & Hashable>: WireValue, Hashable {
 /// A page lacks the records that have changed again up to `newest`: they come with a later page. So the shard knows
 /// everything up to its cursor only when the cursor has reached the `newest` of every page before. This also holds if
 /// the pages come from several nodes, of which some are behind.
-public struct DirectoryUpdate: WireStruct, Hashable {
+package struct DirectoryUpdate: WireStruct, Hashable {
     static let headerSize = 60
     /// Size of a participant and of a permission in bytes, each with its version.
     static let participantSize = 8 + 19
     static let permissionSize = 8 + 52
 
-    public var after: DirectoryVersion
-    public var through: DirectoryVersion
+    package var after: DirectoryVersion
+    package var through: DirectoryVersion
     /// The version of the directory from which the page was made.
-    public var newest: DirectoryVersion
+    package var newest: DirectoryVersion
     /// The calendar of version `newest`.
-    public var calendar: ClearingCalendar
+    package var calendar: ClearingCalendar
     /// The cluster's secret, if the directory had it at version `newest`.
-    public var secret: ClusterSecret
+    package var secret: ClusterSecret
     /// In ascending order of version.
-    public var participants: [Versioned<Participant>]
+    package var participants: [Versioned<Participant>]
     /// In ascending order of version.
-    public var permissions: [Versioned<Permission>]
+    package var permissions: [Versioned<Permission>]
 
-    public init(
+    package init(
         after: DirectoryVersion, through: DirectoryVersion, newest: DirectoryVersion, calendar: ClearingCalendar,
         secret: ClusterSecret, participants: [Versioned<Participant>], permissions: [Versioned<Permission>]
     ) {
@@ -88,11 +88,11 @@ public struct DirectoryUpdate: WireStruct, Hashable {
         self.permissions = permissions
     }
 
-    public static let blank = DirectoryUpdate(
+    package static let blank = DirectoryUpdate(
         after: .zero, through: .zero, newest: .zero, calendar: .blank, secret: .none, participants: [],
         permissions: [])
 
-    public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
+    package mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
         try coder.field(&after)
         try coder.field(&through)
         try coder.field(&newest)

@@ -13,7 +13,7 @@ import Wire
 extension ShardLedger {
     /// The shards whose credits are missing, so that the next window cannot close. Empty if only the cut-off is
     /// missing.
-    public var awaitedShards: [ShardID] {
+    package var awaitedShards: [ShardID] {
         guard closedThrough.next < windowState.open else { return [] }
         return (1...UInt16(shardCount)).map { ShardID($0) }.filter {
             $0 != shard && incoming[Int($0.rawValue)].completeThrough <= closedThrough
@@ -21,7 +21,7 @@ extension ShardLedger {
     }
 
     /// The report of a closed window with its hash; `nil` = not closed, or forgotten.
-    public func report(of window: WindowID) -> (rows: [SettlementRow], hash: UInt64)? {
+    package func report(of window: WindowID) -> (rows: [SettlementRow], hash: UInt64)? {
         let position = reports.count - 1 - (Int(closedThrough.rawValue) - Int(window.rawValue))
         guard reports.indices.contains(position) else { return nil }
         return (reports[position].rows, reports[position].hash)

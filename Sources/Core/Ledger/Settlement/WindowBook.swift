@@ -68,19 +68,19 @@ struct WindowBook: WireStruct {
 }
 
 extension DirectoryLedger {
-    public var windows: WindowState { book.windows }
+    package var windows: WindowState { book.windows }
     /// The digest of the last settled window; 0 = none is settled.
-    public var windowDigest: UInt64 { book.digest }
+    package var windowDigest: UInt64 { book.digest }
     /// How often the leader cuts off by itself; 0 = only operators do.
-    public var scheduleSeconds: UInt32 { book.scheduleSeconds }
+    package var scheduleSeconds: UInt32 { book.scheduleSeconds }
     /// The ledger time of the last cut-off; 0 = there was none.
-    public var cutOffAt: WallTime { book.cutOffAt }
+    package var cutOffAt: WallTime { book.cutOffAt }
 
     /// The result that an operation would have now. Changes nothing.
-    public func reply(to operation: WindowOperation?) -> WindowReply.Result {
+    package func reply(to operation: WindowOperation?) -> WindowReply.Result {
         operation.map { book.result(of: $0) } ?? .done
     }
 
     /// The scheduled cut-off at this time; `nil` = none is due, or the backlog is full.
-    public func dueCutOff(at wall: WallTime) -> WindowOperation? { book.dueCutOff(at: wall, calendar) }
+    package func dueCutOff(at wall: WallTime) -> WindowOperation? { book.dueCutOff(at: wall, calendar) }
 }

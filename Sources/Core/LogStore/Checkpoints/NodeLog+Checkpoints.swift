@@ -3,28 +3,28 @@ import Ledger
 import Raft
 
 /// A section of a checkpoint file. The section can be read in pieces.
-public struct CheckpointSection: Hashable, Sendable {
-    public var shard: ShardID
+package struct CheckpointSection: Hashable, Sendable {
+    package var shard: ShardID
     /// The index of the checkpoint whose file contains the section.
-    public var index: LogIndex
+    package var index: LogIndex
     var offset: UInt64
-    public var length: UInt64
-    public var checksum: UInt32
+    package var length: UInt64
+    package var checksum: UInt32
 }
 
 /// A checkpoint whose sections can be read in pieces.
-public struct OpenCheckpoint: Sendable {
-    public var info: CheckpointInfo
+package struct OpenCheckpoint: Sendable {
+    package var info: CheckpointInfo
     /// The section with the state, then the index sections of the chain, oldest first.
-    public var sections: [CheckpointSection]
-    public var stateBytes: UInt64 { sections[0].length }
-    public var totalBytes: UInt64 { sections.reduce(0) { $0 + $1.length } }
+    package var sections: [CheckpointSection]
+    package var stateBytes: UInt64 { sections[0].length }
+    package var totalBytes: UInt64 { sections.reduce(0) { $0 + $1.length } }
 }
 
 extension NodeLog {
     /// The checkpoints of a shard, newest first. Each of them had an undamaged header at the start, or was written
     /// later.
-    public func checkpoints(of shard: ShardID) -> [CheckpointInfo] { logs[slot(shard)].checkpoints.infos }
+    package func checkpoints(of shard: ShardID) -> [CheckpointInfo] { logs[slot(shard)].checkpoints.infos }
 
     /// Writes a checkpoint to a temporary file, syncs the file, and then gives it the final name. Ends with the event
     /// `.checkpointDurable` or `.checkpointFailed`.
@@ -34,7 +34,7 @@ extension NodeLog {
     /// no earlier one. Afterwards the log removes the checkpoint files that no chain needs.
     /// - Precondition: no other checkpoint of this shard is being written. `index` is above the newest checkpoint, and
     ///   all entries up to `index` are committed.
-    public mutating func writeCheckpoint(
+    package mutating func writeCheckpoint(
         shard: ShardID, index: LogIndex, term: Term, membership: Membership, content: CheckpointContent,
         isFull: Bool = false, ops: inout [DiskOperation]
     ) {
@@ -45,21 +45,21 @@ extension NodeLog {
 
     /// Reads the newest checkpoint whose whole chain can be read. Ends with the event `.checkpointLoaded`. Before that,
     /// an event `.checkpointDamaged` comes for each file that cannot be read.
-    public mutating func loadCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
+    package mutating func loadCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
         defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.read(isOutline: false, &disk, &events)
     }
 
     /// Finds the newest checkpoint whose chain has undamaged headers. Keeps the files of this chain until
     /// `closeCheckpoint`. Ends with the event `.checkpointOpened`.
-    public mutating func openCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
+    package mutating func openCheckpoint(shard: ShardID, ops: inout [DiskOperation], events: inout [LogEvent]) {
         defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.read(isOutline: true, &disk, &events)
     }
 
     /// Reads a piece of a section of the open checkpoint, and does not check the bytes. Ends with the event
     /// `.checkpointPiece`.
-    public mutating func readCheckpoint(
+    package mutating func readCheckpoint(
         _ section: CheckpointSection, offset: UInt64, count: Int, token: UInt64, ops: inout [DiskOperation]
     ) {
         defer { disk.drain(to: &ops) }
@@ -67,13 +67,13 @@ extension NodeLog {
     }
 
     /// Releases the shard's open checkpoint, so its files may be removed.
-    public mutating func closeCheckpoint(shard: ShardID, ops: inout [DiskOperation]) {
+    package mutating func closeCheckpoint(shard: ShardID, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         logs[slot(shard)].checkpoints.close(&disk)
     }
 
     /// Stops using a damaged file of the open checkpoint. Sends the event `.checkpointDamaged`.
-    public mutating func distrustCheckpoint(
+    package mutating func distrustCheckpoint(
         _ section: CheckpointSection, ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
         defer { disk.drain(to: &ops) }
@@ -92,7 +92,7 @@ extension NodeLog {
 /// If the node stops before `finishSnapshot`, the next start removes the file.
 extension NodeLog {
     /// Creates the file for a snapshot of the state after `index`. `sectionBytes` are the lengths of the sections.
-    public mutating func beginSnapshot(
+    package mutating func beginSnapshot(
         shard: ShardID, index: LogIndex, sectionBytes: [UInt64], ops: inout [DiskOperation]
     ) {
         defer { disk.drain(to: &ops) }
@@ -102,7 +102,7 @@ extension NodeLog {
 
     /// Writes the next bytes, one section after the other. Ends with the event `.snapshotWritten` or `.snapshotFailed`.
     /// - Precondition: the sections have room for these bytes.
-    public mutating func appendSnapshot(_ bytes: UnsafeRawBufferPointer, ops: inout [DiskOperation]) {
+    package mutating func appendSnapshot(_ bytes: UnsafeRawBufferPointer, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         precondition(snapshot != nil, "a piece of no snapshot")
         snapshot?.append(bytes, &disk)
@@ -111,7 +111,7 @@ extension NodeLog {
     /// Turns the complete snapshot into a full checkpoint. Ends with the event `.checkpointDurable` or
     /// `.checkpointFailed`.
     /// - Precondition: as for `writeCheckpoint`.
-    public mutating func finishSnapshot(term: Term, membership: Membership, ops: inout [DiskOperation]) {
+    package mutating func finishSnapshot(term: Term, membership: Membership, ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard let snapshot, snapshot.isWhole else { preconditionFailure("the end of no snapshot, or of a part") }
         self.snapshot = nil
@@ -119,7 +119,7 @@ extension NodeLog {
     }
 
     /// Gives up the unfinished snapshot, and removes its file.
-    public mutating func dropSnapshot(ops: inout [DiskOperation]) {
+    package mutating func dropSnapshot(ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         snapshot?.drop(&disk)
         snapshot = nil

@@ -15,7 +15,7 @@ extension NodeLog {
     /// The event brings at least one entry, and further entries only up to `maxBytes` of payload. It may bring fewer
     /// entries, so request the entries after the last one. The log checks the checksums, and leaves out entries that
     /// were truncated during the read.
-    public mutating func read(
+    package mutating func read(
         shard: ShardID, from: LogIndex, maxBytes: Int, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
     ) {
@@ -25,7 +25,7 @@ extension NodeLog {
 
     /// Reads whole entries in the same way, beginning with the entry that contains a payment. If the log does not have
     /// this entry, it begins with the next entry with payments that it has.
-    public mutating func read(
+    package mutating func read(
         shard: ShardID, from: Ordinal, maxBytes: Int, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
     ) {
@@ -41,7 +41,7 @@ extension NodeLog {
     ///
     /// Without `verify`, the log reads less of a large entry if only one of its payments is wanted: the header and the
     /// payment. It does not check these bytes. If the payments then seem to differ, read again with `verify`.
-    public mutating func readRecords(
+    package mutating func readRecords(
         shard: ShardID, ordinals: ArraySlice<Ordinal>, verify: Bool = false, token: UInt64, ops: inout [DiskOperation],
         events: inout [LogEvent]
     ) {

@@ -27,7 +27,7 @@ extension NodeLog {
     var hasFailed: Bool { if case .failed = phase { true } else { false } }
 
     /// Starts recovery, which ends with the event `.recovered` or `.recoveryFailed`.
-    public mutating func recover(_ ops: inout [DiskOperation]) {
+    package mutating func recover(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard case .closed = phase else { preconditionFailure("recovered twice") }
         phase = .reading(Recovery(owner: owner, shards: shards, slots: slots, segments: segments, &disk))

@@ -22,7 +22,7 @@ extension NodeLog {
     ///
     /// - Parameter retained: for each shard, the first entry that must stay. If a shard is not in this list, all its
     ///   entries stay.
-    public mutating func expire(
+    package mutating func expire(
         retained: [(shard: ShardID, from: LogIndex)], ops: inout [DiskOperation], events: inout [LogEvent]
     ) {
         defer { disk.drain(to: &ops) }

@@ -77,7 +77,7 @@ extension NodeLog {
 
     /// Queries the free space. The result is the event `.freeSpace`. The log queries it by itself at the start and
     /// while it writes. Call this about once a second, to notice also without writes when a full disk has space again.
-    public mutating func checkFreeSpace(_ ops: inout [DiskOperation]) {
+    package mutating func checkFreeSpace(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         if !hasFailed { space.query(&disk) }
     }

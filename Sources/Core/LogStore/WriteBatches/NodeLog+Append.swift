@@ -9,7 +9,7 @@ extension NodeLog {
     /// - Returns: the number of the last record. The entries are durable when `.durable(through:)` reaches this number.
     /// - Precondition: the event `.recovered` has come, and the terms do not fall.
     @discardableResult
-    public mutating func append(_ entries: [RaftEntry], shard: ShardID) -> LogSequence {
+    package mutating func append(_ entries: [RaftEntry], shard: ShardID) -> LogSequence {
         let slot = slot(shard)
         for entry in entries { stage(logs[slot].append(entry)) }
         return staged.through
@@ -22,7 +22,7 @@ extension NodeLog {
     /// - Precondition: no entry is above the shard's last one, and the peer has the right entries. An entry is right if
     ///   it is committed, or if this log names the same term for it.
     @discardableResult
-    public mutating func appendRepair(_ entries: [RaftEntry], shard: ShardID) -> LogSequence {
+    package mutating func appendRepair(_ entries: [RaftEntry], shard: ShardID) -> LogSequence {
         let slot = slot(shard)
         for entry in entries { stage(logs[slot].repair(entry)) }
         return staged.through
@@ -32,14 +32,14 @@ extension NodeLog {
     /// - Parameter term: the term of the leader that requested the truncation. It only helps people who examine the
     ///   log.
     @discardableResult
-    public mutating func appendTruncate(shard: ShardID, from: LogIndex, term: Term) -> LogSequence {
+    package mutating func appendTruncate(shard: ShardID, from: LogIndex, term: Term) -> LogSequence {
         stage(logs[slot(shard)].truncate(from: from, term: term))
         return staged.through
     }
 
     /// Stages the term, vote and commit hint of the shard, together with its fence.
     @discardableResult
-    public mutating func appendHardState(_ state: HardState, shard: ShardID) -> LogSequence {
+    package mutating func appendHardState(_ state: HardState, shard: ShardID) -> LogSequence {
         stage(logs[slot(shard)].set(state))
         return staged.through
     }
@@ -50,7 +50,7 @@ extension NodeLog {
     ///
     /// `.noCampaign` is not saved, because every start finds the remaining holes again.
     @discardableResult
-    public mutating func setFence(_ fence: Fence, shard: ShardID) -> LogSequence {
+    package mutating func setFence(_ fence: Fence, shard: ShardID) -> LogSequence {
         stage(logs[slot(shard)].set(fence))
         return staged.through
     }
@@ -61,7 +61,7 @@ extension NodeLog {
     /// If the log has an entry with this index and term, the entries above it stay (Raft §7). Otherwise they are
     /// dropped.
     @discardableResult
-    public mutating func appendLogStart(
+    package mutating func appendLogStart(
         shard: ShardID, index: LogIndex, term: Term, membership: Membership
     ) -> LogSequence {
         stage(logs[slot(shard)].move(to: LogStart(index: index, term: term, membership: membership)))

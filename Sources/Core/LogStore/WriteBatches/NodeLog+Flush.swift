@@ -7,7 +7,7 @@ extension NodeLog {
     ///
     /// Call this at the end of every iteration of the event loop. Then all records of the loop iteration share one
     /// sync. Records that had to wait for the disk share this sync too.
-    public mutating func flush(_ ops: inout [DiskOperation]) {
+    package mutating func flush(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         flush()
     }
@@ -29,7 +29,7 @@ extension NodeLog {
 
     /// Writes a closing mark if everything is durable and the last batch is not a closing mark. Because of the mark, a
     /// later start can tell damage in the last batch from an interrupted write.
-    public mutating func closeIdle(_ ops: inout [DiskOperation]) {
+    package mutating func closeIdle(_ ops: inout [DiskOperation]) {
         defer { disk.drain(to: &ops) }
         guard isRunning, staged.isEmpty, batches.isEmpty, roll == .none, active.opening == 0,
             !batches.isLastClosing, active.fits(bytes: Layout.alignment, records: 0)

@@ -1,9 +1,9 @@
 import ArgumentParser
 import ClearingModel
 import Client
-import ClientConnection
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Synchronization
 import Text
 import Wire

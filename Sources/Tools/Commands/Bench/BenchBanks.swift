@@ -1,5 +1,5 @@
-import Bench
 import CommandSupport
+import Experiments
 import Glibc
 import LocalCluster
 

@@ -1,10 +1,10 @@
 import ArgumentParser
-import Bench
 import ClearingModel
-import ClientConnection
 import CommandSupport
+import Experiments
 import Foundation
 import LocalCluster
+import SuanpanClient
 
 struct BenchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,9 +1,9 @@
-import Bench
 import ClearingModel
-import ClientConnection
 import CommandSupport
+import Experiments
 import Glibc
 import LocalCluster
+import SuanpanClient
 
 /// What the main thread does during the load of the cases `failover`, `long` and `authorised-dead-bank`.
 extension BenchRun {

@@ -1,6 +1,6 @@
-import Bench
 import ClearingModel
 import CommandSupport
+import Experiments
 import Glibc
 import LocalCluster
 import Synchronization

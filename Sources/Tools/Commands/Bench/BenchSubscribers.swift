@@ -1,8 +1,8 @@
-import Bench
 import ClearingModel
 import Client
-import ClientConnection
+import Experiments
 import LocalCluster
+import SuanpanClient
 import Wire
 
 /// The subscribers of a case, which are notified of its payments beside the load.

@@ -1,6 +1,6 @@
-import Bench
-import ClientConnection
+import Experiments
 import LocalCluster
+import SuanpanClient
 import Wire
 
 /// The case with a settlement window a second.

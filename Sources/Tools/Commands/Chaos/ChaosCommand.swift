@@ -1,10 +1,10 @@
 import ArgumentParser
-import Chaos
 import ClearingModel
-import ClientConnection
 import CommandSupport
+import Experiments
 import Faults
 import LocalCluster
+import SuanpanClient
 import Workload
 
 /// `suanpan chaos …`: injects faults under load, and evaluates whether the cluster kept its guarantees.

@@ -1,10 +1,9 @@
 import Audit
-import Bench
-import Chaos
 import ClearingModel
-import ClientConnection
 import CommandSupport
+import Experiments
 import LocalCluster
+import SuanpanClient
 import Text
 import Workload
 

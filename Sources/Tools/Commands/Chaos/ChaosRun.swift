@@ -1,9 +1,9 @@
-import Chaos
 import ClearingModel
-import ClientConnection
 import CommandSupport
+import Experiments
 import Faults
 import LocalCluster
+import SuanpanClient
 import Workload
 
 /// Runs a scenario on a cluster. This thread injects the faults. The load and the status sampler have their own.

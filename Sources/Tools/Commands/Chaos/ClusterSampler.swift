@@ -1,8 +1,8 @@
-import Chaos
 import ClearingModel
-import ClientConnection
+import Experiments
 import Foundation
 import LocalCluster
+import SuanpanClient
 import Synchronization
 
 /// Polls the status of the nodes ten times a second. It has its own thread, because an unresponsive node takes 300 ms.

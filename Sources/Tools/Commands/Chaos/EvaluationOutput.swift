@@ -1,6 +1,6 @@
 import ArgumentParser
-import Chaos
 import CommandSupport
+import Experiments
 import LocalCluster
 import Text
 

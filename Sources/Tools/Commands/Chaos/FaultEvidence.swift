@@ -1,5 +1,5 @@
-import Chaos
 import ClearingModel
+import Experiments
 import Faults
 import LocalCluster
 import Text

@@ -1,8 +1,8 @@
-import Chaos
 import ClearingModel
-import ClientConnection
+import Experiments
 import Faults
 import LocalCluster
+import SuanpanClient
 import Workload
 
 /// A fault that a run has injected, and what the run knows about it.

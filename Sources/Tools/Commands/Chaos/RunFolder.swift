@@ -1,8 +1,8 @@
-import Chaos
 import ClearingModel
-import ClientConnection
+import Experiments
 import Foundation
 import LocalCluster
+import SuanpanClient
 import Text
 
 /// The directory of a run, with the names of its files.

@@ -1,7 +1,7 @@
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 
 /// Queries the outcomes of the payments that a load has left in doubt.
 struct UnknownOutcomes {

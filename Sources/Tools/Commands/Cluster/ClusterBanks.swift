@@ -1,8 +1,8 @@
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import Foundation
 import LocalCluster
+import SuanpanClient
 import Synchronization
 import Text
 import Workload

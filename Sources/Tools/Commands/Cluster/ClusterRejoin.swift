@@ -1,8 +1,8 @@
 import ArgumentParser
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 
 struct ClusterRejoin: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Wire
 
 /// Restarts the credit streams between shards after a loss (docs/internals/decisions/0015-credit-stream-restart.md).

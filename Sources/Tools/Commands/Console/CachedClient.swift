@@ -1,5 +1,5 @@
-import ClientConnection
 import LocalCluster
+import SuanpanClient
 import Synchronization
 
 /// A regulator's client that stays connected between queries. After an error, the next query gets a new one.

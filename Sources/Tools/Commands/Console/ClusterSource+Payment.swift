@@ -1,11 +1,11 @@
 import Audit
 import ClearingModel
 import Client
-import ClientConnection
 import CommandSupport
 import Console
 import LocalCluster
 import Reports
+import SuanpanClient
 import Text
 import Wire
 

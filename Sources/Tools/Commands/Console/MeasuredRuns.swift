@@ -1,6 +1,5 @@
-import Bench
-import Chaos
 import Console
+import Experiments
 import Foundation
 import LocalCluster
 import Synchronization

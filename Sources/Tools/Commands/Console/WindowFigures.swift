@@ -1,8 +1,8 @@
 import ClearingModel
-import ClientConnection
 import Console
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Synchronization
 import Wire
 

@@ -1,7 +1,7 @@
 import ArgumentParser
-import Bench
 import ClearingModel
 import CommandSupport
+import Experiments
 import LocalCluster
 import Text
 import Workload

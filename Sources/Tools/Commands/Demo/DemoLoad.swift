@@ -1,9 +1,9 @@
-import Bench
 import ClearingModel
-import ClientConnection
 import CommandSupport
+import Experiments
 import Glibc
 import LocalCluster
+import SuanpanClient
 import Synchronization
 import Wire
 import Workload

@@ -1,9 +1,9 @@
 import ClearingModel
 import Client
-import ClientConnection
 import CommandSupport
 import Foundation
 import LocalCluster
+import SuanpanClient
 import Text
 import Workload
 

@@ -1,7 +1,7 @@
 import Audit
-import Bench
 import ClearingModel
 import CommandSupport
+import Experiments
 import Glibc
 import Text
 

@@ -1,8 +1,8 @@
 import ClearingModel
 import Client
-import ClientConnection
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Text
 import Wire
 

@@ -1,8 +1,8 @@
 import ArgumentParser
 import ClearingModel
+import Configuration
 import Glibc
 import LocalCluster
-import Settings
 import Text
 
 struct GenerateCompose: ParsableCommand {

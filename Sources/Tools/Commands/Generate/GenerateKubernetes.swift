@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClearingModel
+import Configuration
 import LocalCluster
-import Settings
 
 struct GenerateKubernetes: ParsableCommand {
     static let configuration = CommandConfiguration(

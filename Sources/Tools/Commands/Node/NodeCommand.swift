@@ -2,11 +2,11 @@ import ArgumentParser
 import CPlatform
 import ClearingModel
 import CommandSupport
+import Configuration
 import Glibc
 import LocalCluster
 import Logging
 import Node
-import Settings
 import Text
 
 extension LogFormat: ExpressibleByArgument {}

@@ -1,8 +1,8 @@
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import Glibc
 import LocalCluster
+import SuanpanClient
 import TLS
 import Wire
 

@@ -2,7 +2,7 @@ import ArgumentParser
 import Workload
 
 /// A duration on the command line, as in `200ms`, `5s`, `2m` or `1h`.
-struct DurationOption: ExpressibleByArgument, CustomStringConvertible {
+struct DurationOption: ExpressibleByArgument, CustomStringConvertible, Comparable {
     let seconds: Double
     /// As the user has typed it.
     let description: String
@@ -18,6 +18,13 @@ struct DurationOption: ExpressibleByArgument, CustomStringConvertible {
         description = argument
     }
 
+    /// What a command may wait for.
+    static let timeouts = DurationOption(argument: "1ms")!...DurationOption(argument: "24h")!
+
+    static func < (a: Self, b: Self) -> Bool { a.seconds < b.seconds }
+    static func == (a: Self, b: Self) -> Bool { a.seconds == b.seconds }
+
+    var duration: Duration { .seconds(seconds) }
     /// Rounded up.
     var wholeSeconds: Int { Int(seconds.rounded(.up)) }
     var defaultValueDescription: String { description }

@@ -1,10 +1,10 @@
 import ArgumentParser
 import ClearingModel
 import Client
-import ClientConnection
 import CommandSupport
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Text
 import Wire
 

@@ -1,8 +1,8 @@
 import ClearingModel
 import Client
-import ClientConnection
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Synchronization
 import Wire
 

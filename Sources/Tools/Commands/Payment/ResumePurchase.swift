@@ -1,8 +1,8 @@
 import ClearingModel
 import Client
-import ClientConnection
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Wire
 
 /// The payments for one purchase. Each of them replaces the one before, which has failed.

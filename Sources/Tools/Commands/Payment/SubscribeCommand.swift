@@ -1,10 +1,10 @@
 import ArgumentParser
 import ClearingModel
 import Client
-import ClientConnection
 import CommandSupport
 import Glibc
 import LocalCluster
+import SuanpanClient
 import Synchronization
 import Text
 import Wire

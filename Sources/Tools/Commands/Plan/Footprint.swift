@@ -1,8 +1,8 @@
-import Bench
 import ClearingModel
-import ClientConnection
+import Experiments
 import Glibc
 import LocalCluster
+import SuanpanClient
 import Workload
 
 /// What payments take in the memory and on the disks of the nodes.

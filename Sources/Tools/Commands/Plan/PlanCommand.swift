@@ -1,10 +1,9 @@
 import ArgumentParser
-import Bench
 import ClearingModel
 import CommandSupport
+import Experiments
 import Faults
 import LocalCluster
-import Planning
 import Text
 import Workload
 

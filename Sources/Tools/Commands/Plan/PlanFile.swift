@@ -1,7 +1,7 @@
-import ClientConnection
+import Experiments
 import Glibc
 import LocalCluster
-import Planning
+import SuanpanClient
 import Text
 
 /// The file in which `suanpan plan` keeps what it has measured.

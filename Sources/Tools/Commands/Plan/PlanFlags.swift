@@ -1,7 +1,7 @@
 import ArgumentParser
-import ClientConnection
+import Experiments
 import LocalCluster
-import Planning
+import SuanpanClient
 
 /// The requirements of a plan. `PlanRequirements` reads and checks the values.
 struct PlanFlags: ParsableArguments {

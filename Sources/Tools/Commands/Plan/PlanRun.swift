@@ -1,7 +1,7 @@
 import ClearingModel
 import CommandSupport
+import Experiments
 import LocalCluster
-import Planning
 import Reports
 import Workload
 

@@ -1,7 +1,6 @@
-import Chaos
 import CommandSupport
+import Experiments
 import LocalCluster
-import Planning
 import Workload
 
 /// What an overload, and the loss of nodes, do to payments.

@@ -1,7 +1,7 @@
 import ClearingModel
 import CommandSupport
+import Experiments
 import LocalCluster
-import Planning
 import Workload
 
 /// Loads on the cluster as it is now.

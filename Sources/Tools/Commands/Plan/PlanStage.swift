@@ -1,9 +1,8 @@
-import Bench
 import ClearingModel
 import CommandSupport
+import Experiments
 import Faults
 import LocalCluster
-import Planning
 import Text
 import Workload
 

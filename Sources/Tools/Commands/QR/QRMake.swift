@@ -1,9 +1,9 @@
 import ArgumentParser
 import ClearingModel
-import ClientConnection
 import Codes
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Text
 
 struct QRMake: ParsableCommand {

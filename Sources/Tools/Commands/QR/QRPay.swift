@@ -1,10 +1,10 @@
 import ArgumentParser
 import ClearingModel
 import Client
-import ClientConnection
 import Codes
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Text
 
 struct QRPay: ParsableCommand {

@@ -1,7 +1,6 @@
 import ArgumentParser
-import Bench
-import Chaos
 import CommandSupport
+import Experiments
 import Glibc
 import LocalCluster
 

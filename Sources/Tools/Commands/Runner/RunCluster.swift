@@ -1,6 +1,6 @@
-import Chaos
 import ClearingModel
 import CommandSupport
+import Experiments
 import Faults
 import LocalCluster
 import Workload

@@ -1,8 +1,8 @@
-import Chaos
 import ClearingModel
-import ClientConnection
 import CommandSupport
+import Experiments
 import LocalCluster
+import SuanpanClient
 import Synchronization
 import Workload
 

@@ -1,8 +1,8 @@
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import Glibc
 import LocalCluster
+import SuanpanClient
 
 /// A cluster that a command makes for its own use, with generated participants. The command may remove it again.
 struct ScratchCluster {

@@ -1,6 +1,6 @@
 import ClearingModel
-import ClientConnection
 import LocalCluster
+import SuanpanClient
 import Wire
 
 /// What the nodes report about themselves.

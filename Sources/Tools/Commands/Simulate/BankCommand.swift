@@ -1,9 +1,9 @@
 import ArgumentParser
 import CPlatform
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Workload
 
 struct BankCommand: ParsableCommand {

@@ -1,10 +1,10 @@
 import ArgumentParser
 import CPlatform
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Text
 
 struct SettleCommand: ParsableCommand {

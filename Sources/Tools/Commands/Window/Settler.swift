@@ -1,8 +1,8 @@
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Text
 import Wire
 

@@ -1,10 +1,10 @@
 import ArgumentParser
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import Foundation
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Text
 import Wire
 

@@ -1,7 +1,7 @@
 import ClearingModel
-import ClientConnection
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Wire
 
 /// Reads a participant's statement from the subscriptions of all shards, until it has what the closed report says.

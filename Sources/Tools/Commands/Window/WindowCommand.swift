@@ -1,9 +1,9 @@
 import ArgumentParser
 import ClearingModel
-import ClientConnection
 import CommandSupport
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Text
 import Wire
 import Workload

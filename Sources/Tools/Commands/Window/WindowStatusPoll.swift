@@ -1,7 +1,7 @@
 import ClearingModel
-import ClientConnection
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Wire
 
 /// The status of the windows: what the directory has decided, and how far each shard is.

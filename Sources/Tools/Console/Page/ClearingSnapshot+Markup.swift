@@ -3,7 +3,7 @@ import Text
 
 extension ClearingSnapshot {
     /// The windows and the largest participants, without a heading. Each currency has its own tables and scales.
-    public var markup: Markup {
+    package var markup: Markup {
         guard !windows.isEmpty else { return "<p class='soft'>No settlement window is known yet.</p>\n" }
         let tables = liquidity.byCurrency(\.currency).map(liquidityTable) + nets.byCurrency(\.currency).map(netTable)
         return "<div class='tables'>\n\(windowTable)\(tables)</div>\n"

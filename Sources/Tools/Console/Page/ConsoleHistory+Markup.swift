@@ -5,7 +5,7 @@ extension ConsoleHistory {
     private static let mostFaults = 20
 
     /// The charts, without a heading. They take less than 40 KB.
-    public var markup: Markup {
+    package var markup: Markup {
         guard let first = slots.first, let now = slots.last?.time else { return "" }
         // The axis grows in steps of ten seconds, so that the charts of a new console are not empty.
         let length = max(((now - first.time) / 10).rounded(.up), 1) * 10

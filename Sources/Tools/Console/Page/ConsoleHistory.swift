@@ -7,7 +7,7 @@ import Wire
 /// Nodes count from their start. So each poll is compared with the one before it:
 ///
 ///     polls ──▶ slots of two seconds, failovers, faults ──▶ charts
-public struct ConsoleHistory: Sendable {
+package struct ConsoleHistory: Sendable {
     /// What happened in two seconds.
     struct Slot: Sendable {
         fileprivate let number: UInt64
@@ -50,7 +50,7 @@ public struct ConsoleHistory: Sendable {
     /// For each shard, the term whose failover time is known.
     private var failoverTerms: [UInt16: UInt64] = [:]
 
-    public init() {}
+    package init() {}
 
     /// Accepted payments per second; `nil` = not known yet. A mean over two slots, because the last one may be short.
     var acceptedPerSecond: Double? {
@@ -59,7 +59,7 @@ public struct ConsoleHistory: Sendable {
         return seconds > 0 ? Double(recent.map(\.accepted).reduce(0, +)) / seconds : nil
     }
 
-    public mutating func add(_ snapshot: ClusterSnapshot) {
+    package mutating func add(_ snapshot: ClusterSnapshot) {
         let now = Double(snapshot.time) / 1e9
         let last = slots.last
         let number = snapshot.time / Self.nanosecondsInSlot

@@ -2,7 +2,7 @@ import LocalCluster
 import Reports
 
 /// What the console has seen, and the parts of the page that show it. Whatever is new comes in through `update`.
-public struct ConsoleState: Sendable {
+package struct ConsoleState: Sendable {
     /// A note stays for so many polls: a minute.
     private static let notePolls = 120
     private static let mostNotes = 3
@@ -18,9 +18,9 @@ public struct ConsoleState: Sendable {
     /// What happened lately, and how many polls ago.
     private var notes: [(text: String, polls: Int)] = []
 
-    public init() {}
+    package init() {}
 
-    public mutating func update(_ snapshot: ClusterSnapshot) {
+    package mutating func update(_ snapshot: ClusterSnapshot) {
         self.snapshot = snapshot
         error = nil
         history.add(snapshot)
@@ -28,7 +28,7 @@ public struct ConsoleState: Sendable {
     }
 
     /// If the console could not poll the windows, the page says why, and shows in grey what it knew before.
-    public mutating func update(_ clearing: Result<ClearingSnapshot, any Error>) {
+    package mutating func update(_ clearing: Result<ClearingSnapshot, any Error>) {
         switch clearing {
         case .success(let snapshot):
             self.clearing = snapshot
@@ -37,18 +37,18 @@ public struct ConsoleState: Sendable {
         }
     }
 
-    public mutating func update(_ runs: [MeasuredRun]) { self.runs = runs }
+    package mutating func update(_ runs: [MeasuredRun]) { self.runs = runs }
 
     /// The console could not poll the cluster. What it saw before stays on the page, in grey.
-    public mutating func fail(_ error: String) { self.error = error }
+    package mutating func fail(_ error: String) { self.error = error }
 
     /// Shows a notice: for example, that a fault has ended.
-    public mutating func note(_ text: String) {
+    package mutating func note(_ text: String) {
         notes = Array((notes + [(text: text, polls: 0)]).suffix(Self.mostNotes))
     }
 
     /// The content of each part of the page. The names are the ids of its elements.
-    public func sections(isReadOnly: Bool) -> [(name: String, markup: Markup)] {
+    package func sections(isReadOnly: Bool) -> [(name: String, markup: Markup)] {
         [
             (name: "health", markup: "\(top)\(news)"),
             (name: "faults", markup: FaultBar(faults: snapshot?.faults ?? [], isReadOnly: isReadOnly).markup),

@@ -4,7 +4,7 @@ import Text
 
 extension [MeasuredRun] {
     /// A button for each run, with its name in `data-run`. It opens the report.
-    public var markup: Markup {
+    package var markup: Markup {
         guard !isEmpty else {
             return "<p class='soft'>There is no run yet: 'suanpan chaos run' makes one, and writes a report.</p>\n"
         }

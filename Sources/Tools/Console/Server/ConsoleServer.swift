@@ -5,18 +5,18 @@ import NIOPosix
 import Text
 
 /// The limits and timeouts of the console's server.
-public struct ConsoleLimits: Sendable {
+package struct ConsoleLimits: Sendable {
     /// How long a whole request may take, and how long the browser may take to read its response.
-    public var timeout = TimeAmount.seconds(10)
-    public var connections = 64
+    package var timeout = TimeAmount.seconds(10)
+    package var connections = 64
     /// How many bytes of events a browser may leave unread.
-    public var unsentBytes = 4 << 20
-    public var pollInterval = TimeAmount.milliseconds(500)
-    public var clearingInterval = TimeAmount.seconds(2)
+    package var unsentBytes = 4 << 20
+    package var pollInterval = TimeAmount.milliseconds(500)
+    package var clearingInterval = TimeAmount.seconds(2)
     /// After this time, all shards have elected new leaders that can.
-    public var elections = TimeAmount.seconds(3)
+    package var elections = TimeAmount.seconds(3)
 
-    public init() {}
+    package init() {}
 }
 
 /// The web page on which people watch a cluster and inject faults. docs/internals/decisions/0016-console.md lists the
@@ -29,7 +29,7 @@ public struct ConsoleLimits: Sendable {
 /// ```
 /// One event loop does everything except for the calls of the source. Those have threads of their own, because they may
 /// take seconds.
-public final class ConsoleServer {
+package final class ConsoleServer {
     private let source: any ConsoleSource
     private let port: Int
     private let limits: ConsoleLimits
@@ -42,7 +42,7 @@ public final class ConsoleServer {
     /// - Parameters:
     ///   - port: with 0, the system chooses one.
     ///   - isReadOnly: whether the page only shows the cluster.
-    public init(source: any ConsoleSource, port: Int, isReadOnly: Bool, limits: ConsoleLimits = ConsoleLimits()) {
+    package init(source: any ConsoleSource, port: Int, isReadOnly: Bool, limits: ConsoleLimits = ConsoleLimits()) {
         self.source = source
         self.port = port
         self.limits = limits
@@ -51,10 +51,10 @@ public final class ConsoleServer {
     }
 
     /// What the user opens. Browsers keep the part behind the `#` to themselves.
-    public var address: String { "http://127.0.0.1:\(listener?.localAddress?.port ?? port)/#\(gate.token)" }
+    package var address: String { "http://127.0.0.1:\(listener?.localAddress?.port ?? port)/#\(gate.token)" }
 
     /// Begins to listen, and to poll the cluster. Returns at once.
-    public func start() throws(LaunchError) {
+    package func start() throws(LaunchError) {
         threads.start()
         let loop = group.next()
         do {
@@ -79,7 +79,7 @@ public final class ConsoleServer {
     }
 
     /// Closes all connections, and waits for commands in progress.
-    public func stop() {
+    package func stop() {
         if let service {
             try? service.eventLoop.submit { service.value.close() }.wait()
             self.service = nil

@@ -1,9 +1,9 @@
+import Configuration
 import Faults
 import LocalCluster
 import NIOCore
 import NIOPosix
 import Reports
-import Settings
 import Text
 
 /// The threads on which calls of the source may wait.

@@ -3,7 +3,7 @@ import NIOCore
 /// Reads one HTTP request. Its bytes may arrive in any portions.
 ///
 /// It takes only what browsers send. So it refuses old and rare forms, such as a body in chunks.
-public struct HTTPReader {
+package struct HTTPReader {
     /// Browsers also send the cookies of other servers on this machine.
     private static let maximumHeadBytes = 64 << 10
     private static let emptyLine = Array("\r\n\r\n".utf8)
@@ -16,12 +16,12 @@ public struct HTTPReader {
     private var bodyBytes = 0
 
     /// - Parameter maximumBodyBytes: the reader waits for the end of a longer body, but does not keep it.
-    public init(maximumBodyBytes: Int) { self.maximumBodyBytes = maximumBodyBytes }
+    package init(maximumBodyBytes: Int) { self.maximumBodyBytes = maximumBodyBytes }
 
     /// Returns the request when all of it has arrived, and `nil` before. Ignores what comes after the request.
     ///
     /// Do not call this again after a request or an error.
-    public mutating func read(_ bytes: ByteBuffer) throws(HTTPError) -> HTTPRequest? {
+    package mutating func read(_ bytes: ByteBuffer) throws(HTTPError) -> HTTPRequest? {
         var bytes = bytes
         while request == nil, let byte = bytes.readInteger(as: UInt8.self) { try addToHead(byte) }
         guard let length = request?.length else { return nil }

@@ -1,7 +1,7 @@
 import NIOCore
 
 /// Why some bytes are no request for the console. The texts are for the user.
-public enum HTTPError: String, Error {
+package enum HTTPError: String, Error {
     case noRequest = "this port takes HTTP requests"
     case header = "a header of the request is not written correctly"
     case longHead = "the headers of the request are too long: delete the browser's cookies for this address"
@@ -9,14 +9,14 @@ public enum HTTPError: String, Error {
 }
 
 /// A request as the browser has sent it.
-public struct HTTPRequest: Equatable, Sendable {
-    public let method: String
+package struct HTTPRequest: Equatable, Sendable {
+    package let method: String
     /// The path, and the query if there is one.
-    public let target: String
+    package let target: String
     /// How many bytes the body had.
-    public let length: Int
+    package let length: Int
     /// Empty if it was too long to be kept.
-    public internal(set) var body = ByteBuffer()
+    package internal(set) var body = ByteBuffer()
     /// The values of each header. The names are in small letters.
     private let headers: [String: [String]]
 
@@ -44,5 +44,5 @@ public struct HTTPRequest: Equatable, Sendable {
     }
 
     /// The values of all headers with this name.
-    public func values(of header: String) -> [String] { headers[header.lowercased()] ?? [] }
+    package func values(of header: String) -> [String] { headers[header.lowercased()] ?? [] }
 }

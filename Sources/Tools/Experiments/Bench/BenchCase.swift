@@ -2,8 +2,8 @@ import LocalCluster
 import Workload
 
 /// One case of the benchmark: which load it produces, and how.
-public struct BenchCase: Hashable, Sendable {
-    public enum Offer: Hashable, Sendable {
+package struct BenchCase: Hashable, Sendable {
+    package enum Offer: Hashable, Sendable {
         /// As many payments as the cluster takes.
         case maximum
         case rate(Double)
@@ -16,7 +16,7 @@ public struct BenchCase: Hashable, Sendable {
     }
 
     /// Who is notified of the payments while they are made.
-    public enum Subscribers: Hashable, Sendable {
+    package enum Subscribers: Hashable, Sendable {
         case nobody
         /// So many service bureaus. Together they are notified of the payments of all participants.
         case bureaus(Int)
@@ -25,7 +25,7 @@ public struct BenchCase: Hashable, Sendable {
     }
 
     /// Who authorises the payments.
-    public enum Banks: Hashable, Sendable {
+    package enum Banks: Hashable, Sendable {
         /// The payments need no authorisation.
         case absent
         /// The debtor's bank authorises each payment at once.
@@ -34,27 +34,27 @@ public struct BenchCase: Hashable, Sendable {
         case dying
     }
 
-    public var name: String
+    package var name: String
     /// One line that explains the case to the user.
-    public var summary: String
-    public var offer: Offer
-    public var batch = 1
+    package var summary: String
+    package var offer: Offer
+    package var batch = 1
     /// The number of connections. All of them use one certificate, like a service bureau.
-    public var connections = 16
+    package var connections = 16
     /// For loads without a rate, the most unrecovered payments. With `nil`, the load uses its default.
-    public var window: Int?
-    public var requestsPerConnection: Int?
-    public var requestsPerShard: Int?
-    public var credits = LoadCredits.mixed
-    public var subscribers = Subscribers.nobody
-    public var banks = Banks.absent
+    package var window: Int?
+    package var requestsPerConnection: Int?
+    package var requestsPerShard: Int?
+    package var credits = LoadCredits.mixed
+    package var subscribers = Subscribers.nobody
+    package var banks = Banks.absent
     /// Whether a window is cut off every second, and settled.
-    public var settles = false
+    package var settles = false
     /// Whether the case runs if the user does not choose any cases.
-    public var isStandard = true
+    package var isStandard = true
 
     /// All cases, in the order in which they run.
-    public static let all: [BenchCase] = [
+    package static let all: [BenchCase] = [
         BenchCase(
             name: "single-max", summary: "one payment per request, 16 connections, maximum throughput",
             offer: .maximum),
@@ -106,7 +106,7 @@ public struct BenchCase: Hashable, Sendable {
     ]
 
     /// The cases with these names, in the order of `all`. Without names, the standard cases.
-    public static func chosen(_ names: [String]) throws(FlagError) -> [BenchCase] {
+    package static func chosen(_ names: [String]) throws(FlagError) -> [BenchCase] {
         for name in names where !all.contains(where: { $0.name == name }) {
             throw FlagError("--case '\(name)': choose one of \(all.map(\.name).joined(separator: ", "))")
         }
@@ -114,7 +114,7 @@ public struct BenchCase: Hashable, Sendable {
     }
 
     /// The standard length of a measurement. After a shorter one, the report warns that its figures are less reliable.
-    public static let fullSeconds = 20.0
+    package static let fullSeconds = 20.0
 
     /// The longest time for cases that end by themselves, after their kills or payments.
     static let longestSeconds = 3_600.0
@@ -123,7 +123,7 @@ public struct BenchCase: Hashable, Sendable {
     ///
     /// - Parameter seconds: the length of the measurement. Cases with kills, or with a number of payments, end by
     ///   themselves.
-    public func configure(_ load: inout LoadConfiguration, seconds: Double) {
+    package func configure(_ load: inout LoadConfiguration, seconds: Double) {
         let warmUp = min(5, seconds / 4)
         load.warmUpSeconds = warmUp
         switch offer {

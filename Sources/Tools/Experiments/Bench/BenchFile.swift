@@ -2,7 +2,7 @@ import Foundation
 import LocalCluster
 
 /// A result of `suanpan bench --json`, read again.
-public struct BenchFile: Sendable {
+package struct BenchFile: Sendable {
     struct Case: Sendable {
         let name: String
         /// As in `CaseResult.Verdict`.
@@ -29,12 +29,12 @@ public struct BenchFile: Sendable {
     /// The version of the program that was measured.
     let commit: String
     /// Seconds since 1970; 0 = not known.
-    public let time: UInt64
+    package let time: UInt64
     let conditions: [(name: String, text: String)]
     let cases: [Case]
 
     /// - Parameter path: the file, for error messages.
-    public init(_ text: String, path: String) throws(LaunchError) {
+    package init(_ text: String, path: String) throws(LaunchError) {
         guard let object = (try? JSONSerialization.jsonObject(with: Data(text.utf8))) as? [String: Any],
             let cases = object["cases"] as? [[String: Any]]
         else {
@@ -54,7 +54,7 @@ public struct BenchFile: Sendable {
     }
 
     /// The worst verdict of a case.
-    public var verdict: String {
+    package var verdict: String {
         let bad: [CaseResult.Verdict] = [.failed, .unknown, .inconclusive]
         return bad.map(\.rawValue).first { verdict in cases.contains { $0.verdict == verdict } }
             ?? CaseResult.Verdict.valid.rawValue

@@ -2,7 +2,7 @@ import Reports
 
 extension BenchPage {
     /// A page that compares two results.
-    public static func html(old: BenchFile, new: BenchFile) -> String {
+    package static func html(old: BenchFile, new: BenchFile) -> String {
         let title = "Benchmark of \(old.commit) and \(new.commit)"
         let comparison = Comparison(old: old, new: new)
         let body: Markup = """

@@ -1,11 +1,11 @@
 import Reports
 
 /// Results of `suanpan bench` on one page: one HTML file, for people.
-public enum BenchPage {
+package enum BenchPage {
     /// From the quickest payments to the slowest one.
     private static let latencies = ["p50Ms", "p90Ms", "p99Ms", "p999Ms", "p9999Ms", "maxMs"]
 
-    public static func html(_ file: BenchFile) -> String {
+    package static func html(_ file: BenchFile) -> String {
         let title = "Benchmark of \(file.commit)"
         let valid = file.cases.count { $0.verdict == "valid" }
         let conditions = file.conditions.map { "\($0.name) \($0.text)" }.joined(separator: " · ")

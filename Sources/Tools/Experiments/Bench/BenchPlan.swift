@@ -3,16 +3,16 @@ import LocalCluster
 import Workload
 
 /// The settings of a benchmark run. They are checked when the plan is made.
-public struct BenchPlan: Hashable, Sendable {
-    public var cases: [BenchCase]
+package struct BenchPlan: Hashable, Sendable {
+    package var cases: [BenchCase]
     /// The length of each measurement in seconds, except for cases that end by themselves.
-    public var seconds: Double
-    public var kills: Int
-    public var shards: Int
+    package var seconds: Double
+    package var kills: Int
+    package var shards: Int
 
-    public static let fullKills = 10
+    package static let fullKills = 10
 
-    public init(cases: [String], duration: String, kills: Int, shards: Int) throws(FlagError) {
+    package init(cases: [String], duration: String, kills: Int, shards: Int) throws(FlagError) {
         self.cases = try BenchCase.chosen(cases)
         guard let time = LoadPlan.seconds(duration), time >= 1, time <= 3_000 else {
             throw FlagError("--duration '\(duration)': give 1s to 50m")
@@ -27,7 +27,7 @@ public struct BenchPlan: Hashable, Sendable {
     }
 
     /// The reasons why the figures of a case are less reliable than in a standard run.
-    public func shortcomings(of one: BenchCase) -> [String] {
+    package func shortcomings(of one: BenchCase) -> [String] {
         switch one.offer {
         case .payments: []
         case .kills: kills < Self.fullKills ? ["only \(kills) kills: \(Self.fullKills) are the standard"] : []

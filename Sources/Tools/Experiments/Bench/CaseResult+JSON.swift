@@ -3,7 +3,7 @@ import Workload
 
 extension CaseResult {
     /// The result of a case as JSON: the figures of its load, and the figures that the case adds.
-    public var json: String {
+    package var json: String {
         let cpu = JSONObject(processes.map { ($0.name, time($0.use.cpu.user, $0.use.cpu.system)) })
         var fields: JSONObject = ["name": name, "measuredSeconds": load.seconds]
         fields += load.fields
@@ -94,13 +94,13 @@ extension FeedFigures {
 }
 
 /// The results of all cases in one run.
-public struct BenchReport: Sendable {
-    public var manifest: Manifest
-    public var cases: [CaseResult] = []
-    public init(manifest: Manifest) { self.manifest = manifest }
+package struct BenchReport: Sendable {
+    package var manifest: Manifest
+    package var cases: [CaseResult] = []
+    package init(manifest: Manifest) { self.manifest = manifest }
 
     /// The report as JSON, with one line for each case.
-    public var json: String {
+    package var json: String {
         let lines = cases.map { "\n" + $0.json }.joined(separator: ", ")
         return "{\"manifest\": \(manifest.fields.json), \"cases\": [\(lines)]}\n"
     }

@@ -2,7 +2,7 @@ import Text
 
 extension BenchReport {
     /// The report as text: tables of at most 80 columns, and then remarks about single cases.
-    public var text: String {
+    package var text: String {
         guard !cases.isEmpty else { return "no case was run to its end" }
         let tables: [(headings: [String], cells: (CaseResult) -> [String])] = [
             (["TPS", "p50 ms", "p90", "p99", "p99.9", "p99.99", "max"], \.latencyRow),
@@ -21,7 +21,7 @@ extension BenchReport {
 
 extension CaseResult {
     /// One line with the most important figures. The user sees the line as soon as the case is over.
-    public var line: String {
+    package var line: String {
         "\(name): \(Int(load.acceptedPerSecond)) TPS, p50 \(Figure.text(load.p50Ms)) ms, "
             + "p99 \(Figure.text(load.p99Ms)) ms, \(Figure.text(load.cpuMicrosPerTransaction)) µs CPU a payment, "
             + "audit \(audit?.verdict.rawValue ?? "-"): \(verdict.rawValue)"

@@ -2,24 +2,24 @@ import Audit
 import Workload
 
 /// The result of one case.
-public struct CaseResult: Sendable {
-    public var name: String
-    public var load: LoadResult
+package struct CaseResult: Sendable {
+    package var name: String
+    package var load: LoadResult
     /// What the load, the banks and the nodes have used in the measured time.
-    public var processes: [ProcessFigures]
-    public var machine: HostTime
-    public var audit: AuditFigures?
-    public var step: StepFigures?
-    public var failover: FailoverFigures?
-    public var long: LongFigures?
-    public var feeds: FeedFigures?
-    public var deadBank: DeadBankFigures?
+    package var processes: [ProcessFigures]
+    package var machine: HostTime
+    package var audit: AuditFigures?
+    package var step: StepFigures?
+    package var failover: FailoverFigures?
+    package var long: LongFigures?
+    package var feeds: FeedFigures?
+    package var deadBank: DeadBankFigures?
     /// Remarks that help to interpret the figures.
-    public var notes: [String] = []
+    package var notes: [String] = []
     /// Reasons why the case has failed, apart from the audit.
-    public var failures: [String] = []
+    package var failures: [String] = []
 
-    public init(name: String, load: LoadResult, processes: [ProcessFigures], machine: HostTime) {
+    package init(name: String, load: LoadResult, processes: [ProcessFigures], machine: HostTime) {
         self.name = name
         self.load = load
         self.processes = processes
@@ -31,17 +31,17 @@ public struct CaseResult: Sendable {
     }
 
     /// The result of the audit, which compares the nodes' logs with the journal of the load.
-    public struct AuditFigures: Sendable {
-        public var verdict: AuditVerdict
-        public var payments: UInt64 = 0
-        public var acknowledged: UInt64 = 0
-        public var missing: UInt64 = 0
-        public var duplicated: UInt64 = 0
-        public var problems: [String] = []
+    package struct AuditFigures: Sendable {
+        package var verdict: AuditVerdict
+        package var payments: UInt64 = 0
+        package var acknowledged: UInt64 = 0
+        package var missing: UInt64 = 0
+        package var duplicated: UInt64 = 0
+        package var problems: [String] = []
 
-        public init(verdict: AuditVerdict) { self.verdict = verdict }
+        package init(verdict: AuditVerdict) { self.verdict = verdict }
 
-        public init(_ report: AuditReport) {
+        package init(_ report: AuditReport) {
             verdict = report.verdict
             payments = report.payments
             acknowledged = report.acknowledged
@@ -52,7 +52,7 @@ public struct CaseResult: Sendable {
     }
 
     /// Divides a sum by the number of payments that were decided in the measured time.
-    public func perPayment(_ sum: UInt64, in unit: Double = 1) -> Double {
+    package func perPayment(_ sum: UInt64, in unit: Double = 1) -> Double {
         load.decidedInTime == 0 ? 0 : Double(sum) / unit / Double(load.decidedInTime)
     }
 
@@ -62,15 +62,15 @@ public struct CaseResult: Sendable {
     }
 
     /// CPU time that the processes of this case did not use. The kernel or other programs used it.
-    public var otherCPU: UInt64 {
+    package var otherCPU: UInt64 {
         let own = processes.reduce(0) { $0 + $1.use.cpu.total }
         return machine.busy > own ? machine.busy - own : 0
     }
 
     /// A time as a share of the time of all cores.
-    public func share(_ time: UInt64) -> Double { machine.total == 0 ? 0 : Double(time) / Double(machine.total) }
+    package func share(_ time: UInt64) -> Double { machine.total == 0 ? 0 : Double(time) / Double(machine.total) }
 
-    public enum Verdict: String, Sendable {
+    package enum Verdict: String, Sendable {
         case valid
         /// The load generator was the bottleneck, so the figures say nothing about the cluster.
         case inconclusive
@@ -90,14 +90,14 @@ public struct CaseResult: Sendable {
         ]
     }
 
-    public var verdict: Verdict {
+    package var verdict: Verdict {
         if audit?.verdict == .invalid || !failures.isEmpty || load.acceptedInTime == 0 { return .failed }
         if audit?.verdict != .valid { return .unknown }
         return load.generatorLimited ? .inconclusive : .valid
     }
 
     /// The exit code for all cases together. The worst verdict determines the code.
-    public static func exitCode(_ results: [CaseResult]) -> Int32 {
+    package static func exitCode(_ results: [CaseResult]) -> Int32 {
         let codes: [(Verdict, Int32)] = [(.failed, 1), (.unknown, 2), (.inconclusive, 3)]
         for (verdict, code) in codes where results.contains(where: { $0.verdict == verdict }) { return code }
         return 0
@@ -105,21 +105,21 @@ public struct CaseResult: Sendable {
 }
 
 /// How the cluster reacted to the sudden change of the rate.
-public struct StepFigures: Hashable, Sendable {
+package struct StepFigures: Hashable, Sendable {
     /// Seconds from the change of the rate until the p99 is below `goodMs` and stays there for a second. `nil` if this
     /// never happens.
-    public var recoverySeconds: Double?
+    package var recoverySeconds: Double?
     /// The highest p99 of any tenth of a second after the change of the rate.
-    public var worstP99Ms = 0.0
+    package var worstP99Ms = 0.0
     /// The highest number of unrecovered payments after the change of the rate.
-    public var backlog = 0
+    package var backlog = 0
 
-    public static let goodMs = 20.0
+    package static let goodMs = 20.0
 
     /// - Parameters:
     ///   - intervals: all intervals of the load, in order.
     ///   - at: seconds from the start of the load to the change.
-    public init(_ intervals: [LoadInterval], at step: Double) {
+    package init(_ intervals: [LoadInterval], at step: Double) {
         let after = intervals.filter { $0.end > step }
         worstP99Ms = after.map(\.p99Ms).max() ?? 0
         backlog = after.map(\.inFlight).max() ?? 0
@@ -141,15 +141,15 @@ public struct StepFigures: Hashable, Sendable {
 }
 
 /// The failover times of shards when their leaders were killed.
-public struct FailoverFigures: Hashable, Sendable {
+package struct FailoverFigures: Hashable, Sendable {
     /// The failover of one shard that the killed node led.
-    public struct ShardFailover: Hashable, Sendable {
-        public var kill: Int
-        public var node: UInt32
-        public var shard: UInt16
+    package struct ShardFailover: Hashable, Sendable {
+        package var kill: Int
+        package var node: UInt32
+        package var shard: UInt16
         /// From the kill until the client received the first acceptance from the new leader. `nil` if there was none.
-        public var milliseconds: Double?
-        public init(kill: Int, node: UInt32, shard: UInt16, milliseconds: Double?) {
+        package var milliseconds: Double?
+        package init(kill: Int, node: UInt32, shard: UInt16, milliseconds: Double?) {
             self.kill = kill
             self.node = node
             self.shard = shard
@@ -157,21 +157,21 @@ public struct FailoverFigures: Hashable, Sendable {
         }
     }
 
-    public var kills: Int
-    public var failovers: [ShardFailover]
-    public init(kills: Int, failovers: [ShardFailover]) {
+    package var kills: Int
+    package var failovers: [ShardFailover]
+    package init(kills: Int, failovers: [ShardFailover]) {
         self.kills = kills
         self.failovers = failovers
     }
 
     private var sorted: [Double] { failovers.compactMap(\.milliseconds).sorted() }
-    public var medianMs: Double? {
+    package var medianMs: Double? {
         let values = sorted
         guard !values.isEmpty else { return nil }
         let middle = values.count / 2
         return values.count % 2 == 1 ? values[middle] : (values[middle - 1] + values[middle]) / 2
     }
-    public var maximumMs: Double? { sorted.last }
+    package var maximumMs: Double? { sorted.last }
     /// The number of failovers after which the shard did not recover.
-    public var unrecovered: Int { failovers.filter { $0.milliseconds == nil }.count }
+    package var unrecovered: Int { failovers.filter { $0.milliseconds == nil }.count }
 }

@@ -2,25 +2,25 @@ import Reports
 import Text
 
 /// Compares two benchmark runs. For every figure it shows the new value divided by the old value.
-public struct Comparison: Sendable {
-    public struct Row: Hashable, Sendable {
-        public var name: String
-        public var figure: String
-        public var old: Double
-        public var new: Double
+package struct Comparison: Sendable {
+    package struct Row: Hashable, Sendable {
+        package var name: String
+        package var figure: String
+        package var old: Double
+        package var new: Double
         /// `nil` if the old value is 0.
-        public var ratio: Double? { old == 0 ? nil : new / old }
+        package var ratio: Double? { old == 0 ? nil : new / old }
 
         var aim: Change.Aim { ["acceptedPerSecond", "feeds.linesPerPayment"].contains(figure) ? .high : .low }
         /// Whether the change is larger than the usual difference between two runs of the same program.
         var hasChanged: Bool { Change(from: old, to: new, aim: aim).effect != .same }
     }
 
-    public private(set) var rows: [Row] = []
+    package private(set) var rows: [Row] = []
     /// Conditions that were different in the two runs.
-    public private(set) var differences: [String] = []
+    package private(set) var differences: [String] = []
 
-    public init(old: BenchFile, new: BenchFile) {
+    package init(old: BenchFile, new: BenchFile) {
         for (before, now) in zip(old.conditions, new.conditions) where before.text != now.text {
             differences.append("\(before.name): \(before.text) then, \(now.text) now")
         }
@@ -33,7 +33,7 @@ public struct Comparison: Sendable {
         }
     }
 
-    public var text: String {
+    package var text: String {
         let table = Table(
             ["case", "figure", "old", "new", "new/old"],
             rows: rows.map {

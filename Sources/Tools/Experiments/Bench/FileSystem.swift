@@ -2,13 +2,13 @@ import Glibc
 import LocalCluster
 
 /// The file system that contains a directory.
-public struct FileSystem: Hashable, Sendable {
-    public var type: String
-    public var device: String
-    public var options: String
+package struct FileSystem: Hashable, Sendable {
+    package var type: String
+    package var device: String
+    package var options: String
 
     /// The file system of an existing directory. `nil` if it cannot be found out.
-    public static func of(_ path: String) -> FileSystem? {
+    package static func of(_ path: String) -> FileSystem? {
         guard let resolved = realpath(path, nil) else { return nil }
         defer { free(resolved) }
         return find(String(cString: resolved), mounts: FileStore.read("/proc/self/mounts") ?? "")
@@ -16,7 +16,7 @@ public struct FileSystem: Hashable, Sendable {
 
     /// Finds the mount that contains `path`, which is the mount with the longest matching path. If two mounts have the
     /// same path, the later mount hides the earlier one, so it counts.
-    public static func find(_ path: String, mounts: String) -> FileSystem? {
+    package static func find(_ path: String, mounts: String) -> FileSystem? {
         var best: (length: Int, found: FileSystem)?
         for line in mounts.split(separator: "\n") {
             let fields = line.split(separator: " ").map(String.init)
@@ -38,7 +38,7 @@ public struct FileSystem: Hashable, Sendable {
     /// Throws an error if the directory is in memory, because a sync takes no time there.
     ///
     /// - Parameter flag: the flag with which the user can name another directory.
-    public func check(_ directory: String, flag: String = "--dir") throws(LaunchError) {
+    package func check(_ directory: String, flag: String = "--dir") throws(LaunchError) {
         guard type == "tmpfs" || type == "ramfs" else { return }
         throw .configuration(
             "\(directory) is on \(type), in memory: a sync costs nothing there, and the figures would say nothing of a "

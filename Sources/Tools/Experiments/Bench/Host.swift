@@ -2,27 +2,27 @@ import Glibc
 import LocalCluster
 
 /// Describes this machine, and measures the CPU time of all its cores.
-public enum Host {
-    public static var description: String { "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)" }
+package enum Host {
+    package static var description: String { "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)" }
 
-    public static var processors: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
-    public static var memoryBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
+    package static var processors: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
+    package static var memoryBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
 
     /// Memory that programs could take now without swapping.
-    public static var freeMemoryBytes: Int {
+    package static var freeMemoryBytes: Int {
         let lines = (FileStore.read("/proc/meminfo") ?? "").split(separator: "\n")
         let words = lines.first { $0.hasPrefix("MemAvailable:") }?.split(separator: " ") ?? []
         return words.dropFirst().first.flatMap { Int($0) }.map { $0 << 10 } ?? memoryBytes
     }
 
-    public static var kernel: String {
+    package static var kernel: String {
         var name = utsname()
         uname(&name)
         return withUnsafeBytes(of: &name.release) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
     }
 
     /// The name of the CPU; empty if the kernel does not know it.
-    public static var processorName: String {
+    package static var processorName: String {
         let names = ["model name", "Hardware", "CPU part"]
         for line in (FileStore.read("/proc/cpuinfo") ?? "").split(separator: "\n") {
             guard let colon = line.firstIndex(of: ":") else { continue }
@@ -33,23 +33,23 @@ public enum Host {
     }
 
     /// What all cores have done since the machine started (`/proc/stat`).
-    public static var time: HostTime { FileStore.read("/proc/stat").flatMap { HostTime(stat: $0) } ?? HostTime() }
+    package static var time: HostTime { FileStore.read("/proc/stat").flatMap { HostTime(stat: $0) } ?? HostTime() }
 }
 
 /// The time of all cores in nanoseconds, by what they did.
-public struct HostTime: Hashable, Sendable {
-    public var user: UInt64 = 0
-    public var system: UInt64 = 0
+package struct HostTime: Hashable, Sendable {
+    package var user: UInt64 = 0
+    package var system: UInt64 = 0
     /// Hardware and software interrupts. This is network and disk work that belongs to no process.
-    public var interrupts: UInt64 = 0
+    package var interrupts: UInt64 = 0
     /// Time in which the host ran other virtual machines instead of this one.
-    public var stolen: UInt64 = 0
-    public var idle: UInt64 = 0
+    package var stolen: UInt64 = 0
+    package var idle: UInt64 = 0
 
-    public init() {}
+    package init() {}
 
     /// Reads the first line of `/proc/stat`. Returns `nil` if the text has another form.
-    public init?(stat text: String) {
+    package init?(stat text: String) {
         let line = text.prefix { $0 != "\n" }.split(separator: " ")
         let fields = line.dropFirst().compactMap { UInt64($0) }
         guard line.first == "cpu", fields.count >= 8 else { return nil }
@@ -61,10 +61,10 @@ public struct HostTime: Hashable, Sendable {
         stolen = fields[7] * tick
     }
 
-    public var busy: UInt64 { user + system + interrupts }
-    public var total: UInt64 { busy + stolen + idle }
+    package var busy: UInt64 { user + system + interrupts }
+    package var total: UInt64 { busy + stolen + idle }
 
-    public static func - (later: HostTime, earlier: HostTime) -> HostTime {
+    package static func - (later: HostTime, earlier: HostTime) -> HostTime {
         let parts: [WritableKeyPath<HostTime, UInt64>] = [\.user, \.system, \.interrupts, \.stolen, \.idle]
         return parts.reduce(into: later) { $0[keyPath: $1] -= min(earlier[keyPath: $1], later[keyPath: $1]) }
     }

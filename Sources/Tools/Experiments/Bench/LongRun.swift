@@ -1,27 +1,27 @@
 import Workload
 
 /// The case `long` finds out whether the cluster becomes slower when it has stored 50 million payments.
-public enum LongRun {
+package enum LongRun {
     /// Disk space for three logs of 50 million payments, prepared log files, checkpoints, and the journal.
-    public static let diskGigabytes = 32
+    package static let diskGigabytes = 32
     /// Rate, p99 and memory are recorded after these numbers of payments.
-    public static let marks: [UInt64] = [5_000_000, 25_000_000, 50_000_000]
+    package static let marks: [UInt64] = [5_000_000, 25_000_000, 50_000_000]
     /// The rate and the p99 at a mark are measured over this many payments before the mark.
     static let stretch: UInt64 = 5_000_000
 }
 
 /// The figures at one mark of the case `long`.
-public struct LongMark: Hashable, Sendable {
-    public var payments: UInt64
+package struct LongMark: Hashable, Sendable {
+    package var payments: UInt64
     /// The rate over the last `LongRun.stretch` payments before the mark.
-    public var acceptedPerSecond = 0.0
+    package var acceptedPerSecond = 0.0
     /// The median of the p99 values of the single seconds, over the same payments.
-    public var p99Ms = 0.0
+    package var p99Ms = 0.0
     /// Memory of all nodes together.
-    public var residentBytes: UInt64 = 0
+    package var residentBytes: UInt64 = 0
 
     /// - Parameter intervals: all intervals of the load, in order.
-    public init(payments: UInt64, _ intervals: [LoadInterval], residentBytes: UInt64) {
+    package init(payments: UInt64, _ intervals: [LoadInterval], residentBytes: UInt64) {
         self.payments = payments
         self.residentBytes = residentBytes
         var before: UInt64 = 0
@@ -40,13 +40,13 @@ public struct LongMark: Hashable, Sendable {
 }
 
 /// The figures of the case `long`.
-public struct LongFigures: Hashable, Sendable {
-    public var marks: [LongMark]
-    public var nodes: Int
+package struct LongFigures: Hashable, Sendable {
+    package var marks: [LongMark]
+    package var nodes: Int
     /// Seconds from the start of all processes until every shard has a leader.
-    public var restartSeconds: Double?
+    package var restartSeconds: Double?
 
-    public init(marks: [LongMark], nodes: Int, restartSeconds: Double?) {
+    package init(marks: [LongMark], nodes: Int, restartSeconds: Double?) {
         self.marks = marks
         self.nodes = nodes
         self.restartSeconds = restartSeconds
@@ -54,7 +54,7 @@ public struct LongFigures: Hashable, Sendable {
 
     /// The memory that each payment needs on each node, measured between the first and the last mark. `nil` if there
     /// are fewer than two marks.
-    public var bytesPerPaymentAndNode: Double? {
+    package var bytesPerPaymentAndNode: Double? {
         guard let first = marks.first, let last = marks.last, last.payments > first.payments, nodes > 0 else {
             return nil
         }

@@ -2,20 +2,20 @@ import Text
 import Workload
 
 /// The conditions of a benchmark run.
-public struct Manifest: Hashable, Sendable {
-    public var commit: String
-    public var fileSystem: FileSystem
-    public var directory: String
-    public var seconds: Double
-    public var seed: UInt64
-    public var mix: LoadMix
-    public var nodes: Int
-    public var shards: Int
-    public var participants: Int
+package struct Manifest: Hashable, Sendable {
+    package var commit: String
+    package var fileSystem: FileSystem
+    package var directory: String
+    package var seconds: Double
+    package var seed: UInt64
+    package var mix: LoadMix
+    package var nodes: Int
+    package var shards: Int
+    package var participants: Int
     /// Seconds since 1970.
-    public var time: UInt64
+    package var time: UInt64
 
-    public init(
+    package init(
         commit: String, fileSystem: FileSystem, directory: String, seconds: Double, seed: UInt64, mix: LoadMix,
         nodes: Int, shards: Int, participants: Int, time: UInt64
     ) {
@@ -43,7 +43,7 @@ public struct Manifest: Hashable, Sendable {
         ]
     }
 
-    public var text: String {
+    package var text: String {
         """
         \(commit), \(Host.processorName), \(Host.description)
         \(nodes) nodes, \(shards) shards, 3 replicas, \(participants) participants, mix \(mix.rawValue), seed \(seed); \

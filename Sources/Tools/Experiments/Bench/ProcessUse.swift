@@ -4,19 +4,19 @@ import Text
 import Workload
 
 /// What one process has used, either since its start or between two readings.
-public struct ProcessUse: Hashable, Sendable {
-    public var cpu = ProcessCPU()
+package struct ProcessUse: Hashable, Sendable {
+    package var cpu = ProcessCPU()
     /// Bytes that the kernel wrote to disk for this process: log, checkpoints, prepared log files.
-    public var writtenBytes: UInt64 = 0
+    package var writtenBytes: UInt64 = 0
     /// Bytes and syncs of the data directory, from the node's own metrics.
-    public var logBytes: UInt64 = 0
-    public var syncs: UInt64 = 0
+    package var logBytes: UInt64 = 0
+    package var syncs: UInt64 = 0
     /// Memory at the time of the last reading.
-    public var residentBytes: UInt64 = 0
+    package var residentBytes: UInt64 = 0
 
-    public init() {}
+    package init() {}
 
-    public static var own: ProcessUse {
+    package static var own: ProcessUse {
         var use = ProcessUse()
         use.cpu = .own
         use.readFiles("self")
@@ -24,7 +24,7 @@ public struct ProcessUse: Hashable, Sendable {
     }
 
     /// What a node has used. `nil` if the process has ended or does not respond.
-    public static func node(process: Int32, admin: UInt16) -> ProcessUse? {
+    package static func node(process: Int32, admin: UInt16) -> ProcessUse? {
         guard let reply = AdminClient.get("/metrics", port: admin, timeoutMilliseconds: 2_000), reply.status == 200,
             var use = of(process)
         else { return nil }
@@ -34,7 +34,7 @@ public struct ProcessUse: Hashable, Sendable {
     }
 
     /// What another process has used. `nil` if the process has ended.
-    public static func of(_ process: Int32) -> ProcessUse? {
+    package static func of(_ process: Int32) -> ProcessUse? {
         guard let cpu = ProcessCPU.of(process) else { return nil }
         var use = ProcessUse()
         use.cpu = cpu
@@ -61,45 +61,45 @@ public struct ProcessUse: Hashable, Sendable {
     }
 
     /// What a process has used between two readings.
-    public static func - (later: ProcessUse, earlier: ProcessUse) -> ProcessUse {
+    package static func - (later: ProcessUse, earlier: ProcessUse) -> ProcessUse {
         sums.reduce(into: later) { $0[keyPath: $1] -= min(earlier[keyPath: $1], later[keyPath: $1]) }
     }
 
     /// Adds what was used in two periods. `second` must be the later one.
-    public static func + (first: ProcessUse, second: ProcessUse) -> ProcessUse {
+    package static func + (first: ProcessUse, second: ProcessUse) -> ProcessUse {
         sums.reduce(into: second) { $0[keyPath: $1] += first[keyPath: $1] }
     }
 }
 
 /// Adds up what the processes use during a measurement. This also works if a process is killed and started again.
-public struct ProcessMeter: Sendable {
+package struct ProcessMeter: Sendable {
     private var earlier: [String: ProcessUse] = [:]
     private var used: [String: ProcessUse] = [:]
 
-    public init() {}
+    package init() {}
 
     /// Starts to measure a process at this reading. For a process that has just started, pass `ProcessUse()`.
-    public mutating func begin(_ name: String, _ reading: ProcessUse) { earlier[name] = reading }
+    package mutating func begin(_ name: String, _ reading: ProcessUse) { earlier[name] = reading }
 
     /// Stops to measure a process at this reading.
-    public mutating func end(_ name: String, _ reading: ProcessUse) {
+    package mutating func end(_ name: String, _ reading: ProcessUse) {
         guard let from = earlier.removeValue(forKey: name) else { return }
         used[name] = (used[name] ?? ProcessUse()) + (reading - from)
     }
 
-    public var uses: [ProcessFigures] {
+    package var uses: [ProcessFigures] {
         used.map { ProcessFigures(name: $0.key, use: $0.value) }.sorted { $0.name < $1.name }
     }
 }
 
 /// What one process of a case has used. The names are `load`, `node-1` and so on, and those that begin with `bank`.
-public struct ProcessFigures: Hashable, Sendable {
-    public var name: String
-    public var use: ProcessUse
-    public init(name: String, use: ProcessUse) {
+package struct ProcessFigures: Hashable, Sendable {
+    package var name: String
+    package var use: ProcessUse
+    package init(name: String, use: ProcessUse) {
         self.name = name
         self.use = use
     }
-    public var isNode: Bool { name.hasPrefix("node-") }
+    package var isNode: Bool { name.hasPrefix("node-") }
     var isBank: Bool { name.hasPrefix("bank") }
 }

@@ -2,7 +2,7 @@ import Text
 
 extension Forecast {
     /// For people, the verdict first. A line has fewer than 80 columns.
-    public var text: String {
+    package var text: String {
         var parts = [conclusion.map { "\($0)\n" }.joined(), measuredTable]
         if let fleet { parts.append(yearTable(fleet)) }
         let facts = (fleet.map { [limits($0)] } ?? []) + remarks

@@ -2,7 +2,7 @@ import ClearingModel
 import Text
 
 /// A cluster's capacity, how long it is enough, and what to buy. Made from a measurement and the requirements alone.
-public struct Forecast: Sendable {
+package struct Forecast: Sendable {
     /// Why there is no forecast.
     private struct Obstacle: Sendable {
         var code: Int32
@@ -16,7 +16,7 @@ public struct Forecast: Sendable {
     let fleet: Fleet?
     private let obstacle: Obstacle?
 
-    public init(_ record: PlanRecord, _ requirements: PlanRequirements) {
+    package init(_ record: PlanRecord, _ requirements: PlanRequirements) {
         self.record = record
         self.requirements = requirements
         let cluster = record.cluster
@@ -28,7 +28,7 @@ public struct Forecast: Sendable {
     }
 
     /// 0 = enough, 1 = not enough for the peak, 2 = too noisy, or not measured to the end, 3 = only a lower bound.
-    public var exitCode: Int32 {
+    package var exitCode: Int32 {
         if let obstacle { return obstacle.code }
         let short = fleet?.ends(machines: record.cluster.nodes).filter { $0.growth < 1 } ?? []
         // More throughput than was measured does not help if memory runs out first.

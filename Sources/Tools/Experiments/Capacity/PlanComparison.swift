@@ -2,7 +2,7 @@ import Reports
 import Text
 
 /// Compares the measured figures of two runs.
-public struct PlanComparison {
+package struct PlanComparison {
     struct Row {
         var name: String
         var old: Double?
@@ -16,7 +16,7 @@ public struct PlanComparison {
     /// What must be the same, so that the figures can be compared.
     let conditions: [(name: String, old: String, new: String)]
 
-    public init(old: PlanRecord, new: PlanRecord) {
+    package init(old: PlanRecord, new: PlanRecord) {
         func row(
             _ name: String, _ aim: Change.Aim, _ text: @escaping (Double) -> String,
             _ figure: (PlanRecord) -> Double?
@@ -60,7 +60,7 @@ public struct PlanComparison {
     }
 
     /// For people. A line has fewer than 80 columns.
-    public var text: String {
+    package var text: String {
         let cells = rows.map { row -> [String] in
             var change = ["-", "-"]
             if let old = row.old, let new = row.new, old > 0 {

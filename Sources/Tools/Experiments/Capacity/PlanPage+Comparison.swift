@@ -2,7 +2,7 @@ import Reports
 
 extension PlanPage {
     /// Compares two runs.
-    public static func html(old: PlanRecord, new: PlanRecord) -> String {
+    package static func html(old: PlanRecord, new: PlanRecord) -> String {
         let comparison = PlanComparison(old: old, new: new)
         let title = "Capacity of \(old.commit) and \(new.commit)"
         var figures = SideBySide("measured", "old", "new")

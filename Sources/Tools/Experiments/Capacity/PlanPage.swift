@@ -9,8 +9,8 @@ import Text
 ///     forecast     how payments grow, what runs out first, what to buy, and what a payment costs
 ///     assumptions  everything that nobody has measured, and how to change it
 ///     trials       the figures of every trial, and the conditions of the run
-public enum PlanPage {
-    public static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
+package enum PlanPage {
+    package static func html(_ record: PlanRecord, _ requirements: PlanRequirements) -> String {
         let forecast = Forecast(record, requirements)
         let body: Markup = """
             \(summary(forecast))\(latencies("Latency", record))\(growth(forecast))\(purchases(forecast))\

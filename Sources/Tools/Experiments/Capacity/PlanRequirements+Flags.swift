@@ -11,7 +11,7 @@ extension PlanRequirements {
     /// - Parameters:
     ///   - earlier: the requirements of an earlier run, for `--from`. They stay where no flag changes them.
     ///   - date: now, in milliseconds since 1970.
-    public init(
+    package init(
         _ earlier: PlanRequirements? = nil, date: UInt64, slo: String? = nil, errors: String? = nil,
         peak: String? = nil,
         average: String? = nil, events: String? = nil, growth: String? = nil, years: String? = nil,

@@ -9,14 +9,14 @@ import Glibc
 ///  rate × 1.3 until a trial fails ──▶ halve the distance until it is 5% ──▶ three long trials confirm the rate
 ///                                      └─ and repeat the trial that failed at the upper end
 /// ```
-public struct RateSearch: Sendable {
-    public enum Step: Hashable, Sendable {
+package struct RateSearch: Sendable {
+    package enum Step: Hashable, Sendable {
         case trial(rate: Double, seconds: Double)
         case done(Found)
     }
 
-    public struct Found: Codable, Hashable, Sendable {
-        public enum Verdict: String, Codable, Sendable {
+    package struct Found: Codable, Hashable, Sendable {
+        package enum Verdict: String, Codable, Sendable {
             /// Confirmed by further trials.
             case found
             /// Not confirmed, because the budget or the number of trials was too small.
@@ -29,23 +29,23 @@ public struct RateSearch: Sendable {
             case never
         }
 
-        public var verdict: Verdict
-        public var rate: Double
+        package var verdict: Verdict
+        package var rate: Double
         /// All trials up to the lower end have passed. At the upper end, a trial has not.
-        public var range: ClosedRange<Double>
+        package var range: ClosedRange<Double>
 
-        public init(verdict: Verdict, rate: Double, range: ClosedRange<Double>) {
+        package init(verdict: Verdict, rate: Double, range: ClosedRange<Double>) {
             self.verdict = verdict
             self.rate = rate
             self.range = range
         }
 
         /// Whether the range is small enough for one number.
-        public var isNarrow: Bool { rate > 0 && range.upperBound <= 1.1 * range.lowerBound }
+        package var isNarrow: Bool { rate > 0 && range.upperBound <= 1.1 * range.lowerBound }
     }
 
     /// After so many trials without a rate to confirm, the search gives up. Trials that it repeats do not count.
-    public static let mostTrials = 12
+    package static let mostTrials = 12
     /// Until a trial fails, each rate is this many times the rate before.
     private static let pace = 1.3
     /// Until a trial passes, each rate is the rate before, divided by this. A search that begins too high is far off.
@@ -83,7 +83,7 @@ public struct RateSearch: Sendable {
     ///   - start: the first rate: half of what the cluster takes in a closed loop.
     ///   - seconds: the length of the shortest trial.
     ///   - isQuick: leaves out the long trials that confirm the rate.
-    public init(slo: ServiceLevelObjective, start: Double, seconds: Double = 20, isQuick: Bool = false) {
+    package init(slo: ServiceLevelObjective, start: Double, seconds: Double = 20, isQuick: Bool = false) {
         precondition(start > 0, "a search needs a rate to begin with")
         self.slo = slo
         self.start = start
@@ -93,14 +93,14 @@ public struct RateSearch: Sendable {
     }
 
     /// What the runner does now. The step stays the same until a trial is observed.
-    public func next() -> Step {
+    package func next() -> Step {
         if let found { return .done(found) }
         let seconds = slo.trialSeconds(at: rate, least: self.seconds)
         return .trial(rate: rate, seconds: confirmed == nil ? seconds : 3 * seconds)
     }
 
     /// What the search has found. If it is not over, what its trials say so far; `nil` = they say nothing.
-    public var result: Found? {
+    package var result: Found? {
         if let found { return found }
         guard certain > 0 else { return nil }
         var search = self
@@ -108,7 +108,7 @@ public struct RateSearch: Sendable {
         return search.found
     }
 
-    public mutating func observe(_ trial: Trial) {
+    package mutating func observe(_ trial: Trial) {
         guard found == nil else { return }
         let verdict = trial.passes(slo)
         if case .fails = verdict, trial.isPause, confirmed == nil, !isRepeating {

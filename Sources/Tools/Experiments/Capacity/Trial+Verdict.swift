@@ -1,13 +1,13 @@
 import Text
 
 /// Whether a trial met the SLO.
-public enum TrialVerdict: Hashable, Sendable {
+package enum TrialVerdict: Hashable, Sendable {
     case passes
     case fails(why: String)
     /// The load generator was the bottleneck, so the trial says nothing about the cluster.
     case inconclusive(why: String)
 
-    public var text: String {
+    package var text: String {
         switch self {
         case .passes: "passed"
         case .fails(let why): "failed: \(why)"
@@ -20,22 +20,22 @@ extension ServiceLevelObjective {
     /// How long a trial measures, in seconds. So at least 100 payments are slower than the quantile.
     ///
     /// - Parameter least: the length of the shortest trial.
-    public func trialSeconds(at rate: Double, least: Double = 20) -> Double {
+    package func trialSeconds(at rate: Double, least: Double = 20) -> Double {
         max(least, 100 / ((1 - quantile) * rate))
     }
 
     /// A trial with more payments in flight has failed, and need not go on.
-    public func mostInFlight(at rate: Double) -> Double { 3 * rate * milliseconds / 1_000 }
+    package func mostInFlight(at rate: Double) -> Double { 3 * rate * milliseconds / 1_000 }
 
     /// For people: `p99 20 ms`.
-    public var name: String { "p\((quantile * 100).rounded(places: 4).json) \(milliseconds.json) ms" }
+    package var name: String { "p\((quantile * 100).rounded(places: 4).json) \(milliseconds.json) ms" }
 }
 
 extension Trial {
     /// Whether only a short pause was too slow. It may have been the machine's disk, and not the rate.
     var isPause: Bool { shareWithinSLO >= 0.9 }
 
-    public func passes(_ slo: ServiceLevelObjective) -> TrialVerdict {
+    package func passes(_ slo: ServiceLevelObjective) -> TrialVerdict {
         // Latency counts from the moment when a payment was due. So a load that was sent late cannot make it better.
         guard let miss = miss(of: slo) else { return .passes }
         if generatorBusy > 0.95 { return .inconclusive(why: "the load generator was busy all the time") }

@@ -1,38 +1,38 @@
 /// What one trial has measured: a load at a fixed rate, on a cluster in a known state.
 ///
 /// The runner fills it. Whether the trial passes, and which one comes next, is decided from it alone.
-public struct Trial: Codable, Hashable, Sendable {
+package struct Trial: Codable, Hashable, Sendable {
     /// What the cluster had lost during the trial.
-    public enum Loss: String, Codable, CaseIterable, Sendable { case nothing, node, city }
+    package enum Loss: String, Codable, CaseIterable, Sendable { case nothing, node, city }
 
-    public var loss: Loss
+    package var loss: Loss
     /// Payments per second that were due, and how many of them were decided in time.
-    public var rate: Double
-    public var decidedPerSecond: Double
+    package var rate: Double
+    package var decidedPerSecond: Double
     /// Length of the measurement, without the warm-up.
-    public var seconds: Double
+    package var seconds: Double
     /// The latency at the quantile of the SLO, and others for the report. In milliseconds, from the moment when a
     /// payment was due.
-    public var latencyMs: Double
-    public var p50Ms: Double
-    public var p99Ms: Double
+    package var latencyMs: Double
+    package var p50Ms: Double
+    package var p99Ms: Double
     /// The part of the time in which the latency was within the SLO.
-    public var shareWithinSLO: Double
+    package var shareWithinSLO: Double
     /// Parts of all payments: refused because of overload, and without a known outcome.
-    public var refused: Double
-    public var unknown: Double
+    package var refused: Double
+    package var unknown: Double
     /// Payments in flight at the end, and by how many a second their number grew.
-    public var inFlight: Double
-    public var growthPerSecond: Double
+    package var inFlight: Double
+    package var growthPerSecond: Double
     /// How busy the load generator's thread was in its busiest second (1 = all the time), and the part of the payments
     /// that it sent more than 10 ms late.
-    public var generatorBusy: Double
-    public var late: Double
+    package var generatorBusy: Double
+    package var late: Double
     /// CPU time of all nodes, in seconds, and the time in which their share of the CPU was used up.
-    public var nodeSeconds: Double
-    public var throttledSeconds: Double
+    package var nodeSeconds: Double
+    package var throttledSeconds: Double
 
-    public init(loss: Loss, rate: Double, seconds: Double) {
+    package init(loss: Loss, rate: Double, seconds: Double) {
         self.loss = loss
         self.rate = rate
         self.seconds = seconds
@@ -53,14 +53,14 @@ public struct Trial: Codable, Hashable, Sendable {
 }
 
 /// The service level objective (SLO): `p99=20ms`, and how many payments may be refused or stay unknown.
-public struct ServiceLevelObjective: Codable, Hashable, Sendable {
+package struct ServiceLevelObjective: Codable, Hashable, Sendable {
     /// For example 0.99.
-    public var quantile: Double
-    public var milliseconds: Double
+    package var quantile: Double
+    package var milliseconds: Double
     /// A part of all payments.
-    public var errors: Double
+    package var errors: Double
 
-    public init(quantile: Double = 0.99, milliseconds: Double = 20, errors: Double = 0.0001) {
+    package init(quantile: Double = 0.99, milliseconds: Double = 20, errors: Double = 0.0001) {
         self.quantile = quantile
         self.milliseconds = milliseconds
         self.errors = errors

@@ -5,25 +5,25 @@ import Text
 ///
 /// A schedule that was drawn from a seed may have ineffective faults. They are named, but no run is unknown because of
 /// them.
-public struct ChaosSummary: Sendable {
-    public struct Run: Sendable {
+package struct ChaosSummary: Sendable {
+    package struct Run: Sendable {
         /// `nil` = the schedule was not drawn.
-        public let seed: UInt64?
-        public let verdict: Evaluation.Verdict
+        package let seed: UInt64?
+        package let verdict: Evaluation.Verdict
         /// Why the run is not valid.
-        public let reasons: [String]
+        package let reasons: [String]
         /// The directory of the run.
-        public let directory: String
+        package let directory: String
         /// `seed 7`, or `run 3` without a seed.
         fileprivate let name: String
         fileprivate let rows: [Evaluation.Row]
     }
 
-    public private(set) var runs: [Run] = []
+    package private(set) var runs: [Run] = []
 
-    public init() {}
+    package init() {}
 
-    public mutating func add(_ evaluation: Evaluation, in directory: String) {
+    package mutating func add(_ evaluation: Evaluation, in directory: String) {
         let seed = evaluation.run.seed
         let findings = evaluation.findings.filter { seed == nil || !$0.isIneffective }
         runs.append(
@@ -34,12 +34,12 @@ public struct ChaosSummary: Sendable {
     }
 
     /// The worst of all runs. `unknown` if there was none.
-    public var verdict: Evaluation.Verdict {
+    package var verdict: Evaluation.Verdict {
         Evaluation.Verdict.allCases.first { verdict in runs.contains { $0.verdict == verdict } } ?? .unknown
     }
 
     /// The summary for people. A line has fewer than 80 columns, unless a path alone is longer.
-    public var text: String {
+    package var text: String {
         let parts = [counts, faultTable, rates, ineffectiveFaults, problems]
         return parts.filter { !$0.isEmpty }.joined(separator: "\n").wrapped(columns: 80)
     }

@@ -7,8 +7,8 @@ import Text
 ///     figures     the conditions, the main figures, and whether the second run is better
 ///     timelines   payments, latency and nodes of both runs. All axes have the same ends
 ///     outages     a dot for each outage, by kind of fault and by run
-public enum ComparisonPage {
-    public static func html(_ first: Evaluation, _ second: Evaluation) -> String {
+package enum ComparisonPage {
+    package static func html(_ first: Evaluation, _ second: Evaluation) -> String {
         let (one, other) = (first.run.name, second.run.name)
         let title = one == other ? "Two runs of \(one)" : "\(one) and \(other)"
         let frame = ReportPage.Frame([first.run, second.run])

@@ -1,7 +1,7 @@
 extension Evaluation {
     /// The result as JUnit XML, which CI systems read: one test case for each fault, and one for the ledger and
     /// everything else that concerns the whole run. An ineffective fault is a skipped test.
-    public var junit: String {
+    package var junit: String {
         let faults = rows.map { row in
             (name: "\(row.number) \(row.text)", findings: findings.filter { $0.faults.contains(row.number) })
         }

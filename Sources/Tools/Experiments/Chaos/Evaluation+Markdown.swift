@@ -2,7 +2,7 @@ import Text
 
 extension Evaluation {
     /// A summary for the page of a CI job: the verdict, then the faults, then the ledger.
-    public var markdown: String {
+    package var markdown: String {
         let headings = [
             "#", "fault", "mechanism", "evidence", "affected shards", "median outage", "longest outage",
             "recovery time",

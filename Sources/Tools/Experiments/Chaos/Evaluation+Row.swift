@@ -2,19 +2,19 @@ import Faults
 
 extension Evaluation {
     /// What one fault has done to the payments.
-    public struct Row: Sendable {
+    package struct Row: Sendable {
         /// Whether the fault has tested anything.
-        public enum Effect: Hashable, Sendable {
+        package enum Effect: Hashable, Sendable {
             /// The fault was there, and at least one payment was in flight to a shard that it could affect.
             case effective
             case ineffective(why: String)
             case notInjected(why: String)
         }
 
-        public let effect: Effect
+        package let effect: Effect
         /// Payments that were late after the fault, and after its end, each time until the next steady second. If
         /// faults overlap, nobody knows which of them made a payment late. Then it counts for each of them.
-        public let late: UInt64
+        package let late: UInt64
 
         let fault: RunRecord.Fault
         let figures: Outages
@@ -48,23 +48,23 @@ extension Evaluation {
         }
 
         /// The number of the step in the scenario.
-        public var number: Int { fault.number }
-        public var kind: Fault.Kind { fault.kind }
-        public var text: String { fault.text }
-        public var isEffective: Bool { effect == .effective }
+        package var number: Int { fault.number }
+        package var kind: Fault.Kind { fault.kind }
+        package var text: String { fault.text }
+        package var isEffective: Bool { effect == .effective }
         var isIneffective: Bool { if case .ineffective = effect { true } else { false } }
 
         /// How long each affected shard accepted nothing, in milliseconds, the shortest first. `silentShards` are not
         /// among them.
-        public var outages: [Double] { figures.values.filter(\.isFinite) }
+        package var outages: [Double] { figures.values.filter(\.isFinite) }
         /// The affected shards that accepted nothing until the load ended.
-        public var silentShards: [UInt16] {
+        package var silentShards: [UInt16] {
             isEffective ? Self.affected(fault).filter { $0.milliseconds == nil }.map(\.shard) : []
         }
         /// Seconds from the fault to the next steady second. `nil` if there was none, or if the fault was ineffective.
-        public var recoveryTime: Double? { recovery?.seconds }
+        package var recoveryTime: Double? { recovery?.seconds }
         /// The same from the end of the fault.
-        public var recoveryTimeAfterHealing: Double? { recoveryAfterHealing?.seconds }
+        package var recoveryTimeAfterHealing: Double? { recoveryAfterHealing?.seconds }
         /// Whether payments were disturbed from the end of the fault until the load ended.
         var neverRecoversAfterHealing: Bool { recoveryAfterHealing != nil && recoveryTimeAfterHealing == nil }
 

@@ -49,7 +49,7 @@ extension Evaluation {
 extension Collection where Element == RunRecord.Tenth {
     /// Whether these tenths are a steady second: each has a p99 within the limit, in milliseconds, and at least 95% of
     /// what was due in the second was decided.
-    public func isSteadySecond(limit: Double) -> Bool {
+    package func isSteadySecond(limit: Double) -> Bool {
         let due = reduce(0) { $0 + $1.due }
         let decided = reduce(0) { $0 + $1.accepted + $1.rejected }
         return count == 10 && due > 0 && decided * 100 >= due * 95 && allSatisfy { $0.p99Ms <= limit }

@@ -6,7 +6,7 @@ extension Evaluation {
     /// - Parameters:
     ///   - directory: the directory of the run.
     ///   - flag: what `chaos run` needs to find the cluster (`Workspace.flag`). Empty if the run made its own.
-    public func text(in directory: String, flag: String = "") -> String {
+    package func text(in directory: String, flag: String = "") -> String {
         var facts = [["payments", payments]]
         if run.unknownFirst > 0 {
             facts.append(["", "\(run.unknownFirst.grouped) of them were in doubt at first, and were queried again"])

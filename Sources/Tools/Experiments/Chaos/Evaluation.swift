@@ -5,9 +5,9 @@ import Faults
 /// ```
 /// RunRecord ──▶ rows: what each fault did ──▶ findings: why the run is not valid ──▶ verdict: the worst of them
 /// ```
-public struct Evaluation: Sendable {
+package struct Evaluation: Sendable {
     /// The worst comes first.
-    public enum Verdict: String, CaseIterable, Sendable {
+    package enum Verdict: String, CaseIterable, Sendable {
         /// A payment was lost or duplicated, the ledger do not balance, a shard did not recover, or a limit was missed.
         case failed
         /// Something was not tested, or not checked.
@@ -17,7 +17,7 @@ public struct Evaluation: Sendable {
         case valid
 
         /// The numbers of `ExitStatus`.
-        public var exitCode: Int32 {
+        package var exitCode: Int32 {
             switch self {
             case .valid: 0
             case .failed: 1
@@ -28,13 +28,13 @@ public struct Evaluation: Sendable {
     }
 
     /// One for each fault, in the order of the record.
-    public let rows: [Row]
+    package let rows: [Row]
 
     let run: RunRecord
     /// Why the run is not valid, the worst first.
     let findings: [Finding]
 
-    public init(_ run: RunRecord) {
+    package init(_ run: RunRecord) {
         let steady = SteadyState(run)
         let rows = run.faults.map { Row($0, steady) }
         self.run = run
@@ -42,8 +42,8 @@ public struct Evaluation: Sendable {
         findings = Finding.all(run, rows, steady)
     }
 
-    public var verdict: Verdict { findings.first?.verdict ?? .valid }
-    public var exitCode: Int32 { verdict.exitCode }
+    package var verdict: Verdict { findings.first?.verdict ?? .valid }
+    package var exitCode: Int32 { verdict.exitCode }
     /// Why the run is not valid, the worst first. Each is one line.
-    public var reasons: [String] { findings.map(\.sentence) }
+    package var reasons: [String] { findings.map(\.sentence) }
 }

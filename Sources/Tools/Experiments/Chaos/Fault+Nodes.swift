@@ -3,7 +3,7 @@ import Faults
 
 extension Fault.Kind {
     /// Whether a node injects it in itself, which needs `allowFaults`. The others need only signals and files.
-    public var isInsideNode: Bool {
+    package var isInsideNode: Bool {
         switch self {
         case .partition, .slow, .reset, .disk, .clock: true
         case .kill, .pause, .powerOff, .restart, .wipe: false
@@ -12,7 +12,7 @@ extension Fault.Kind {
 
     /// Whether the leaders that it hits are gone at once. Otherwise some go on, and a shard may stop at any time while
     /// the fault lasts.
-    public var stopsLeaders: Bool {
+    package var stopsLeaders: Bool {
         switch self {
         case .kill, .pause, .powerOff, .wipe: true
         case .partition, .slow, .reset, .disk, .clock, .restart: false
@@ -24,7 +24,7 @@ extension Fault {
     /// The same fault with the numbers of its nodes, so that it hits the same nodes when it is repeated.
     ///
     /// - Parameter numbers: the nodes that a target means now.
-    public func fixed(_ numbers: (Target) throws -> [UInt32]) throws -> Fault {
+    package func fixed(_ numbers: (Target) throws -> [UInt32]) throws -> Fault {
         switch self {
         case .kill(let target): return .kill(try target.fixed(numbers))
         case .pause(let target): return .pause(try target.fixed(numbers))
@@ -43,7 +43,7 @@ extension Fault {
     /// The nodes that a fixed fault names, each once.
     ///
     /// - Parameter all: the nodes of the cluster.
-    public func fixedNodes(of all: [UInt32]) -> [UInt32] {
+    package func fixedNodes(of all: [UInt32]) -> [UInt32] {
         switch self {
         case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target), .wipe(let target),
             .disk(let target, _), .clock(let target, _):
@@ -64,7 +64,7 @@ extension Fault {
     /// - Parameters:
     ///   - replicas: the nodes with a replica of the shard.
     ///   - all: the nodes of the cluster.
-    public func affects(leader: UInt32, replicas: [UInt32], of all: [UInt32]) -> Bool {
+    package func affects(leader: UInt32, replicas: [UInt32], of all: [UInt32]) -> Bool {
         switch self {
         case .partition(let links), .reset(let links), .slow(let links, _):
             if case .clients(let target) = links { return target.numbers.contains(leader) }

@@ -7,11 +7,11 @@ import Reports
 ///     faults      a row for each fault. It opens, and shows the five seconds around the fault
 ///     outages     a dot for each outage, by kind of fault
 ///     checks      what was checked, how often, and what was not tested
-public enum ReportPage {
+package enum ReportPage {
     /// In bytes. A report must stay below 500,000. The details of the faults take what the other parts leave.
     private static let room = 480_000
 
-    public static func html(_ run: RunRecord, _ evaluation: Evaluation) -> String {
+    package static func html(_ run: RunRecord, _ evaluation: Evaluation) -> String {
         let title = "\(evaluation.verdict.rawValue): \(run.name)"
         let top: Markup = "\(summary(run, evaluation))\(timeline(run))"
         let bottom: Markup = "\(outages([(run.name, evaluation)]))\(checks(run, evaluation))"

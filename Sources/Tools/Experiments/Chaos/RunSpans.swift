@@ -1,14 +1,14 @@
 /// Joins samples into the times in which a value stayed the same.
-public struct RunSpans: Sendable {
+package struct RunSpans: Sendable {
     private var open: [UInt32: RunRecord.Span] = [:]
     private var closed: [RunRecord.Span] = []
 
-    public init() {}
+    package init() {}
 
     /// - Parameters:
     ///   - id: the node or the shard that was looked at.
     ///   - time: seconds from the beginning of the load. It never goes back.
-    public mutating func see(_ id: UInt32, _ value: String, at time: Double) {
+    package mutating func see(_ id: UInt32, _ value: String, at time: Double) {
         open[id]?.end = time
         guard open[id]?.value != value else { return }
         if let span = open[id] { closed.append(span) }
@@ -16,7 +16,7 @@ public struct RunSpans: Sendable {
     }
 
     /// Sorted by node or shard, and then by time.
-    public var all: [RunRecord.Span] {
+    package var all: [RunRecord.Span] {
         (closed + Array(open.values)).sorted { ($0.of, $0.begin) < ($1.of, $1.begin) }
     }
 }

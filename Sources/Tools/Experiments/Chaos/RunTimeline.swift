@@ -4,13 +4,13 @@ import Faults
 /// of the load.
 ///
 ///     waits ──▶ lasts ──▶ ended: its nodes come back ──▶ over
-public struct RunTimeline: Sendable {
+package struct RunTimeline: Sendable {
     /// Something that the run must do now.
-    public struct Due: Hashable, Sendable {
-        public enum Action: Hashable, Sendable { case begin, end }
-        public var action: Action
-        public var step: Scenario.Step
-        public var time: Double
+    package struct Due: Hashable, Sendable {
+        package enum Action: Hashable, Sendable { case begin, end }
+        package var action: Action
+        package var step: Scenario.Step
+        package var time: Double
     }
 
     private enum State: Hashable {
@@ -24,19 +24,19 @@ public struct RunTimeline: Sendable {
     private let steps: [Scenario.Step]
     private var states: [State]
 
-    public init(_ steps: [Scenario.Step]) {
+    package init(_ steps: [Scenario.Step]) {
         self.steps = steps
         states = steps.map { _ in .waits(until: 0) }
     }
 
-    public var isOver: Bool {
+    package var isOver: Bool {
         states.allSatisfy { state in
             if case .over = state { true } else { false }
         }
     }
 
     /// What is due first, if anything is due now. It stays due until the run says that it has happened.
-    public func due(at now: Double) -> Due? {
+    package func due(at now: Double) -> Due? {
         let all = steps.indices.compactMap { position -> Due? in
             let step = steps[position]
             switch states[position] {
@@ -69,14 +69,14 @@ public struct RunTimeline: Sendable {
     }
 
     /// A step cannot begin yet.
-    public mutating func postpone(_ number: Int, to time: Double) { set(number, .waits(until: time)) }
-    public mutating func begin(_ number: Int, at time: Double) { set(number, .lasts(since: time)) }
-    public mutating func end(_ number: Int) { set(number, .ended) }
+    package mutating func postpone(_ number: Int, to time: Double) { set(number, .waits(until: time)) }
+    package mutating func begin(_ number: Int, at time: Double) { set(number, .lasts(since: time)) }
+    package mutating func end(_ number: Int) { set(number, .ended) }
     /// The nodes of a step are back, or it could not be injected. The steps that wait for it begin now.
-    public mutating func finish(_ number: Int, at time: Double) { set(number, .over(at: time)) }
+    package mutating func finish(_ number: Int, at time: Double) { set(number, .over(at: time)) }
 
     /// The nodes of a step do not come back. Returns the steps that wait for it: they never begin.
-    public mutating func giveUp(_ number: Int) -> [Scenario.Step] {
+    package mutating func giveUp(_ number: Int) -> [Scenario.Step] {
         // Nothing begins at this time.
         set(number, .over(at: .infinity))
         var lost: [Scenario.Step] = []

@@ -7,7 +7,7 @@ extension Scenario {
     /// - Parameters:
     ///   - only: the numbers of the steps that stay; `nil` = all.
     ///   - without: the numbers of those that are left out.
-    public func selecting(only: Set<Int>?, without: Set<Int>) -> Scenario {
+    package func selecting(only: Set<Int>?, without: Set<Int>) -> Scenario {
         func stays(_ number: Int) -> Bool { only?.contains(number) != false && !without.contains(number) }
         var part = self
         part.steps = steps.filter { stays($0.number) }

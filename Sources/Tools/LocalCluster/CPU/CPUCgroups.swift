@@ -8,24 +8,24 @@ import Glibc
 ///                     node-2
 /// ```
 /// A cluster has a group of its own, because systemd cannot switch off limits at the top while a group below has them.
-public struct CPUCgroups: Hashable, Sendable {
-    public enum Version: Sendable {
+package struct CPUCgroups: Hashable, Sendable {
+    package enum Version: Sendable {
         case one
         case two
     }
 
-    public let version: Version
+    package let version: Version
     /// The highest group that this process sees, as a path.
-    public let top: String
+    package let top: String
     /// The group of this process.
-    public let own: String
+    package let own: String
 
     /// Returns `nil` if no such groups are mounted.
     ///
     /// - Parameters:
     ///   - memberships: the content of `/proc/self/cgroup`.
     ///   - mounts: the content of `/proc/self/mountinfo`.
-    public init?(memberships: String, mounts: String) {
+    package init?(memberships: String, mounts: String) {
         // A line of version 1 is `4:cpu,cpuacct:/path`. The only line of version 2 names no controllers: `0::/path`.
         var paths: [Substring: Substring] = [:]
         for line in memberships.split(separator: "\n") {
@@ -70,7 +70,7 @@ public struct CPUCgroups: Hashable, Sendable {
     }
 
     /// What the files of a group must say, in the order in which they are written.
-    public func limits(_ quota: CPUQuota) -> [(file: String, text: String)] {
+    package func limits(_ quota: CPUQuota) -> [(file: String, text: String)] {
         switch version {
         case .one:
             [("cpu.cfs_period_us", "\(CPUQuota.period)"), ("cpu.cfs_quota_us", "\(quota.microseconds)")]
@@ -81,7 +81,7 @@ public struct CPUCgroups: Hashable, Sendable {
     // MARK: - This machine
 
     /// `nil` if this machine has no such groups.
-    public static var ofThisMachine: CPUCgroups? {
+    package static var ofThisMachine: CPUCgroups? {
         let read = { (name: String) in FileStore.read("/proc/self/\(name)") ?? "" }
         return CPUCgroups(memberships: read("cgroup"), mounts: read("mountinfo"))
     }

@@ -8,7 +8,7 @@ extension Launcher {
     /// `Workspace.removeCPULimits`, or until the cluster stops.
     ///
     /// - Parameter onlyOwn: whether this process must be the cluster's owner.
-    public func limitCPU(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
+    package func limitCPU(cpus: Double, onlyOwn: Bool = false) throws(LaunchError) {
         let quota = try CPUQuota(cpus: cpus)
         let machine = try CPUCgroups.usable()
         try workspace.update { state throws(LaunchError) in
@@ -35,7 +35,7 @@ extension Launcher {
 
 extension Workspace {
     /// Removes the limits of all nodes, and their cgroups. Nodes that run continue without limits.
-    public func removeCPULimits() throws(LaunchError) { try update { $0.removeCPULimits() } }
+    package func removeCPULimits() throws(LaunchError) { try update { $0.removeCPULimits() } }
 }
 
 extension ClusterState {

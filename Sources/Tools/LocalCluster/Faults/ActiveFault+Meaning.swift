@@ -4,7 +4,7 @@ import Wire
 
 extension ActiveFault {
     /// Resolves a fault at this moment: which nodes it affects, and what each node has to do. Injects nothing.
-    public init(_ fault: Fault, state: ClusterState, topology: ClusterTopology) throws(LaunchError) {
+    package init(_ fault: Fault, state: ClusterState, topology: ClusterTopology) throws(LaunchError) {
         switch fault {
         case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
             let nodes = try target.nodes(state: state, topology: topology)

@@ -2,11 +2,11 @@ import Faults
 import Wire
 
 /// An injected fault that has not ended. `DIR/faults.json` lists all of them, with what is needed to end them.
-public struct ActiveFault: Codable, Hashable, Sendable {
+package struct ActiveFault: Codable, Hashable, Sendable {
     /// The faults that one node injects into itself.
-    public struct Part: Codable, Hashable, Sendable {
-        public var node: UInt32
-        public var faults: NodeFaults
+    package struct Part: Codable, Hashable, Sendable {
+        package var node: UInt32
+        package var faults: NodeFaults
     }
 
     /// A node that must run again when the fault is over.
@@ -17,23 +17,23 @@ public struct ActiveFault: Codable, Hashable, Sendable {
     }
 
     /// 1, 2, 3 … in this workspace. No number is used twice.
-    public var number = 0
-    public var kind: Fault.Kind
+    package var number = 0
+    package var kind: Fault.Kind
     /// The affected nodes.
-    public var nodes: [UInt32]
+    package var nodes: [UInt32]
     /// For people: `pause of nodes 1, 2`.
-    public var text: String
+    package var text: String
     /// When it was injected, in microseconds since 1970.
-    public var since: UInt64 = 0
+    package var since: UInt64 = 0
     /// The process that has injected it.
     var injector: ProcessIdentity?
-    public var parts: [Part] = []
+    package var parts: [Part] = []
     var holds: [Hold] = []
     /// The command that restarts the nodes, if this is the fault.
     var restart: ProcessIdentity?
 
     /// How it is injected.
-    public var way: String {
+    package var way: String {
         switch kind {
         case .kill, .pause, .powerOff, .wipe: "signal"
         case .partition, .slow, .reset: "link gate"
@@ -44,19 +44,19 @@ public struct ActiveFault: Codable, Hashable, Sendable {
     }
 
     /// The process that will end the fault; `nil` = it lasts until `cluster heal`.
-    public var keeper: ProcessIdentity? { (restart ?? injector).flatMap { $0.isAlive ? $0 : nil } }
+    package var keeper: ProcessIdentity? { (restart ?? injector).flatMap { $0.isAlive ? $0 : nil } }
 
     /// A restart is over when its command has ended. All other faults last until somebody ends them.
     var isOver: Bool { kind == .restart && keeper == nil }
 
     /// Whether the fault keeps nodes from running. A failing disk ends a process, but the node may start again.
-    public var stopsNodes: Bool { kind != .disk && !holds.isEmpty }
+    package var stopsNodes: Bool { kind != .disk && !holds.isEmpty }
     func stops(_ node: UInt32) -> Bool { stopsNodes && holds.contains { $0.node == node } }
 }
 
 extension [ActiveFault] {
     /// What a node has to inject into itself because of all these faults. Their order does not matter.
-    public func faults(of node: UInt32) -> NodeFaults {
+    package func faults(of node: UInt32) -> NodeFaults {
         var sum = NodeFaults()
         for part in flatMap(\.parts) where part.node == node { sum.add(part.faults) }
         return sum

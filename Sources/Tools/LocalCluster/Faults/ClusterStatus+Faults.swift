@@ -3,7 +3,7 @@ import Wire
 
 extension ClusterStatus {
     /// Whether these nodes run, and have caught up with their shards.
-    public func areBack(_ nodes: [UInt32]) -> Bool {
+    package func areBack(_ nodes: [UInt32]) -> Bool {
         let meant = self.nodes.filter { nodes.contains($0.id) }
         let shards = groups.filter { group in group.replicas.contains { nodes.contains($0) } }
         return shards.allSatisfy { $0.leader != nil }
@@ -11,10 +11,10 @@ extension ClusterStatus {
     }
 
     /// Names the shards that clear payments now, and would not during this fault. `nil` = there are none.
-    public func warning(of fault: ActiveFault) -> String? { warning(until: "the fault is over", fault.reaches) }
+    package func warning(of fault: ActiveFault) -> String? { warning(until: "the fault is over", fault.reaches) }
 
     /// Names the shards that get another leader because of this fault. `nil` = there are none.
-    public func handOver(during fault: ActiveFault) -> String? {
+    package func handOver(during fault: ActiveFault) -> String? {
         let reaches = fault.reaches
         let shards = groups.filter { group in
             guard let leader = group.leader else { return false }
@@ -29,7 +29,7 @@ extension ClusterStatus {
 extension [ActiveFault] {
     /// Nodes that cannot reach each other, because their links are partitioned or reset. Each pair is here in both
     /// orders.
-    public var partitionedLinks: Set<[UInt32]> {
+    package var partitionedLinks: Set<[UInt32]> {
         var cut: Set<[UInt32]> = []
         for part in flatMap(\.parts) {
             for link in part.faults.links where link.incoming.isLost || link.outgoing.isLost {

@@ -18,7 +18,7 @@ extension Launcher {
     /// Network, disk and clock faults need nodes that allow them (`allowFaults`). All others need only signals.
     ///
     /// - Parameter isOurs: whether this process will end the fault. Other commands show it, and leave the fault to it.
-    public func begin(_ fault: Fault, isOurs: Bool = true) throws(LaunchError) -> ActiveFault {
+    package func begin(_ fault: Fault, isOurs: Bool = true) throws(LaunchError) -> ActiveFault {
         let lock = try lockFaults()
         defer { close(lock) }
         try awaitRequests()
@@ -58,13 +58,13 @@ extension Launcher {
     ///
     /// Returns at once. Nodes that start, or come back with an empty disk, need longer: `ClusterStatus.areBack` reports
     /// when they are there. A restart goes on until it is done.
-    public func end(_ fault: ActiveFault) throws(LaunchError) {
+    package func end(_ fault: ActiveFault) throws(LaunchError) {
         guard fault.kind != .restart else { return }
         _ = try finish { $0.number == fault.number }
     }
 
     /// Ends all faults, or those with these numbers, and returns them. Also those whose injector has died.
-    public func heal(_ numbers: [Int] = []) throws(LaunchError) -> [ActiveFault] {
+    package func heal(_ numbers: [Int] = []) throws(LaunchError) -> [ActiveFault] {
         let known = try workspace.activeFaults().map(\.number)
         if let wrong = numbers.first(where: { !known.contains($0) }) {
             throw .usage("there is no fault \(wrong): 'suanpan cluster faults\(workspace.flag)' lists them")
@@ -96,7 +96,7 @@ extension Launcher {
     }
 
     /// A manual command overrides a fault. From now on, no fault stops or starts these nodes.
-    public func takeFromFaults(_ nodes: [NodeID]) throws(LaunchError) {
+    package func takeFromFaults(_ nodes: [NodeID]) throws(LaunchError) {
         let isNeeded = try workspace.activeFaults().contains { fault in nodes.contains { fault.stops($0.rawValue) } }
         guard isNeeded else { return }
         let lock = try lockFaults()

@@ -5,7 +5,7 @@ import Wire
 /// Network, disk and clock faults, which nodes inject into themselves. Their `node.yaml` must allow it.
 extension Launcher {
     /// Allows such faults on all nodes from their next start on.
-    public func allowFaults() throws(LaunchError) {
+    package func allowFaults() throws(LaunchError) {
         let allowed = "allowFaults: true"
         for node in try workspace.state().nodes.map(\.nodeID) {
             let path = workspace.nodeFile(node)

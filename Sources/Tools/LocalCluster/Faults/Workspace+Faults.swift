@@ -14,15 +14,15 @@ struct FaultList: Codable {
 extension Workspace {
     var faultFile: String { "\(root)/faults.json" }
     /// The faults that a node injects into itself. The node reads this file.
-    public func nodeFaultFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/faults.json" }
+    package func nodeFaultFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/faults.json" }
     /// Whoever changes faults holds this lock until the nodes know it.
     var faultLock: String { "\(root)/faults.lock" }
     /// What the commands print that restart nodes, bring them back with empty disks, or end faults that were left
     /// behind.
-    public var faultLog: String { "\(root)/faults.log" }
+    package var faultLog: String { "\(root)/faults.log" }
 
     /// The active faults, the oldest first.
-    public func activeFaults() throws(LaunchError) -> [ActiveFault] {
+    package func activeFaults() throws(LaunchError) -> [ActiveFault] {
         guard hasCluster else { throw .noCluster(workspace: root) }
         return try faultList().faults
     }

@@ -1,7 +1,7 @@
 import Glibc
 
 /// A data directory that is not on this machine's disk, for example that of a simulated node.
-public protocol DataFiles: AnyObject {
+package protocol DataFiles: AnyObject {
     /// The names of the files, in any order.
     var names: [String] { get }
     /// The size of a file in bytes; `nil` if it does not exist.

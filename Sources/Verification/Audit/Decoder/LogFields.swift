@@ -119,10 +119,10 @@ struct WriteBatchHeader {
 }
 
 /// One record of the log, without its payload. docs/reference/log.md describes the fields.
-public struct WrittenRecord: Sendable {
+package struct WrittenRecord: Sendable {
     static let size = 64
 
-    public enum Kind: UInt8, Sendable {
+    package enum Kind: UInt8, Sendable {
         case entry = 1
         case truncation, hardState, logStart, repair
     }
@@ -131,17 +131,17 @@ public struct WrittenRecord: Sendable {
     static let data: UInt8 = 1
     static let membership: UInt8 = 2
 
-    public var kind: Kind
-    public var detail: UInt8
-    public var shard: ShardID
-    public var length: Int
+    package var kind: Kind
+    package var detail: UInt8
+    package var shard: ShardID
+    package var length: Int
     var offset: Int
-    public var checksum: UInt32
-    public var term: Term
-    public var index: LogIndex
+    package var checksum: UInt32
+    package var term: Term
+    package var index: LogIndex
     var batch: UInt64
     var extra: UInt64
-    public var previousTerm: Term
+    package var previousTerm: Term
     /// Whether the payload was read and has the correct checksum.
     var isGood = false
 

@@ -1,25 +1,25 @@
 import ClearingModel
 
 /// An entry in a replica's log.
-public struct HeldEntry: Hashable, Sendable {
-    public var term: Term
-    public var checksum: UInt32
-    public var length: Int
+package struct HeldEntry: Hashable, Sendable {
+    package var term: Term
+    package var checksum: UInt32
+    package var length: Int
     /// Whether its payload is damaged on this disk.
-    public var isDamaged: Bool
+    package var isDamaged: Bool
 }
 
 /// The durable part of one replica's log. It follows every write and sync, or reads the files.
 ///
 /// It knows nothing about the process that writes. It regards as durable what the disk has synced.
-public final class LogFollower {
+package final class LogFollower {
     private struct Batch {
         var place: LogPosition
         var end: LogPosition
         var records: [(record: WrittenRecord, membership: Voters?)] = []
     }
 
-    public let replica: ReplicaID
+    package let replica: ReplicaID
     private let cluster: ClusterID
     private let shardCount: Int
     private var logs: [ReplicaLog]
@@ -35,7 +35,7 @@ public final class LogFollower {
     private var scannedThrough: [UInt64] = []
     private let findings = Findings()
 
-    public init(replica: ReplicaID, cluster: ClusterID, shardCount: Int) {
+    package init(replica: ReplicaID, cluster: ClusterID, shardCount: Int) {
         self.replica = replica
         self.cluster = cluster
         self.shardCount = shardCount
@@ -43,7 +43,7 @@ public final class LogFollower {
     }
 
     /// The first problem in this log, found in a write or in the files; `nil` if there is none.
-    public var problem: String? { findings.report.problems.first }
+    package var problem: String? { findings.report.problems.first }
 
     // MARK: Following
 
@@ -52,7 +52,7 @@ public final class LogFollower {
     ///
     /// - Returns: what is wrong with the write; `nil` if it is correct. Writes that are not write batches (headers and
     ///   tables of segments) are ignored.
-    public func wrote(
+    package func wrote(
         segment: UInt64, offset: UInt64, _ parts: [UnsafeRawBufferPointer],
         _ body: (WrittenRecord, UnsafeRawBufferPointer) -> Void
     ) -> String? {
@@ -101,7 +101,7 @@ public final class LogFollower {
     }
 
     /// Everything that was written to this segment so far is durable.
-    public func synced(segment: UInt64) {
+    package func synced(segment: UInt64) {
         // Each segment is synced before the next one is written.
         while let batch = pending.first, batch.place.segment == segment {
             pending.removeFirst()
@@ -118,7 +118,7 @@ public final class LogFollower {
     }
 
     /// Whether a hard state has become durable since the last call.
-    public func takeVotesChanged() -> Bool {
+    package func takeVotesChanged() -> Bool {
         defer { votesChanged = false }
         return votesChanged
     }
@@ -128,7 +128,7 @@ public final class LogFollower {
     /// Reads the log again from its files, after a power loss or after damage.
     ///
     /// - Parameter isIntact: whether all durable data is undamaged. Then it still must not be overwritten.
-    public func restart(from files: any DataFiles, isIntact: Bool) {
+    package func restart(from files: any DataFiles, isIntact: Bool) {
         pending = []
         reader = nil
         if !isIntact { durableEnds = [] }
@@ -141,7 +141,7 @@ public final class LogFollower {
 
     /// Makes the next scan read all files again, because a process starts or ends. A scan that has just followed a
     /// power loss is reused.
-    public func forgetScan() {
+    package func forgetScan() {
         if isReaderFresh {
             scannedThrough = Array(repeating: 0, count: shardCount + 1)
         } else {
@@ -171,7 +171,7 @@ public final class LogFollower {
     /// entry that is new or was replaced. After `forgetScan` these are all entries.
     ///
     /// - Returns: `false` if no log could be read.
-    public func scan(_ files: any DataFiles, _ body: (ShardID, LogIndex, HeldEntry) -> Void) -> Bool {
+    package func scan(_ files: any DataFiles, _ body: (ShardID, LogIndex, HeldEntry) -> Void) -> Bool {
         guard let reader = scan(files) else { return false }
         for (shard, log) in reader.logs.enumerated() {
             // Entries that are not known to be committed may have been replaced.
@@ -190,19 +190,19 @@ public final class LogFollower {
     // MARK: What is durable
 
     /// The last durable entry of a shard.
-    public func last(of shard: ShardID) -> LogIndex { LogIndex(logs[Int(shard.rawValue)].last) }
+    package func last(of shard: ShardID) -> LogIndex { LogIndex(logs[Int(shard.rawValue)].last) }
 
     /// A durable entry; `nil` if there is none at this index, or if it cannot be read.
-    public func entry(of shard: ShardID, at index: LogIndex) -> HeldEntry? {
+    package func entry(of shard: ShardID, at index: LogIndex) -> HeldEntry? {
         guard let ref = logs[Int(shard.rawValue)].ref(index.rawValue), !ref.isHole else { return nil }
         return HeldEntry(ref)
     }
 
     /// The last entry before the durable start of the log.
-    public func start(of shard: ShardID) -> LogIndex { LogIndex(logs[Int(shard.rawValue)].startIndex) }
+    package func start(of shard: ShardID) -> LogIndex { LogIndex(logs[Int(shard.rawValue)].startIndex) }
 
     /// The durable term, vote and commit index.
-    public func vote(of shard: ShardID) -> DurableVote { logs[Int(shard.rawValue)].hardState }
+    package func vote(of shard: ShardID) -> DurableVote { logs[Int(shard.rawValue)].hardState }
 }
 
 extension HeldEntry {

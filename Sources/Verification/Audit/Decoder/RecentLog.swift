@@ -4,19 +4,19 @@ import ClearingModel
 ///
 /// It begins with the newest segment, and goes back only as far as it must. Of most entries it reads only the header of
 /// their record. Use the leader of a shard: other replicas may have entries that nobody has committed.
-public final class RecentLog {
+package final class RecentLog {
     private struct Entry {
         var record: WrittenRecord
         var file: DataFile
     }
 
     /// Where a shard has booked a payment for its creditor.
-    public struct Credit: Hashable, Sendable {
+    package struct Credit: Hashable, Sendable {
         /// The number of the batch of credits.
-        public var batch: UInt64
+        package var batch: UInt64
         /// The entry that contains the batch.
-        public var index: LogIndex
-        public var ledgerTime: WallTime
+        package var index: LogIndex
+        package var ledgerTime: WallTime
     }
 
     /// The clocks of two leaders may differ by half of this. In microseconds.
@@ -30,7 +30,7 @@ public final class RecentLog {
     /// - Parameters:
     ///   - directory: the data directory of the node.
     ///   - isOver: whether the deadline has passed. Then all results are `nil`.
-    public init?(node: NodeID, directory: String, cluster: ClusterID, isOver: @escaping () -> Bool) {
+    package init?(node: NodeID, directory: String, cluster: ClusterID, isOver: @escaping () -> Bool) {
         let reader = NodeReader(
             node: node, directory: directory, cluster: cluster, shardCount: 0, findings: Findings())
         guard reader.open(), let replica = reader.replica else { return nil }
@@ -41,7 +41,7 @@ public final class RecentLog {
     }
 
     /// The payment that a shard has decided at this position. `nil` = it was not found in time.
-    public func payment(_ id: TransactionID, of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
+    package func payment(_ id: TransactionID, of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
         let entries = entries(of: shard) { $0.record.index <= index }
         let place = entries.partitionPoint { $0.record.index < index }
         guard place < entries.count, entries[place].record.index == index else { return nil }
@@ -58,7 +58,7 @@ public final class RecentLog {
     /// payment's entry or later.
     ///
     /// - Parameter decision: what the debtor's shard has decided.
-    public func credit(of decision: Decision, to creditor: ParticipantID, in home: ShardID) -> Credit? {
+    package func credit(of decision: Decision, to creditor: ParticipantID, in home: ShardID) -> Credit? {
         let paidAt = decision.ledgerTime.rawValue
         let begin = WallTime(paidAt - min(paidAt, Self.clockMargin))
         let entries = entries(of: home) { entry in ledgerTime(of: entry).map { $0 <= begin } ?? false }

@@ -1,13 +1,13 @@
 import ClearingModel
 
 /// What one participant has paid and received in one window: sums in minor units, and numbers of payments.
-public struct WindowTotals: Hashable, Sendable, BitwiseCopyable {
-    public var debits: UInt128 = 0
-    public var credits: UInt128 = 0
-    public var debitCount: UInt64 = 0
-    public var creditCount: UInt64 = 0
+package struct WindowTotals: Hashable, Sendable, BitwiseCopyable {
+    package var debits: UInt128 = 0
+    package var credits: UInt128 = 0
+    package var debitCount: UInt64 = 0
+    package var creditCount: UInt64 = 0
 
-    public var net: Int128 { Int128(credits) - Int128(debits) }
+    package var net: Int128 { Int128(credits) - Int128(debits) }
 
     @inline(__always)
     mutating func credit(_ amount: UInt128, payments: UInt64) {
@@ -18,12 +18,12 @@ public struct WindowTotals: Hashable, Sendable, BitwiseCopyable {
 }
 
 /// What one participant has to pay or to get for one closed window.
-public struct ReplayedRow: Hashable, Sendable {
-    public var participant: ParticipantID
-    public var currency: UInt16
-    public var totals: WindowTotals
+package struct ReplayedRow: Hashable, Sendable {
+    package var participant: ParticipantID
+    package var currency: UInt16
+    package var totals: WindowTotals
     /// What the central bank has to collect.
-    public var due: UInt128
+    package var due: UInt128
 
     /// What the participant gets at the central bank when the window is settled.
     var money: Int128 { totals.net + Int128(due) }
@@ -31,11 +31,11 @@ public struct ReplayedRow: Hashable, Sendable {
 
 /// The report of a closed window: the final result of one shard. It has a row for each participant with business or
 /// with a due, in ascending order.
-public struct ReplayedReport: Hashable, Sendable {
-    public let window: WindowID
-    public let rows: [ReplayedRow]
+package struct ReplayedReport: Hashable, Sendable {
+    package let window: WindowID
+    package let rows: [ReplayedRow]
     /// Of all bytes of the report, as defined in docs/reference/entries.md.
-    public let hash: UInt64
+    package let hash: UInt64
 
     init(window: WindowID, rows: [ReplayedRow], key: SipKey) {
         self.window = window

@@ -36,15 +36,15 @@ struct EntryRef {
 }
 
 /// Term and vote from the last hard state of a shard.
-public struct DurableVote: Hashable, Sendable {
-    public var term = Term.zero
-    public var vote: ReplicaID?
+package struct DurableVote: Hashable, Sendable {
+    package var term = Term.zero
+    package var vote: ReplicaID?
     /// The replica does not know what it has forgotten, so it does not vote.
-    public var isRecovering = false
+    package var isRecovering = false
     /// The highest commit index in any hard state so far. Everything up to here is committed for ever.
-    public var hint = LogIndex.zero
+    package var hint = LogIndex.zero
 
-    public init() {}
+    package init() {}
 }
 
 /// The log of one shard, as the records of one node describe it (docs/reference/log.md, "Replaying").

@@ -1,18 +1,18 @@
 import ClearingModel
 
 /// The input of an audit. It is only read.
-public struct AuditInput: Sendable {
-    public var topology: ClusterTopology
+package struct AuditInput: Sendable {
+    package var topology: ClusterTopology
     /// The data directory of each node. The report names missing and unreadable ones.
-    public var directories: [NodeID: String]
+    package var directories: [NodeID: String]
     /// A journal that `suanpan load` has written.
-    public var journal: String?
+    package var journal: String?
     /// A journal of notifications. Together the subscribers must have received every payment since the first one.
-    public var notifications: String?
+    package var notifications: String?
     /// Called now and then with a description of the progress.
-    public var progress: @Sendable (String) -> Void
+    package var progress: @Sendable (String) -> Void
 
-    public init(
+    package init(
         topology: ClusterTopology, directories: [NodeID: String], journal: String? = nil, notifications: String? = nil,
         progress: @escaping @Sendable (String) -> Void = { _ in }
     ) {
@@ -40,10 +40,10 @@ public struct AuditInput: Sendable {
 /// ```
 /// The audit shares only `ClearingModel` and the checksum with the program that wrote the logs. It reads the formats as
 /// docs/reference/log.md and docs/reference/entries.md describe them. It does not write, lock or create anything.
-public enum Auditor {
+package enum Auditor {
     /// Audits a live or stopped cluster. The directories are read twice. The second reading is needed on a live
     /// cluster: it completes the data that the first one needs (see `Replay`).
-    public static func run(_ input: AuditInput) -> AuditReport {
+    package static func run(_ input: AuditInput) -> AuditReport {
         let findings = Findings()
         let topology = input.topology
         // Open the journals before the logs are read (see `JournalFile`).

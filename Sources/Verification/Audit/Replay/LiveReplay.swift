@@ -1,34 +1,34 @@
 import ClearingModel
 
 /// A record with the model's decision.
-public struct ReplayedRecord: Hashable, Sendable {
-    public var id: TransactionID
+package struct ReplayedRecord: Hashable, Sendable {
+    package var id: TransactionID
     /// What this record decided; `nil` if this id was decided earlier, or another id with the same fingerprint.
-    public var outcome: Outcome?
-    public var ledgerTime: WallTime
-    public var window: UInt32
+    package var outcome: Outcome?
+    package var ledgerTime: WallTime
+    package var window: UInt32
 }
 
 /// The position and the outcome of a decision.
-public struct ReplayedDecision: Hashable, Sendable {
-    public var index: LogIndex
-    public var slot: Int
-    public var outcome: Outcome
+package struct ReplayedDecision: Hashable, Sendable {
+    package var index: LogIndex
+    package var slot: Int
+    package var outcome: Outcome
 }
 
 /// The money of a participant in its home shard.
-public struct ReplayedPosition: Hashable, Sendable {
-    public var netDebitCap: UInt64
+package struct ReplayedPosition: Hashable, Sendable {
+    package var netDebitCap: UInt64
     /// Deposits less withdrawals.
-    public var prefunded: Int128
-    public var settled: Int128
+    package var prefunded: Int128
+    package var settled: Int128
     /// Σ credits − Σ debits of all windows that are not settled.
-    public var net: Int128
-    public var available: Int128
+    package var net: Int128
+    package var available: Int128
     /// Amounts reserved for payments that await authorisation.
-    public var reserved: Int128
+    package var reserved: Int128
 
-    public init(
+    package init(
         netDebitCap: UInt64, prefunded: Int128, settled: Int128, net: Int128, available: Int128, reserved: Int128
     ) {
         self.netDebitCap = netDebitCap
@@ -45,7 +45,7 @@ public struct ReplayedPosition: Hashable, Sendable {
 /// The caller passes the entries of a shard in log order. It passes entries of the directory before a shard logs their
 /// pages or uses its windows. Otherwise the order of the shards does not matter. The payloads are not copied, so they
 /// must stay valid.
-public final class LiveReplay {
+package final class LiveReplay {
     private let findings = Findings()
     private let streams: StreamBook
     private let directory: DirectoryModel
@@ -55,7 +55,7 @@ public final class LiveReplay {
     /// - Parameters:
     ///   - fingerprintMask: the bits of fingerprints that the ledgers keep. Tests use it to force collisions.
     ///   - refundDays: number of business days on which a payment can be refunded. Tests use fewer than usual.
-    public init(
+    package init(
         topology: ClusterTopology, fingerprintMask: UInt64 = .max, refundDays: Int = Limits.refundDays
     ) {
         streams = StreamBook(shardCount: topology.shardCount)
@@ -74,13 +74,13 @@ public final class LiveReplay {
     private func model(_ shard: ShardID) -> ShardModel { models[Int(shard.rawValue) - 1] }
 
     /// The first problem; `nil` if there is none. A restart of credits can end a problem.
-    public var problem: String? {
+    package var problem: String? {
         findings.report.problems.first ?? streams.faults.first
             ?? directory.windows.uneven.first { $0.key.window > streams.joinedThrough }?.fault
     }
 
     /// Applies one committed data entry.
-    public func apply(_ payload: UnsafeRawBufferPointer, shard: ShardID, index: LogIndex, term: Term) {
+    package func apply(_ payload: UnsafeRawBufferPointer, shard: ShardID, index: LogIndex, term: Term) {
         do throws(DecodeError) {
             if shard.isDirectory {
                 try directory.apply(payload, index: index.rawValue)
@@ -97,10 +97,10 @@ public final class LiveReplay {
     // MARK: Results of the model
 
     /// The running hash after the last applied entry, as defined in docs/reference/entries.md.
-    public func runningHash(of shard: ShardID) -> UInt64 { shard.isDirectory ? 0 : model(shard).runningHash }
+    package func runningHash(of shard: ShardID) -> UInt64 { shard.isDirectory ? 0 : model(shard).runningHash }
 
     /// The record at a position; `nil` if no applied entry has it.
-    public func record(of shard: ShardID, at index: LogIndex, slot: Int) -> ReplayedRecord? {
+    package func record(of shard: ShardID, at index: LogIndex, slot: Int) -> ReplayedRecord? {
         let outcomes = model(shard).outcomes
         guard let ordinal = outcomes.ordinal(index: index.rawValue, slot: slot),
             let id = outcomes.id(index: index.rawValue, slot: slot), let head = outcomes.head(index: index.rawValue)
@@ -111,12 +111,12 @@ public final class LiveReplay {
     }
 
     /// The instruction at a position.
-    public func instruction(of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
+    package func instruction(of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
         model(shard).outcomes.read(Instruction.queryOrVoid(.none), index: index.rawValue, slot: slot)
     }
 
     /// The last decision of an id; `nil` if there is none. It is final unless the payment is still reserved.
-    public func decision(of id: TransactionID, in shard: ShardID) -> ReplayedDecision? {
+    package func decision(of id: TransactionID, in shard: ShardID) -> ReplayedDecision? {
         let outcomes = model(shard).outcomes
         guard let ordinal = outcomes.find(IDWords(id)), let place = outcomes.place(of: ordinal),
             let outcome = Outcome(rawValue: outcomes[ordinal])
@@ -125,13 +125,13 @@ public final class LiveReplay {
     }
 
     /// The ordinal that the next record of a shard gets.
-    public func nextOrdinal(of shard: ShardID) -> Ordinal { Ordinal(model(shard).nextOrdinal) }
+    package func nextOrdinal(of shard: ShardID) -> Ordinal { Ordinal(model(shard).nextOrdinal) }
 
     /// The record with this ordinal and its decision; `nil` if it decided nothing that the ledger keeps. Of a payment
     /// that needs authorisation there are two: the reservation and its end.
     ///
     /// - Precondition: the ordinal is below `nextOrdinal`.
-    public func decided(
+    package func decided(
         _ ordinal: Ordinal, in shard: ShardID
     ) -> (instruction: Instruction, decision: ReplayedDecision)? {
         let outcomes = model(shard).outcomes
@@ -143,29 +143,29 @@ public final class LiveReplay {
     }
 
     /// Why the directory, as a shard knows it now, does not allow a payment of known participants; `nil` if it does.
-    public func missingRight(of payment: Instruction, in shard: ShardID) -> Outcome? {
+    package func missingRight(of payment: Instruction, in shard: ShardID) -> Outcome? {
         model(shard).missingRight(of: payment)
     }
 
     /// The business days that are open in a shard, in ascending order.
-    public func openDays(of shard: ShardID) -> [BusinessDay] { model(shard).openDays.map { BusinessDay($0.day) } }
+    package func openDays(of shard: ShardID) -> [BusinessDay] { model(shard).openDays.map { BusinessDay($0.day) } }
 
     /// The business days whose payments every replica of a shard knows: the open ones, and the last closed ones.
     ///
     /// - Parameter closed: how many closed days the cluster keeps.
-    public func keptDays(of shard: ShardID, closed: Int) -> [BusinessDay] {
+    package func keptDays(of shard: ShardID, closed: Int) -> [BusinessDay] {
         openDays(of: shard) + model(shard).closedDays.sorted().suffix(closed).map { BusinessDay($0) }
     }
 
     /// Number of payments of a shard that await authorisation now.
-    public func reservations(of shard: ShardID) -> Int { shard.isDirectory ? 0 : model(shard).reservations.count }
+    package func reservations(of shard: ShardID) -> Int { shard.isDirectory ? 0 : model(shard).reservations.count }
 
     /// Number of accepted payments so far, in all shards.
-    public var acceptedPayments: UInt64 { models.reduce(0) { $0 + $1.payments } }
+    package var acceptedPayments: UInt64 { models.reduce(0) { $0 + $1.payments } }
 
     /// The last batches of a stream that were closed by the source, applied by the destination and confirmed at the
     /// source.
-    public func stream(
+    package func stream(
         from source: ShardID, to destination: ShardID
     ) -> (closed: UInt64, applied: UInt64, confirmed: UInt64) {
         let stream = streams.stream(from: Int(source.rawValue), to: Int(destination.rawValue))
@@ -173,7 +173,7 @@ public final class LiveReplay {
     }
 
     /// Whether all credits that a shard owes are in closed batches.
-    public func hasBatchedAll(_ shard: ShardID) -> Bool { shard.isDirectory || model(shard).openCredits.isEmpty }
+    package func hasBatchedAll(_ shard: ShardID) -> Bool { shard.isDirectory || model(shard).openCredits.isEmpty }
 
     private func account(_ participant: ParticipantID, _ shard: ShardID) -> ShardModel.Account? {
         let model = model(shard)
@@ -183,12 +183,12 @@ public final class LiveReplay {
 
     /// Whether a participant's net debit cap was ever lowered, or credits were taken back from it. Only then may it owe
     /// more than allowed.
-    public func wasLowered(_ participant: ParticipantID, in shard: ShardID) -> Bool {
+    package func wasLowered(_ participant: ParticipantID, in shard: ShardID) -> Bool {
         account(participant, shard)?.wasLowered ?? false
     }
 
     /// The position after the last applied entry; `nil` if the shard does not know the participant.
-    public func position(of participant: ParticipantID, in shard: ShardID) -> ReplayedPosition? {
+    package func position(of participant: ParticipantID, in shard: ShardID) -> ReplayedPosition? {
         account(participant, shard).map {
             ReplayedPosition(
                 netDebitCap: $0.netDebitCap, prefunded: $0.prefunded, settled: $0.settled, net: $0.net,
@@ -199,36 +199,36 @@ public final class LiveReplay {
 
     /// Compares a ledger's whole state, in its canonical encoding, with the model after the last applied entry. Returns
     /// the difference; `nil` if they agree.
-    public func fault(inState state: UnsafeRawBufferPointer, of shard: ShardID) -> String? {
+    package func fault(inState state: UnsafeRawBufferPointer, of shard: ShardID) -> String? {
         model(shard).difference(fromState: state)
     }
 
     /// Checks that all debits were credited or are in flight, and that no money at the central bank is missing. Returns
     /// `nil` if that is true.
-    public func imbalance() -> String? {
+    package func imbalance() -> String? {
         streams.balances(of: models).compactMap(\.fault).first ?? cash.compactMap(\.fault).first
     }
 
     // MARK: Windows
 
     /// The open window and the last settled one: in the directory, or in the header of a shard's last applied entry.
-    public func windows(of shard: ShardID) -> WindowState {
+    package func windows(of shard: ShardID) -> WindowState {
         shard.isDirectory ? directory.windows.state : model(shard).windows
     }
 
     /// Whether a shard has closed a window. Its report never changes again.
-    public func hasClosed(_ window: WindowID, in shard: ShardID) -> Bool { model(shard).closedThrough >= window }
+    package func hasClosed(_ window: WindowID, in shard: ShardID) -> Bool { model(shard).closedThrough >= window }
 
     /// The last window that a shard has added to the money of its participants; 0 = none.
-    public func settledThrough(of shard: ShardID) -> WindowID { model(shard).settledThrough }
+    package func settledThrough(of shard: ShardID) -> WindowID { model(shard).settledThrough }
 
     /// The report of a closed window; `nil` if the shard has not closed it, or has forgotten it.
-    public func report(of shard: ShardID, window: WindowID) -> ReplayedReport? {
+    package func report(of shard: ShardID, window: WindowID) -> ReplayedReport? {
         model(shard).reports.first { $0.window == window }
     }
 
     /// What the participants of all shards have at the central bank, by currency.
-    public var cash: [AuditReport.Cash] { directory.windows.cash(of: models) }
+    package var cash: [AuditReport.Cash] { directory.windows.cash(of: models) }
 }
 
 /// Finds ids by their day and a part of their fingerprint. Needed when tests shorten the fingerprints so that ids

@@ -2,14 +2,14 @@ import ClearingModel
 import Client
 
 /// The reply to one of a client's requests, for tests.
-public struct ObservedReply: Sendable {
-    public enum Answer: Sendable {
+package struct ObservedReply: Sendable {
+    package enum Answer: Sendable {
         case submit(Instruction, RecordResult)
         case query(TransactionID, isFound: Bool)
     }
 
-    public var answer: Answer
+    package var answer: Answer
     /// Both in simulated microseconds since the world began.
-    public var sentAt: UInt64
-    public var at: UInt64
+    package var sentAt: UInt64
+    package var at: UInt64
 }

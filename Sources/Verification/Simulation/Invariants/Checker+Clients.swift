@@ -4,21 +4,21 @@ import Wire
 // Checks requests of clients and their replies.
 extension Checker {
     /// A client sends an instruction. This includes altered payments and ids of other clients.
-    public func sent(_ instruction: Instruction) {
+    package func sent(_ instruction: Instruction) {
         realTimeOrder.sent(instruction.id, to: topology.slots.route(instruction.id))
         refusedForGood.sent(instruction.id)
         timeoutsRun.sent(instruction.id, at: now)
     }
 
     /// A client has learned that its instruction is refused: it was not decided, and never will be.
-    public func refused(_ instruction: Instruction) {
+    package func refused(_ instruction: Instruction) {
         guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
         report(RefusedForGood.self, refusedForGood.refused(instruction.id, shard, replay))
     }
 
     /// A client has learned that the records of the id's day are deleted.
-    public func expired(_ instruction: Instruction) {
+    package func expired(_ instruction: Instruction) {
         guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
         report(AcknowledgedOutcomes.self, acknowledgedOutcomes.expired(instruction.id, shard, replay))
@@ -27,7 +27,7 @@ extension Checker {
     /// A client got a reply to its instruction.
     ///
     /// - Parameter client: its certificate; `nil` = it may see everything.
-    public func decided(_ instruction: Instruction, _ decision: Decision, for client: Authority? = nil) {
+    package func decided(_ instruction: Instruction, _ decision: Decision, for client: Authority? = nil) {
         guard violation == nil else { return }
         let shard = topology.slots.route(instruction.id)
         if let client {
@@ -46,7 +46,7 @@ extension Checker {
     }
 
     /// A query was answered. `decision` is `nil` if the id is unknown.
-    public func queried(_ id: TransactionID, _ decision: Decision?, sentAt: MonotonicTime) {
+    package func queried(_ id: TransactionID, _ decision: Decision?, sentAt: MonotonicTime) {
         guard violation == nil else { return }
         let shard = topology.slots.route(id)
         guard let decision, decision.status != .notFound else {
@@ -65,7 +65,7 @@ extension Checker {
     /// A subscriber has received every event of its filter, from the ordinal `from` up to `next`.
     ///
     /// - Parameter isExpired: whether payments of forgotten days may be missing.
-    public func observed(
+    package func observed(
         _ lines: [FeedLine], of shard: ShardID, to listener: FeedInterest, from: Ordinal, next: Ordinal,
         isExpired: Bool
     ) {
@@ -77,12 +77,12 @@ extension Checker {
     }
 
     /// The newest entry of a shard that any client has observed.
-    public func observed(of shard: ShardID) -> LogIndex { realTimeOrder.observed(of: shard) }
+    package func observed(of shard: ShardID) -> LogIndex { realTimeOrder.observed(of: shard) }
 
     /// A client got a participant's position.
     ///
     /// - Parameter after: the value of `observed(of:)` for the participant's home shard when the request was sent.
-    public func positionRead(_ participant: ParticipantID, _ reply: PositionReply, after: LogIndex) {
+    package func positionRead(_ participant: ParticipantID, _ reply: PositionReply, after: LogIndex) {
         guard violation == nil else { return }
         let shard = topology.slots.home(of: participant)
         guard reply.shard == shard, reply.participant == participant else {

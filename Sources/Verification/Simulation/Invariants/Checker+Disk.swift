@@ -6,7 +6,7 @@ import Wire
 // Checks what is written to the disks.
 extension Checker {
     /// A complete write to a file has ended.
-    public func wrote(_ node: NodeID, file: FileName, offset: UInt64, slabs: [Slab]) {
+    package func wrote(_ node: NodeID, file: FileName, offset: UInt64, slabs: [Slab]) {
         guard violation == nil, case .segment(let number) = file, let track = track(node) else { return }
         var details: String?
         let fault = track.log.wrote(segment: number, offset: offset, slabs.map(\.bytes)) { record, payload in
@@ -39,18 +39,18 @@ extension Checker {
     }
 
     /// Everything that was written to this file before is now durable.
-    public func synced(_ node: NodeID, file: FileName) {
+    package func synced(_ node: NodeID, file: FileName) {
         guard case .segment(let number) = file, let track = track(node) else { return }
         track.log.synced(segment: number)
         track.rememberVotes()
     }
 
-    public func renamed(_ node: NodeID, to: FileName) {
+    package func renamed(_ node: NodeID, to: FileName) {
         if case .checkpoint(let shard, let index) = to { track(node)?.namedCheckpoints.append((shard, index)) }
     }
 
     /// All creations, renames and removals so far are durable.
-    public func directorySynced(_ node: NodeID) {
+    package func directorySynced(_ node: NodeID) {
         guard let track = track(node) else { return }
         for (shard, index) in track.namedCheckpoints {
             track.checkpoints[shard.position] = max(track.checkpoints[shard.position], index)

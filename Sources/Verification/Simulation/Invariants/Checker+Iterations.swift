@@ -7,7 +7,7 @@ extension Checker {
     /// A loop iteration of the node has ended, including `endIteration`. None of its effects has been carried out yet.
     ///
     /// The cost depends on what has changed. For an unchanged group only a stamp is compared.
-    public func turned(_ node: NodeID, engine: any EngineView) {
+    package func turned(_ node: NodeID, engine: any EngineView) {
         guard violation == nil, let track = track(node), track.engine != nil else { return }
         for place in 0..<engine.inspectedGroups {
             let stamp = engine.inspectionStamp(place)

@@ -3,7 +3,7 @@ import ClearingModel
 // Decides when a damaged disk is repaired, and when it counts as damaged again.
 extension Checker {
     /// Whether a node's disk was damaged and is not known to be repaired.
-    public func isHarmed(_ node: NodeID) -> Bool { track(node)?.isDamaged ?? false }
+    package func isHarmed(_ node: NodeID) -> Bool { track(node)?.isDamaged ?? false }
 
     /// Treats a node as undamaged again when nothing is wrong with it any more. Its process must know of no hole and
     /// must not be recovering, and no checkpoint may be damaged. Its log, as the audit's decoder reads it, must have

@@ -4,7 +4,7 @@ import ClearingModel
 extension Checker {
     /// Runs about once in a simulated second. Checks the money of all shards, the whole states of one shard, the files
     /// of one node and the memory of every node.
-    public func interval() {
+    package func interval() {
         guard violation == nil else { return }
         let running = checkRunningNodes()
         if !shards.isEmpty { compareStates(of: shards[intervals % shards.count], running) }
@@ -15,7 +15,7 @@ extension Checker {
     }
 
     /// Runs at the end, after the liveness phase. Checks everything once more, and every acknowledged outcome.
-    public func finished() {
+    package func finished() {
         guard violation == nil else { return }
         isOver = true
         let running = checkRunningNodes()

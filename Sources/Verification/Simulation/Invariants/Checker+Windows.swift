@@ -41,7 +41,7 @@ extension Checker {
     }
 
     /// An operator restarts a credit stream.
-    public func restartsCredits() { closedWindows.hasRestarts = true }
+    package func restartsCredits() { closedWindows.hasRestarts = true }
 
     /// Whether the participant's net debit cap was 0 all the time.
     func mayOweNothing(_ participant: ParticipantID, in shard: ShardID) -> Bool {
@@ -50,12 +50,12 @@ extension Checker {
 
     // MARK: Replies to clients
 
-    public func observed(_ reply: WindowReply) {
+    package func observed(_ reply: WindowReply) {
         guard violation == nil else { return }
         report(SettledOnce.self, settledOnce.observed(reply))
     }
 
-    public func observed(_ reply: ReportReply, to request: ReportRequest) {
+    package func observed(_ reply: ReportReply, to request: ReportRequest) {
         guard violation == nil else { return }
         let known = reports.find(request.window, of: request.shard)
         report(EqualReports.self, equalReports.observed(reply, to: request, known: known))
@@ -64,7 +64,7 @@ extension Checker {
     // MARK: The central bank
 
     /// The settlement agent submits a window to the central bank, perhaps again.
-    public func settles(_ window: WindowID, digest: UInt64) {
+    package func settles(_ window: WindowID, digest: UInt64) {
         guard violation == nil else { return }
         report(SettledOnce.self, settledOnce.handedIn(window, digest: digest))
     }
@@ -75,7 +75,7 @@ extension Checker {
     ///   - group: the direct participant that has the account, and then those that it sponsors.
     ///   - underWay: what an order changes whose decision the central bank does not know yet.
     ///   - settled: the last window that the central bank has settled.
-    public func account(of group: [ParticipantID], has balance: Int128, underWay: Int128, settled: WindowID) {
+    package func account(of group: [ParticipantID], has balance: Int128, underWay: Int128, settled: WindowID) {
         guard violation == nil, let owner = group.first else { return }
         let shard = topology.slots.home(of: owner)
         var ledger = group.reduce(Int128(0)) { sum, participant in

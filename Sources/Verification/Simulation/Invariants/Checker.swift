@@ -13,12 +13,12 @@ import ClearingModel
 ///  clients ──▶ sent, answered, queried ─────────────────────────────────────────────────────────┘
 /// ```
 /// The world reports events in the order in which they happen. The checker changes nothing in the world.
-public final class Checker {
-    public let topology: ClusterTopology
+package final class Checker {
+    package let topology: ClusterTopology
     /// The first violation. After it nothing more is checked.
-    public internal(set) var violation: Violation?
+    package internal(set) var violation: Violation?
     /// Simulated time of the current event.
-    public var now = MonotonicTime(0)
+    package var now = MonotonicTime(0)
 
     let shards: [ShardID]
     let replay: LiveReplay
@@ -81,7 +81,7 @@ public final class Checker {
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
     ///   - closedDays: how many closed business days the cluster keeps, or fewer.
     ///   - refundDays: the same as in the cluster's `LedgerOptions`.
-    public init(
+    package init(
         topology: ClusterTopology, fingerprintMask: UInt64 = .max, closedDays: Int = 0,
         refundDays: Int = Limits.refundDays
     ) {
@@ -101,7 +101,7 @@ public final class Checker {
         notifiedPayments = NotifiedPayments(closedDays: closedDays)
     }
 
-    public var coverage: Coverage {
+    package var coverage: Coverage {
         let invariants: [any Invariant] = [
             electionSafety, electedByQuorum, leaderAppendOnly, logMatching, leaderCompleteness, membershipAfterCommit,
             stateMachineSafety, committedOnQuorum, commitsOwnTerm, membershipSteps, committedNeverChanges, indexOrder,
@@ -116,7 +116,7 @@ public final class Checker {
 
     /// What the run has proved so far. After `finished` it is `unknown` if nothing was acknowledged, or if no replica
     /// was left that could know an acknowledged id.
-    public var verdict: Verdict {
+    package var verdict: Verdict {
         if violation != nil { return .invalid }
         guard isOver else { return .valid }
         return acknowledgedOutcomes.tally.unknown > 0 || acknowledgedOutcomes.decided == 0 ? .unknown : .valid
@@ -132,7 +132,7 @@ public final class Checker {
     // MARK: Processes
 
     /// An engine was created and will now recover. After its disk was wiped, a node has a higher incarnation.
-    public func started(_ replica: ReplicaID, engine: any EngineView, disk: any DiskView) {
+    package func started(_ replica: ReplicaID, engine: any EngineView, disk: any DiskView) {
         let known = track(replica.node)
         let track = known?.replica == replica ? known! : NodeTrack(replica, disk: disk, topology: topology)
         if let known, known !== track { former.append(known) }
@@ -144,10 +144,10 @@ public final class Checker {
     func slept(microseconds: UInt64) { timeoutsRun.slept += Double(microseconds) / 1e6 }
 
     /// The process crashed or was killed. The operating system still has everything that it wrote.
-    public func stopped(_ node: NodeID) { track(node)?.engine = nil }
+    package func stopped(_ node: NodeID) { track(node)?.engine = nil }
 
     /// The power failed, and the simulated disk has lost what it loses then.
-    public func powerLost(_ node: NodeID) {
+    package func powerLost(_ node: NodeID) {
         guard let track = track(node) else { return }
         track.engine = nil
         track.namedCheckpoints = []
@@ -157,7 +157,7 @@ public final class Checker {
     }
 
     /// The node's disk was damaged. Some rules do not apply to it until it is repaired (see Checker+Repair.swift).
-    public func damaged(_ node: NodeID) {
+    package func damaged(_ node: NodeID) {
         guard let track = track(node) else { return }
         track.isDamaged = true
         track.wasDamaged = true

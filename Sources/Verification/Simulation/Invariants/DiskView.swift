@@ -1,7 +1,7 @@
 import LogStore
 
 /// Read-only access to a node's simulated disk. It shows what the process would read now, synced or not.
-public protocol DiskView: AnyObject {
+package protocol DiskView: AnyObject {
     /// The files of the data directory, in a fixed order.
     var names: [FileName] { get }
     /// The whole contents; empty if the file does not exist.
@@ -14,7 +14,7 @@ public protocol DiskView: AnyObject {
 }
 
 extension DiskView {
-    public var isHarmed: Bool { false }
+    package var isHarmed: Bool { false }
 
-    public func contents(_ name: FileName) -> UnsafeRawBufferPointer? { nil }
+    package func contents(_ name: FileName) -> UnsafeRawBufferPointer? { nil }
 }

@@ -5,7 +5,7 @@ import Raft
 import Wire
 
 /// What the checker reads from a node's process. Usually that is an engine; tests have their own.
-public protocol EngineView: AnyObject {
+package protocol EngineView: AnyObject {
     var inspectedGroups: Int { get }
     func inspectionStamp(_ place: Int) -> UInt64
     func inspectGroup(_ place: Int) -> GroupInspection

@@ -3,17 +3,17 @@ import ClearingModel
 import Wire
 
 /// The filter of a subscription.
-public struct FeedInterest: Sendable, CustomStringConvertible {
-    public var filter: FeedFilter
+package struct FeedInterest: Sendable, CustomStringConvertible {
+    package var filter: FeedFilter
     /// Empty = everybody.
-    public var participants: [ParticipantID]
+    package var participants: [ParticipantID]
 
-    public init(filter: FeedFilter, participants: [ParticipantID]) {
+    package init(filter: FeedFilter, participants: [ParticipantID]) {
         self.filter = filter
         self.participants = participants
     }
 
-    public var description: String {
+    package var description: String {
         switch participants.count {
         case 0: "everybody"
         case 1: "participant \(participants[0])"

@@ -4,7 +4,7 @@ import ClearingModel
 /// in scenarios has its name (`Fault.Kind`).
 ///
 /// The order of the cases decides what a seed draws.
-public enum FaultKind: String, CaseIterable, Sendable {
+package enum FaultKind: String, CaseIterable, Sendable {
     case kill, killAll, powerOff, powerOffAll, crashPoint
     case pause, slowNode
     case isolate, split, ring, oneWay, pair, dataCentre, hunt
@@ -19,22 +19,22 @@ public enum FaultKind: String, CaseIterable, Sendable {
 }
 
 /// One planned fault. All its random values are drawn here, so that a run without this fault is otherwise the same.
-public struct PlannedFault: Sendable, CustomStringConvertible {
-    public var number: Int
-    public var kind: FaultKind
+package struct PlannedFault: Sendable, CustomStringConvertible {
+    package var number: Int
+    package var kind: FaultKind
     /// Simulated microseconds since the start of the safety phase, or since the end of the fault `after`.
-    public var at: UInt64
-    public var lasts: UInt64
+    package var at: UInt64
+    package var lasts: UInt64
     /// The position of the first node that it affects.
-    public var node: Int
+    package var node: Int
     /// For all other random choices of this fault.
-    public var seed: UInt64
+    package var seed: UInt64
     /// What the fault of a scenario targets. Then `node` and `seed` mean nothing.
-    public var aim: FaultAim?
+    package var aim: FaultAim?
     /// This fault waits until the fault with this number has ended, and its nodes have caught up.
-    public var after: Int?
+    package var after: Int?
 
-    public init(number: Int, kind: FaultKind, at: UInt64, lasts: UInt64, node: Int, seed: UInt64 = 1) {
+    package init(number: Int, kind: FaultKind, at: UInt64, lasts: UInt64, node: Int, seed: UInt64 = 1) {
         self.number = number
         self.kind = kind
         self.at = at
@@ -44,13 +44,13 @@ public struct PlannedFault: Sendable, CustomStringConvertible {
     }
 
     /// A fault of a scenario.
-    public init(number: Int, kind: FaultKind, at: UInt64, after: Int? = nil, lasts: UInt64, aim: FaultAim) {
+    package init(number: Int, kind: FaultKind, at: UInt64, after: Int? = nil, lasts: UInt64, aim: FaultAim) {
         self.init(number: number, kind: kind, at: at, lasts: lasts, node: 0)
         self.after = after
         self.aim = aim
     }
 
-    public var description: String {
+    package var description: String {
         let place = aim?.description ?? "node \(node + 1)"
         let beginning = after.map { "\(Double(at) / 1e6) s after #\($0)" } ?? "at \(Double(at) / 1e6) s"
         return "#\(number) \(kind) of \(place) \(beginning) for \(Double(lasts) / 1e6) s"

@@ -1,22 +1,22 @@
 /// What the worlds of a sweep have checked and reached, by name. A sweep proves nothing about things that it never
 /// reached.
-public struct SweepCoverage: Sendable {
-    public typealias Row = (name: String, count: UInt64)
+package struct SweepCoverage: Sendable {
+    package typealias Row = (name: String, count: UInt64)
 
     /// How often each invariant was checked.
-    public var checks: [Row] = []
+    package var checks: [Row] = []
     /// How often each rare event in the code happened.
-    public var rareEvents: [Row] = []
+    package var rareEvents: [Row] = []
     /// How often each kind of fault had an effect.
-    public var faults: [Row] = []
+    package var faults: [Row] = []
 
     /// From this number of seeds on, a sweep must reach everything. The rarest event happens once or a few times in ten
     /// thousand seeds.
-    public static let completeFrom: UInt64 = 10_000
+    package static let completeFrom: UInt64 = 10_000
 
-    public init() {}
+    package init() {}
 
-    public mutating func add(_ more: SweepCoverage) {
+    package mutating func add(_ more: SweepCoverage) {
         Self.add(more.checks, to: &checks)
         Self.add(more.rareEvents, to: &rareEvents)
         Self.add(more.faults, to: &faults)
@@ -32,10 +32,10 @@ public struct SweepCoverage: Sendable {
         }
     }
 
-    public static func text(_ rows: [Row]) -> String { rows.map { "\($0.name) \($0.count)" }.joined(separator: ", ") }
+    package static func text(_ rows: [Row]) -> String { rows.map { "\($0.name) \($0.count)" }.joined(separator: ", ") }
 
     /// A line for each list with the names that were never reached.
-    public var missed: [String] {
+    package var missed: [String] {
         let lists = [("checked", checks), ("reached", rareEvents), ("injected", faults)]
         return lists.compactMap { verb, rows in
             let names = rows.filter { $0.count == 0 }.map(\.name)
@@ -44,5 +44,5 @@ public struct SweepCoverage: Sendable {
     }
 
     /// Whether a sweep of this many seeds has reached less than it must.
-    public func isTooLittle(for seeds: UInt64) -> Bool { seeds >= Self.completeFrom && !missed.isEmpty }
+    package func isTooLittle(for seeds: UInt64) -> Bool { seeds >= Self.completeFrom && !missed.isEmpty }
 }

@@ -3,23 +3,23 @@ import Ledger
 import LogStore
 
 /// The properties of a world. They come from its seed or from the caller.
-public struct WorldParameters: Sendable {
-    public var seed: UInt64
-    public var nodes = 3
-    public var shards = 4
-    public var replicas = 3
-    public var participants = 40
-    public var clients = 2
+package struct WorldParameters: Sendable {
+    package var seed: UInt64
+    package var nodes = 3
+    package var shards = 4
+    package var replicas = 3
+    package var participants = 40
+    package var clients = 2
     /// Requests of all clients together in a simulated second. 76 of 100 are new payments.
-    public var rate = 200
+    package var rate = 200
     /// Length of the phase with faults, in simulated seconds. The liveness phase follows it.
-    public var seconds = 60
+    package var seconds = 60
     /// Whether damage and wipes may hit a quorum. Then the cluster may stop, but must never be wrong.
-    public var isBeyondBudget = false
+    package var isBeyondBudget = false
     /// Whether some nodes may stay dead for good when the other faults have ended.
-    public var mayLoseNodes = true
+    package var mayLoseNodes = true
     /// City and data centre of each node. Without them the nodes take turns in three cities.
-    public var sites: [(city: String, dataCentre: String)] = []
+    package var sites: [(city: String, dataCentre: String)] = []
 
     // Time, in microseconds
     var tick: UInt64 = 5_000
@@ -42,13 +42,13 @@ public struct WorldParameters: Sendable {
     /// With a small number, entries have to wait for the pipeline, and shards can be overloaded.
     var entryRecords = Limits.maximumRecords
     /// Whether somebody subscribes to the payments.
-    public var hasSubscriber = false
+    package var hasSubscriber = false
     /// Number of simulated banks. Without them, no payment needs authorisation.
-    public var banks = 0
+    package var banks = 0
     /// Whether a participant tries to freeze the money of banks, and to learn the outcomes of others.
-    public var hasHostile = false
+    package var hasHostile = false
     /// Whether operators change profiles, and try to move BICs and member ids between participants.
-    public var hasProfiles = false
+    package var hasProfiles = false
     /// While this many bytes wait for a subscriber, it gets nothing more.
     var feedWindow = 4_096
     /// Number of old records that a node looks at for subscribers in a tick.
@@ -56,31 +56,31 @@ public struct WorldParameters: Sendable {
 
     // Windows
     /// Whether windows are cut off and settled, and participants deposit and withdraw money.
-    public var hasSettlement = false
+    package var hasSettlement = false
     /// Seconds between two cut-offs; 0 = operators cut off by hand, about every `cutOffPace` × 0.2 s.
-    public var schedule: UInt32 = 0
+    package var schedule: UInt32 = 0
     var cutOffPace: UInt64 = 10
     /// Whether participants have a net debit cap of 0, so that they pay only what they have prefunded.
-    public var isPrefunded = false
+    package var isPrefunded = false
     /// Whether some participants have euros. All others have yuan.
-    public var hasTwoCurrencies = false
+    package var hasTwoCurrencies = false
     /// Whether operators restart credit streams, although nothing is lost. Nobody may notice it.
-    public var restartsCredits = false
+    package var restartsCredits = false
 
     /// The kinds of faults in this world, and the number of faults.
-    public var faultKinds: [FaultKind] = FaultKind.allCases
-    public var faults = 12
+    package var faultKinds: [FaultKind] = FaultKind.allCases
+    package var faults = 12
     /// The faults of a scenario, in any order. `nil` = the seed draws them.
-    public var scenario: [PlannedFault]?
+    package var scenario: [PlannedFault]?
     /// Percentage of participants whose net debit caps are so small that payments reach them.
     var poorParticipants: UInt64 = 20
 
     /// The standard world: three nodes and four shards.
-    public init(seed: UInt64) { self.seed = seed }
+    package init(seed: UInt64) { self.seed = seed }
 
     /// Draws all properties from the seed: sizes, speeds and the kinds of faults (swarm testing: Groce et al., ISSTA
     /// 2012).
-    public static func drawn(seed: UInt64) -> WorldParameters {
+    package static func drawn(seed: UInt64) -> WorldParameters {
         var random = SeededRandom(seed: seed ^ 0x5EED_0FA1_7000_0001)
         var it = WorldParameters(seed: seed)
         it.nodes = random.pick([1, 3, 3, 3, 3, 4, 5, 5, 6, 7, 9])
@@ -162,7 +162,7 @@ public struct WorldParameters: Sendable {
     }
 
     /// All properties in one line.
-    public var summary: String {
+    package var summary: String {
         let kinds = faultKinds.map { "\($0)" }.joined(separator: " ")
         var parts = ["nodes \(nodes)", "shards \(shards)", "replicas \(replicas)", "participants \(participants)"]
         parts += ["clients \(clients)", "\(rate) requests/s", "\(seconds) s", "tick \(tick) µs"]

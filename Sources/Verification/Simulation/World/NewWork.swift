@@ -1,24 +1,24 @@
 import ClearingModel
 
 /// Payments that were sent for the first time in the liveness phase, and how many were accepted.
-public struct NewWork {
+package struct NewWork {
     private var sent: [Int]
     private var accepted: [Int]
 
-    public init(shards: Int) {
+    package init(shards: Int) {
         sent = Array(repeating: 0, count: shards + 1)
         accepted = sent
     }
 
-    public mutating func sent(to shard: ShardID) { sent[Int(shard.rawValue)] += 1 }
+    package mutating func sent(to shard: ShardID) { sent[Int(shard.rawValue)] += 1 }
 
     /// A request from this phase was answered.
-    public mutating func answered(_ decision: Decision) {
+    package mutating func answered(_ decision: Decision) {
         if decision.status == .decided, decision.outcome == .accepted { accepted[Int(decision.shard.rawValue)] += 1 }
     }
 
     /// The shards that accepted none of their new payments. Empty if everything works.
-    public var missing: [String] {
+    package var missing: [String] {
         sent.indices.filter { sent[$0] >= Self.enough && accepted[$0] == 0 }.map {
             "shard \($0) accepted none of \(sent[$0]) new payments"
         }

@@ -1,24 +1,24 @@
 import ClearingModel
 
 /// The result of a run.
-public struct SimulationResult: Sendable {
-    public var violation: Violation?
+package struct SimulationResult: Sendable {
+    package var violation: Violation?
     /// The hash of all inputs and outputs in their order.
-    public var hash: UInt64
+    package var hash: UInt64
     /// Simulated time in microseconds, and the number of events.
-    public var simulated: UInt64
-    public var steps: UInt64
-    public var coverage: Coverage
-    public var verdict: Verdict
+    package var simulated: UInt64
+    package var steps: UInt64
+    package var coverage: Coverage
+    package var verdict: Verdict
     /// The last events before the end of the run.
-    public var latest: [String]
+    package var latest: [String]
     /// How often each rare event in the code happened, and how often each kind of fault had an effect.
-    public var rareEvents: [(name: String, count: UInt64)]
-    public var faults: [(name: String, count: UInt64)]
+    package var rareEvents: [(name: String, count: UInt64)]
+    package var faults: [(name: String, count: UInt64)]
     /// Numbers of a scenario's faults that had no effect, or never began.
-    public var idle: [Int]
+    package var idle: [Int]
     /// Simulated microseconds from sending an instruction to its decision, in ascending order.
-    public var latencies: [UInt64]
+    package var latencies: [UInt64]
 }
 
 /// The phases of a run: start the cluster, inject faults, and let everything recover.
@@ -30,7 +30,7 @@ extension World {
     private static let liveness =
         "within 60 s after the last fault everything works, every outcome is known, and every window is settled"
 
-    public func run() -> SimulationResult {
+    package func run() -> SimulationResult {
         let rareEventsBefore = RareEvent.allCases.map(\.count)
         setUp()
         if violation == nil { breakThings() }
@@ -48,7 +48,7 @@ extension World {
     }
 
     /// Calls `body` with a line for every event that has a text.
-    public func watch(_ body: @escaping (String) -> Void) { trace.watch = { body($0.line) } }
+    package func watch(_ body: @escaping (String) -> Void) { trace.watch = { body($0.line) } }
 
     private func setUp() {
         trace.add(.phase, at: now, node: 0, 0, "set up")

@@ -14,18 +14,18 @@ import Engine
 /// ```
 /// Nothing here reads the real time, iterates over a set or a dictionary, or uses randomness that does not come from
 /// the seed. So the same seed always gives the same run, byte for byte.
-public final class World {
-    public let parameters: WorldParameters
-    public let topology: ClusterTopology
-    public let plan: [PlannedFault]
+package final class World {
+    package let parameters: WorldParameters
+    package let topology: ClusterTopology
+    package let plan: [PlannedFault]
     /// Numbers of planned faults that this run leaves out (`--shrink`).
     let omitted: [Int]
     let checker: Checker
 
     var queue = EventQueue()
     /// Simulated microseconds since the world began.
-    public internal(set) var now: UInt64 = 0
-    public internal(set) var steps: UInt64 = 0
+    package internal(set) var now: UInt64 = 0
+    package internal(set) var steps: UInt64 = 0
     var trace = Trace()
     var machines: [Machine]
     var network: SimulatedNetwork
@@ -69,10 +69,10 @@ public final class World {
     var newWork: NewWork
     var found: Violation?
     /// Called with every reply to a client.
-    public var received: ((ObservedReply) -> Void)?
+    package var received: ((ObservedReply) -> Void)?
 
     /// - Parameter omitted: numbers of the faults to leave out.
-    public init(parameters: WorldParameters, omitting omitted: [Int] = []) {
+    package init(parameters: WorldParameters, omitting omitted: [Int] = []) {
         self.parameters = parameters
         self.omitted = omitted
         plan = parameters.plan()
@@ -137,14 +137,14 @@ public final class World {
     }
 
     /// The first violation of an invariant, or of another rule of the world.
-    public var violation: Violation? { found ?? checker.violation }
+    package var violation: Violation? { found ?? checker.violation }
 
     func fail(_ invariant: String, _ rule: String, _ details: String) {
         if found == nil { found = Violation(invariant: invariant, rule: rule, details: details) }
     }
 
     /// The counters of a node's process, by the node's position; `nil` if it does not run.
-    public func metrics(of node: Int) -> EngineMetrics? { machines[node].engine?.metrics }
+    package func metrics(of node: Int) -> EngineMetrics? { machines[node].engine?.metrics }
 
     func strikes(_ kind: FaultKind) { injected[kind, default: 0] += 1 }
 

@@ -1,0 +1,33 @@
+import CommandSupport
+import Glibc
+import Logging
+import ServiceLifecycle
+import UnixSignals
+
+/// Runs long work that stops gracefully on Ctrl-C, on SIGTERM, and when its terminal closes. The work learns of it from
+/// `gracefulShutdown()`, `cancelWhenGracefulShutdown` or `Task.isShuttingDownGracefully`. A second Ctrl-C ends the
+/// process at once.
+func interruptible<Result: Sendable>(_ work: @escaping @Sendable () async throws -> Result) async throws -> Result {
+    // 'nohup' lets the command continue without its terminal.
+    let survivesTerminal = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
+    let signals = await UnixSignalsSequence(trapping: [.sigint, .sigterm] + (survivesTerminal ? [] : [.sighup]))
+    let (results, sink) = AsyncStream.makeStream(of: Result.self)
+    let service = ClosureService { sink.yield(try await work()) }
+    let group = ServiceGroup(
+        configuration: .init(
+            services: [.init(service: service, successTerminationBehavior: .gracefullyShutdownGroup)],
+            logger: .init(label: "suanpan") { _ in SwiftLogNoOpLogHandler() }))
+    Task {
+        var isStopping = false
+        for await signal in signals {
+            // A terminal that closes may send its signal twice.
+            if isStopping, signal != .sighup { _exit(ExitStatus.interrupted) }
+            isStopping = true
+            await group.triggerGracefulShutdown()
+        }
+    }
+    try await group.run()
+    sink.finish()
+    for await result in results { return result }
+    throw CancellationError()
+}
