@@ -19,19 +19,22 @@ package enum Program {
             try CommandNames.check(arguments)
             try refuseNegativeNumbers(arguments)
             var command = try Suanpan.parseAsRoot()
+            if let command = command as? any AsyncParsableCommand { run(command) }
             // The node has its own threads, and blocks signals before it starts any. So it must not be a task.
-            guard command is any AsyncParsableCommand else {
-                try command.run()
-                end(ExitStatus.ok)
-            }
+            try command.run()
+            end(ExitStatus.ok)
         } catch {
             end(report(error))
         }
+    }
+
+    private static func run(_ command: any AsyncParsableCommand) -> Never {
         // Writing to a closed connection raises SIGPIPE. When the signal is ignored, only that connection fails.
         signal(SIGPIPE, SIG_IGN)
+        // From here on, only the task uses it.
+        nonisolated(unsafe) var command = command
         Task {
             do {
-                var command = try await Suanpan.asyncParseAsRoot() as! any AsyncParsableCommand
                 try await command.run()
                 end(ExitStatus.ok)
             } catch {

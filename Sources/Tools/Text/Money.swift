@@ -112,7 +112,7 @@ extension Instruction {
 }
 
 extension ExchangeDebt: CustomStringConvertible {
-    package var description: String {
+    public var description: String {
         "participant \(debtor) owes \(Money(amount, currency: currency)) to participant \(creditor)"
     }
 }
