@@ -1,20 +1,67 @@
-#include "CConsolePage.h"
+#include "CEmbedded.h"
 
 // SwiftPM compiles C as C17. The compiler knows #embed there too, but warns.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
-static const unsigned char html[] = {
-#embed "console.html"
-    , 0};
+// A macro cannot contain #embed. So each file has two lines: its path, and its bytes.
+#define FIRST(path) {path, (const unsigned char[]){
+#define END , 0}}
+#define NEXT(path) END, FIRST(path)
 
-static const unsigned char css[] = {
-#embed "console.css"
-    , 0};
+static const suanpan_file files[] = {
+    FIRST("console/console.css")
+#embed "console/console.css"
+    NEXT("console/console.html")
+#embed "console/console.html"
+    NEXT("console/console.js")
+#embed "console/console.js"
+    NEXT("scenarios/all-nodes-killed.yaml")
+#embed "../../../cluster/scenarios/all-nodes-killed.yaml"
+    NEXT("scenarios/asymmetric-partition.yaml")
+#embed "../../../cluster/scenarios/asymmetric-partition.yaml"
+    NEXT("scenarios/city-grey-failure.yaml")
+#embed "../../../cluster/scenarios/city-grey-failure.yaml"
+    NEXT("scenarios/city-partitioned.yaml")
+#embed "../../../cluster/scenarios/city-partitioned.yaml"
+    NEXT("scenarios/city-power-loss-at-peak.yaml")
+#embed "../../../cluster/scenarios/city-power-loss-at-peak.yaml"
+    NEXT("scenarios/clients-partitioned.yaml")
+#embed "../../../cluster/scenarios/clients-partitioned.yaml"
+    NEXT("scenarios/clock-ahead.yaml")
+#embed "../../../cluster/scenarios/clock-ahead.yaml"
+    NEXT("scenarios/disk-faults.yaml")
+#embed "../../../cluster/scenarios/disk-faults.yaml"
+    NEXT("scenarios/disk-full.yaml")
+#embed "../../../cluster/scenarios/disk-full.yaml"
+    NEXT("scenarios/disk-stalls.yaml")
+#embed "../../../cluster/scenarios/disk-stalls.yaml"
+    NEXT("scenarios/disk-wiped.yaml")
+#embed "../../../cluster/scenarios/disk-wiped.yaml"
+    NEXT("scenarios/flapping-link.yaml")
+#embed "../../../cluster/scenarios/flapping-link.yaml"
+    NEXT("scenarios/leader-faults.yaml")
+#embed "../../../cluster/scenarios/leader-faults.yaml"
+    NEXT("scenarios/leader-killed-under-load.yaml")
+#embed "../../../cluster/scenarios/leader-killed-under-load.yaml"
+    NEXT("scenarios/leader-paused.yaml")
+#embed "../../../cluster/scenarios/leader-paused.yaml"
+    NEXT("scenarios/machine-power-loss.yaml")
+#embed "../../../cluster/scenarios/machine-power-loss.yaml"
+    NEXT("scenarios/network-faults.yaml")
+#embed "../../../cluster/scenarios/network-faults.yaml"
+    NEXT("scenarios/one-slow-node.yaml")
+#embed "../../../cluster/scenarios/one-slow-node.yaml"
+    NEXT("scenarios/overlapping-faults.yaml")
+#embed "../../../cluster/scenarios/overlapping-faults.yaml"
+    NEXT("scenarios/partial-partition.yaml")
+#embed "../../../cluster/scenarios/partial-partition.yaml"
+    NEXT("scenarios/ring-partition.yaml")
+#embed "../../../cluster/scenarios/ring-partition.yaml"
+    NEXT("scenarios/rolling-restart-under-load.yaml")
+#embed "../../../cluster/scenarios/rolling-restart-under-load.yaml"
+    END};
 
-static const unsigned char js[] = {
-#embed "console.js"
-    , 0};
-
-const char *suanpan_console_html(void) { return (const char *)html; }
-const char *suanpan_console_css(void) { return (const char *)css; }
-const char *suanpan_console_js(void) { return (const char *)js; }
+const suanpan_file *suanpan_files(long *count) {
+    *count = sizeof files / sizeof files[0];
+    return files;
+}

@@ -1,7 +1,10 @@
 #pragma once
 
-// The files of the console's page, as text in UTF-8.
+/// A text file that is a part of the program. Both strings are UTF-8, and end with 0.
+typedef struct {
+    const char *_Nonnull path;
+    const unsigned char *_Nonnull text;
+} suanpan_file;
 
-const char *suanpan_console_html(void);
-const char *suanpan_console_css(void);
-const char *suanpan_console_js(void);
+/// Returns all embedded files, and writes their number to `count`.
+const suanpan_file *_Nonnull suanpan_files(long *_Nonnull count);

@@ -1,0 +1,25 @@
+import Embedded
+import Foundation
+import Testing
+
+struct EmbeddedTests {
+    @Test func everyFileIsEmbeddedUnderItsOwnPath() throws {
+        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent()
+        var files: [String: String] = [:]
+        for top in ["cluster", "Sources/Tools/CEmbedded"].map({ root.appending(path: $0) }) {
+            for path in try FileManager.default.subpathsOfDirectory(atPath: top.path)
+            where path.contains("/") && !path.hasPrefix("include/") {
+                files[path] = try? String(contentsOf: top.appending(path: path), encoding: .utf8)
+            }
+        }
+        #expect(files.count > 20)
+        let wrong = Set(files.keys).union(Embedded.files.keys).filter { files[$0] != Embedded.files[$0] }
+        #expect(wrong.isEmpty, "correct Sources/Tools/CEmbedded/files.c")
+    }
+
+    @Test func aFolderIsSortedByName() {
+        #expect(Embedded.folder("console").map(\.name) == ["console.css", "console.html", "console.js"])
+        #expect(Embedded.folder("cons").isEmpty)
+    }
+}
