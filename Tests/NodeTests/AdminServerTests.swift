@@ -1,9 +1,10 @@
 import Glibc
+import HTTP
 import NIOCore
+import NIOHTTP1
 import NIOPosix
 import Node
 import Testing
-import Text
 
 /// An admin server on a loop of its own.
 private final class Server: Sendable {
@@ -12,13 +13,13 @@ private final class Server: Sendable {
     let made = Collector<String>()
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
-    init(timeout: TimeAmount = .seconds(10), pages: [String: @Sendable () -> AdminPage]) throws {
+    init(timeout: TimeAmount = .seconds(10), pages: [String: @Sendable () -> HTTPResponse]) throws {
         let loop = group.next()
         let (made, ports) = (made, Collector<Int>())
         try loop.submit {
-            var counted: [String: () -> AdminPage] = [:]
+            var counted: [String: () -> HTTPResponse] = [:]
             for (path, page) in pages {
-                counted[path] = {
+                counted["GET \(path)"] = {
                     made.add(path)
                     return page()
                 }
@@ -84,31 +85,26 @@ private final class Caller {
 @Suite(.serialized)
 struct AdminServerTests {
     private static let request = "GET /healthz HTTP/1.1\r\nhost: a\r\n\r\n"
-    private static let health: [String: @Sendable () -> AdminPage] = ["/healthz": { .text("ok\n") }]
+    private static let health: [String: @Sendable () -> HTTPResponse] = ["/healthz": { HTTPResponse("ok\n") }]
     /// A page of 16 MiB, which is more than the sockets hold.
-    private static let large: [String: @Sendable () -> AdminPage] = [
-        "/healthz": { .text(String(repeating: String(repeating: "x", count: 1 << 10), count: 16 << 10)) }
+    private static let large: [String: @Sendable () -> HTTPResponse] = [
+        "/healthz": { HTTPResponse(String(repeating: String(repeating: "x", count: 1 << 10), count: 16 << 10)) }
     ]
 
     @Test func pagesAndRefusals() throws {
         let server = try Server(pages: [
-            "/healthz": { .text(status: 503, "recovering\n") },
-            "/metrics": {
-                var metrics = MetricsText()
-                metrics.begin(.logSyncs)
-                metrics.add(1)
-                return .metrics(metrics)
-            },
+            "/healthz": { HTTPResponse("recovering\n", status: .serviceUnavailable) },
+            "/metrics": { HTTPResponse("syncs 1\n", type: "text/plain; version=0.0.4") },
         ])
         let metrics = server.fetch("GET /metrics?x=1 HTTP/1.1\r\nhost: a\r\n\r\n")
-        #expect(metrics.hasPrefix("HTTP/1.1 200 OK\r\n") && metrics.contains("connection: close"))
-        #expect(metrics.hasSuffix("# TYPE suanpan_log_syncs_total counter\nsuanpan_log_syncs_total 1\n"))
-        #expect(metrics.contains("content-type: text/plain; version=0.0.4"))
+        #expect(metrics.hasPrefix("HTTP/1.1 200 OK\r\n") && metrics.contains("Connection: close"))
+        #expect(metrics.hasSuffix("\r\n\r\nsyncs 1\n"))
+        #expect(metrics.contains("Content-Type: text/plain; version=0.0.4"))
         let health = server.fetch(Self.request)
         #expect(health.hasPrefix("HTTP/1.1 503") && health.hasSuffix("\r\n\r\nrecovering\n"))
         #expect(server.fetch("GET / HTTP/1.0\r\n\r\n").hasPrefix("HTTP/1.1 404"))
         let post = server.fetch("POST /metrics HTTP/1.1\r\nhost: a\r\ncontent-length: 100000\r\n\r\nabc")
-        #expect(post.hasPrefix("HTTP/1.1 405") && post.contains("allow: GET"))
+        #expect(post.hasPrefix("HTTP/1.1 405") && post.contains("Allow: GET"))
         #expect(server.fetch("garbage\r\n\r\n").hasPrefix("HTTP/1.1 400"))
         // The first bytes of TLS.
         #expect(server.fetch("\u{16}\u{3}\u{1}").hasPrefix("HTTP/1.1 400"))
@@ -140,7 +136,7 @@ struct AdminServerTests {
     @Test func aRequestIsReadOnlyToItsLimit() throws {
         let server = try Server(pages: Self.health)
         let response = server.fetch("GET /healthz HTTP/1.1\r\nhost: " + String(repeating: "a", count: 1 << 20))
-        #expect(response.hasSuffix("ok\n"))
+        #expect(response.hasPrefix("HTTP/1.1 431") && server.made.all.isEmpty)
     }
 
     /// The event loop makes pages, and it has payments to decide.

@@ -1,7 +1,7 @@
 import ClearingModel
-import Foundation
 import Node
 import Testing
+import Text
 import Wire
 
 struct StatusTests {
@@ -22,9 +22,8 @@ struct StatusTests {
         status.shards[0].windows = .init(
             WindowState(open: WindowID(5), settled: WindowID(1)), closed: WindowID(3), waitsFor: [ShardID(2)],
             halted: [.init(from: ShardID(2), to: ShardID(1), why: "from batch 7 on (mismatch)")])
-        let page = AdminPage.json(status)
-        #expect(try JSONDecoder().decode(NodeStatus.self, from: Data(page.body)) == status)
-        let text = String(decoding: page.body, as: UTF8.self)
+        let text = JSON.text(status)
+        #expect(try JSON.decode(NodeStatus.self, from: text.utf8) == status)
         #expect(text.contains(#""leader":null"#) && text.contains(#""openDays":["20241004","20241005"]"#))
         #expect(text.contains(#""waitsFor":[2]"#) && text.contains(#""closed":3"#))
         #expect(text.contains(#""role":"candidate""#) && !text.contains(#""id":2"#) && !text.contains("links"))

@@ -1,3 +1,4 @@
+import HTTP
 import NIOCore
 import TLS
 
@@ -8,42 +9,44 @@ import TLS
 /// All requests that wait for the same page get the same bytes.
 package final class AdminServer {
     private static let round = TimeAmount.milliseconds(100)
-    private static let maximumConnections = 32
 
-    private let pages: [String: () -> AdminPage]
-    private let timeout: TimeAmount
+    private let routes: HTTPRoutes<() -> HTTPResponse>
+    private var limits = HTTPLimits()
+    private lazy var http = HTTPServer(limits: limits) { [weak self] in self?.received($0, on: $1) }
     private var listener: Listener?
     private var rounds: RepeatedTask?
-    /// The oldest comes first.
-    private var connections: [AdminConnection] = []
+    private var waiting: [(request: Result<HTTPRequest, HTTPError>, connection: HTTPConnection)] = []
     /// Whether the server has made pages in this round.
     private var hasResponded = false
 
     package var port: Int { listener?.port ?? 0 }
     /// The utilisation of the connection limit.
-    var fill: Double { Double(connections.count) / Double(Self.maximumConnections) }
+    var fill: Double { http.fill }
 
-    private init(_ pages: [String: () -> AdminPage], timeout: TimeAmount) {
-        self.pages = pages
-        self.timeout = timeout
+    private init(_ pages: [String: () -> HTTPResponse], timeout: TimeAmount) {
+        routes = HTTPRoutes(pages)
+        limits.timeout = timeout
+        limits.connections = 32
+        limits.evictsAny = true
+        limits.headBytes = 16 << 10
+        limits.bodyBytes = 0
     }
 
     /// Call it on the event loop.
     ///
     /// - Parameters:
     ///   - timeout: the time that a whole request may take, and the time that a caller may leave its response unread.
-    ///   - pages: has a function for each path, which makes the page.
+    ///   - pages: has a function for each route, such as `GET /status`, which makes the page.
     package static func bind(
         on loop: any EventLoop, address: String, port: Int, timeout: TimeAmount = .seconds(10),
-        pages: [String: () -> AdminPage], done: @escaping (Result<AdminServer, SocketError>) -> Void
+        pages: [String: () -> HTTPResponse], done: @escaping (Result<AdminServer, SocketError>) -> Void
     ) {
         let server = AdminServer(pages, timeout: timeout)
         Listener.bind(
             on: loop, address: address, port: port, backlog: 128, acceptedAtOnce: 16,
             prepare: { channel in
-                try channel.configure(timeout: timeout)
                 try channel.syncOptions?.setOption(.autoRead, value: false)
-                try channel.pipeline.syncOperations.addHandler(AdminConnection(server))
+                try server.http.accept(channel)
             },
             done: { result in
                 done(
@@ -64,50 +67,37 @@ package final class AdminServer {
     package func close() {
         rounds?.cancel()
         listener?.close()
-        for connection in connections { connection.close() }
+        http.close()
     }
 
     private func beginRound() {
         hasResponded = false
         respond()
-        for connection in connections { connection.read(timeout: timeout) }
+        http.read()
         listener?.accept()
     }
 
-    /// Makes room for the new connection by closing the oldest. So idle callers cannot keep others out.
-    func opened(_ connection: AdminConnection) {
-        connections.append(connection)
-        if connections.count > Self.maximumConnections { connections.removeFirst().close() }
-    }
-
-    func closed(_ connection: AdminConnection) { connections.removeAll { $0 === connection } }
-
     /// Serves the first request of a round at once. All others wait for the next round.
-    func requestArrived() {
+    private func received(_ request: Result<HTTPRequest, HTTPError>, on connection: HTTPConnection) {
+        waiting.append((request, connection))
         if !hasResponded { respond() }
     }
 
     private func respond() {
-        var made: [AdminRequest?: ByteBuffer] = [:]
-        for connection in connections {
-            connection.respond { request in
-                hasResponded = true
-                let response = made[request] ?? page(request).response
-                made[request] = response
-                return response
+        let due = waiting
+        waiting = []
+        var made: [Substring: HTTPResponse] = [:]
+        for (request, connection) in due where connection.isOpen {
+            hasResponded = true
+            do throws(HTTPError) {
+                let request = try request.get()
+                let make = try routes.match(request).route
+                let page = made[request.path] ?? make()
+                made[request.path] = page
+                connection.send(page)
+            } catch {
+                connection.send(HTTPResponse(error, text: "\(error)\n"))
             }
         }
-    }
-
-    private func page(_ request: AdminRequest?) -> AdminPage {
-        guard let request else { return .text(status: 400, "this port takes HTTP requests\n") }
-        guard let page = pages[request.path] else {
-            let known = pages.keys.sorted().joined(separator: ", ")
-            return .text(status: 404, "no such page; there are \(known)\n")
-        }
-        guard request.method == "GET" else {
-            return .text(status: 405, "GET only: changes are made over TLS, as an operator\n")
-        }
-        return page()
     }
 }

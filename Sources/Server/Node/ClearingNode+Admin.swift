@@ -1,38 +1,43 @@
 import ClearingModel
 import Engine
+import HTTP
+import NIOHTTP1
+import Text
 import Wire
 
 /// The pages of the admin port, and of the metrics address.
 extension ClearingNode {
-    func adminPages() -> [String: () -> AdminPage] {
+    func adminPages() -> [String: () -> HTTPResponse] {
         [
-            "/metrics": { [unowned self] in .metrics(metrics()) },
-            "/status": { [unowned self] in .json(status()) },
-            "/healthz": { [unowned self] in health() },
+            "GET /metrics": { [unowned self] in metricsPage() },
+            "GET /status": { [unowned self] in HTTPResponse(JSON.text(status()) + "\n", type: "application/json") },
+            "GET /healthz": { [unowned self] in health() },
         ]
     }
 
-    func publicPages() -> [String: () -> AdminPage] {
+    func publicPages() -> [String: () -> HTTPResponse] {
         [
-            "/metrics": { [unowned self] in recentMetrics() },
-            "/healthz": { [unowned self] in health() },
+            "GET /metrics": { [unowned self] in recentMetrics() },
+            "GET /healthz": { [unowned self] in health() },
         ]
     }
+
+    private func metricsPage() -> HTTPResponse { HTTPResponse(metrics().text, type: MetricsText.contentType) }
 
     /// Makes `/metrics` at most once a second. Anybody may reach the metrics address, and the page takes time that
     /// payments need.
-    private func recentMetrics() -> AdminPage {
+    private func recentMetrics() -> HTTPResponse {
         let now = clock.monotonic
         if let last = publicMetrics, now - last.madeAt < .seconds(1) { return last.page }
-        let page = AdminPage.metrics(metrics())
+        let page = metricsPage()
         publicMetrics = (page, now)
         return page
     }
 
     /// `ok`, or a line for each reason why this node is not ready.
-    private func health() -> AdminPage {
+    private func health() -> HTTPResponse {
         let lines = engine.unreadiness.map { "\($0)\n" }
-        return lines.isEmpty ? .text("ok\n") : .text(status: 503, lines.joined())
+        return lines.isEmpty ? HTTPResponse("ok\n") : HTTPResponse(lines.joined(), status: .serviceUnavailable)
     }
 
     private func status() -> NodeStatus {

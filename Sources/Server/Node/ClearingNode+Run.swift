@@ -2,6 +2,7 @@ import CPlatform
 import ClearingModel
 import Dispatch
 import Glibc
+import HTTP
 import Logging
 import NIOCore
 import NIOPosix
@@ -198,7 +199,7 @@ extension ClearingNode {
     }
 
     /// - Parameter what: the name of the address, for the error.
-    private func serve(_ pages: [String: () -> AdminPage], at address: String, _ port: UInt16, _ what: String) {
+    private func serve(_ pages: [String: () -> HTTPResponse], at address: String, _ port: UInt16, _ what: String) {
         AdminServer.bind(on: loop, address: address, port: Int(port), pages: pages) { [unowned self] result in
             switch result {
             case .success(let server): pageServers.append(server)

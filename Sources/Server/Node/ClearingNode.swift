@@ -1,5 +1,6 @@
 import ClearingModel
 import Engine
+import HTTP
 import NIOCore
 import TLS
 import Wire
@@ -47,7 +48,7 @@ package final class ClearingNode {
     /// For the admin port, and for the metrics address if there is one.
     var pageServers: [AdminServer] = []
     /// The last `/metrics` of the metrics address.
-    var publicMetrics: (page: AdminPage, madeAt: MonotonicTime)?
+    var publicMetrics: (page: HTTPResponse, madeAt: MonotonicTime)?
     /// The timers of `tick` and `findCallers`.
     var timers: [RepeatedTask] = []
     /// One for each other node.
