@@ -83,18 +83,4 @@ extension RealProcesses {
         let left = try cluster.mustRun(["agreement", "show", "--json"])
         #expect(left.out == "[]\n", "\(left)")
     }
-
-    @Test(arguments: ["classic", "one-step"])
-    func newPayersSignAndPay(way: String) throws {
-        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, "--replicas", "1")
-        defer { cluster.end() }
-        let load = try cluster.run("load", "--signing", way, "--rate", "300", "--duration", "4s", "--json")
-        let payers = try #require(load.json["signing"] as? [String: Any], "\(load)")
-        let (rate, left) = (payers["successRate"] as? Double ?? 0, payers["left"] as? Int ?? 0)
-        #expect(way == "classic" ? rate < 0.93 && left > 0 : rate > 0.93 && left == 0, "\(load)")
-        let agreements = try cluster.mustRun(["agreement", "show"]).out
-        #expect(agreements.hasSuffix(" more; --json shows all\n"), "\(agreements)")
-        #expect(agreements.split(separator: "\n").allSatisfy { $0.count <= 80 }, "\(agreements)")
-        try cluster.expectValidAudit()
-    }
 }

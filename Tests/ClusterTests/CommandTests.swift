@@ -152,11 +152,6 @@ struct CommandTests {
         (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--wait", "soon"], "--wait 'soon': give"),
         (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--id", "2"], "'2' is no transaction id"),
         (["pay", "--kind", "payout", "--agreement", "5"], "--agreement goes with --kind agreementDebit"),
-        (["load", "--signing", "fast"], "--signing 'fast': classic or one-step"),
-        (["load", "--signing", "one-step", "--leaving", "0.1"], "--leaving goes with --signing classic"),
-        (["load", "--signing", "classic", "--leaving", "5"], "--leaving 5.0: a share is"),
-        (["load", "--signing", "classic", "--authorise", "never"], "leave out --mix, --authorise and --resume"),
-        (["load", "--signing", "classic", "--resume", "0"], "leave out --mix, --authorise and --resume"),
     ])
     func anAgreementThatCannotBe(arguments: [String], says: String) throws {
         let outcome = try run(arguments)

@@ -133,34 +133,3 @@ struct AgreementTests {
                 && reason(.accountBlocked, 0) == .accountBlocked)
     }
 }
-
-@Suite("A load of new payers", .serialized)
-struct NewPayerTests {
-    private func result(_ signing: LoadSigning) throws -> LoadResult {
-        let cluster = try LoopbackCluster()
-        defer { try? cluster.stop() }
-        var configuration = try LoadRunnerTests.configuration(cluster, .rate(1_000, seconds: 1))
-        configuration.signing = signing
-        return try LoadRunner.run(configuration)
-    }
-
-    /// The banks approve to everything, after 5 ms.
-    @Test("in the classic way, a payer needs two records; in one step, only one")
-    func ways() throws {
-        let oneStep = try result(LoadSigning(.oneStep))
-        let quick = try #require(oneStep.signing)
-        #expect(oneStep.accepted == 1_000 && oneStep.withAuthorisation == 1_000 && quick.paid == quick.payers)
-        #expect(quick.paid > 0 && quick.paid <= 1_000)
-        let classic = try result(LoadSigning(.classic, leaving: 0))
-        let slow = try #require(classic.signing)
-        #expect(classic.accepted == 1_000 && slow.paid == slow.payers && slow.paid > 0 && slow.paid <= 500)
-    }
-
-    @Test("payers who leave after signing do not pay")
-    func leaving() throws {
-        let all = try #require(try result(LoadSigning(.classic, leaving: 1)).signing)
-        #expect(all.paid == 0 && all.left == all.payers && all.left > 0)
-        let some = try #require(try result(LoadSigning(.classic, leaving: 0.5)).signing)
-        #expect(some.paid > 0 && some.left > 0 && some.notSigned == 0 && some.notPaid == 0)
-    }
-}

@@ -4,6 +4,7 @@ import NIOCore
 import Synchronization
 import TestKit
 import Testing
+import Text
 import Workload
 
 @Suite("Payments that need authorisation", .serialized)
@@ -101,58 +102,58 @@ struct AuthorisationTests {
     }
 
     @Test("a payment lasts until its bank has responded, and counts once", arguments: [1, 50])
-    func answered(batch: Int) throws {
+    func answered(batch: Int) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: .milliseconds(30)))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 0.5))
         configuration.batch = batch
         configuration.journalPath = "/tmp/suanpan-authorised-\(getpid())-\(batch).journal"
         defer { unlink(configuration.journalPath!) }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(
             result.sent == 1_000 && result.withAuthorisation == 1_000 && result.accepted == 1_000 && result.unknown == 0
         )
         #expect(result.rejected.isEmpty && result.p50Ms >= 30)
-        #expect(result.table.contains("with authorisation") && result.json.contains("\"withAuthorisation\": 1000"))
+        #expect(result.text.contains("with authorisation") && JSON.text(result).contains("\"withAuthorisation\":1000"))
         let journal = LoadRunnerTests.lines(configuration.journalPath!)
         #expect(journal.count == 1_000 && Set(journal).count == 1_000)
         #expect(journal.allSatisfy { $0.contains("\"outcome\":\"accepted\"") })
     }
 
     @Test("a line that overtakes the reply ends the payment", arguments: [1, 50])
-    func overtaken(batch: Int) throws {
+    func overtaken(batch: Int) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(200), bankTime: .zero))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 0.5))
         configuration.batch = batch
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.sent == 1_000 && result.accepted == 1_000 && result.unknown == 0 && result.p50Ms < 200)
     }
 
     @Test("the payments of one debtor can be measured apart from the others")
-    func apart() throws {
+    func apart() async throws {
         let dead = Population.generate().banks[0].participant
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: .milliseconds(30), offline: dead))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 0.5))
-        let together = try LoadRunner.run(configuration)
-        #expect(together.apart.isEmpty && together.rejected.map(\.reason) == ["debtorOffline"])
+        let together = try await LoadRunner.run(configuration)
+        #expect(together.apart.isEmpty && together.rejected.keys.sorted() == ["debtorOffline"])
         configuration.apart = dead
-        let result = try LoadRunner.run(configuration)
-        let refused = try #require(result.apart[.debtorOffline])
+        let result = try await LoadRunner.run(configuration)
+        let refused = try #require(result.apart["debtorOffline"])
         #expect(result.apart.count == 1 && refused.count > 100 && refused.p99Ms > 0)
         #expect(result.rejected.isEmpty && result.accepted + refused.count == 1_000 && result.acceptedInTime > 0)
     }
 
     @Test("without a line the outcome is unknown")
-    func silent() throws {
+    func silent() async throws {
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: nil))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 0.3))
         configuration.timeoutSeconds = 0.5
         configuration.journalPath = "/tmp/suanpan-silent-\(getpid()).journal"
         defer { unlink(configuration.journalPath!) }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.sent == 300 && result.unknown == 300 && result.accepted == 0 && result.rejected.isEmpty)
         #expect(Set(result.unanswered).count == 300)
         let journal = LoadRunnerTests.lines(configuration.journalPath!)
@@ -160,28 +161,28 @@ struct AuthorisationTests {
     }
 
     @Test("a second without responses of banks says so", arguments: [TimeAmount?.none, .milliseconds(5)])
-    func noAnswers(bankTime: TimeAmount?) throws {
+    func noAnswers(bankTime: TimeAmount?) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: bankTime))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 2.1))
         configuration.timeoutSeconds = 2
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
-        _ = try LoadRunner.run(configuration)
+        _ = try await LoadRunner.run(configuration)
         let lines = live.withLock { $0 }
         let second = try #require(lines.first { $0.hasPrefix("2 s:") })
         #expect(second.contains("no bank responds") == (bankTime == nil), "\(second)")
     }
 
     @Test("payments that wait for their bank count as pending")
-    func pending() throws {
+    func pending() async throws {
         let cluster = try LoopbackCluster(behaviour: .init(bankTime: nil))
         defer { try? cluster.stop() }
         for plan in [LoadPlan.rate(1_000, seconds: 0.3), .maximum(seconds: 0.3)] {
             var configuration = try Self.configuration(cluster, plan)
             configuration.timeoutSeconds = 1
             configuration.maximumPending = 100
-            let result = try LoadRunner.run(configuration)
+            let result = try await LoadRunner.run(configuration)
             #expect(result.sent == 100 && result.unknown == 100)
             #expect(result.notSent == (plan.steps[0].rate == nil ? 0 : 200))
         }

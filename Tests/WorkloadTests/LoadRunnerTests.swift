@@ -5,6 +5,7 @@ import SuanpanClient
 import Synchronization
 import TLS
 import Testing
+import Text
 import Workload
 
 @Suite("A load against nodes behind real sockets", .serialized)
@@ -30,7 +31,7 @@ struct LoadRunnerTests {
     }
 
     @Test("a rate is kept, every payment ends, and journal and series hold all of it", arguments: [1, 50])
-    func rate(batch: Int) throws {
+    func rate(batch: Int) async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 1.2))
@@ -44,7 +45,7 @@ struct LoadRunnerTests {
             unlink(configuration.journalPath!)
             unlink(configuration.seriesPath!)
         }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.sent == 2_400 && result.accepted == 2_400 && result.unknown == 0 && result.notSent == 0)
         #expect(abs(result.offeredRate - 2_000) < 20)
         #expect(result.p50Ms > 0 && result.p50Ms <= result.p99Ms && result.p99Ms <= result.maxMs)
@@ -59,57 +60,57 @@ struct LoadRunnerTests {
     }
 
     @Test("without a rate the window stays full", arguments: [1, 200])
-    func maximum(batch: Int) throws {
+    func maximum(batch: Int) async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .maximum(seconds: 0.5))
         configuration.batch = batch
         configuration.window = 5_000
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.accepted == result.sent && result.accepted > 10_000)
     }
 
     @Test("the clearing mix ends too, with queries, rejections, and refunds of what was accepted")
-    func clearing() throws {
+    func clearing() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(5_000, seconds: 2))
         configuration.mix = .clearing
-        let result = try LoadRunner.run(configuration)
-        let declined = result.rejected.reduce(0) { $0 + $1.count }
+        let result = try await LoadRunner.run(configuration)
+        let declined = result.rejectedCount
         #expect(result.accepted + declined == result.sent && result.unknown == 0)
-        #expect(result.rejected.contains { $0.reason == "amountZero" })
+        #expect(result.rejected["amountZero"] != nil)
         #expect(cluster.refunds > 50)
         #expect(result.sent == 10_000, "queries take nothing from the rate")
-        #expect(result.json.hasPrefix("{\"offeredRate\": ") && result.json.contains("\"amountZero\": "))
+        #expect(JSON.text(result).contains("\"amountZero\":"))
     }
 
     @Test("a slow reply shows in the percentiles, from the intended time")
-    func slow() throws {
+    func slow() async throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(30)))
         defer { try? cluster.stop() }
-        let result = try LoadRunner.run(try Self.configuration(cluster, .rate(1_000, seconds: 0.5)))
+        let result = try await LoadRunner.run(try Self.configuration(cluster, .rate(1_000, seconds: 0.5)))
         #expect(result.accepted == 500 && result.p50Ms >= 30 && result.longestGapMs >= 30)
     }
 
     @Test("connections that are reset all the time lose no payment", arguments: [1, 20])
-    func resets(batch: Int) throws {
+    func resets(batch: Int) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(resetAfter: batch == 1 ? 700 : 50))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(20_000, seconds: 1.5))
         configuration.batch = batch
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.accepted == 30_000 && result.unknown == 0 && result.sent == 30_000)
     }
 
     @Test("a stop ends the plan early and keeps what was measured")
-    func stop() throws {
+    func stop() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 60))
         let calls = Atomic<Int>(0)
         configuration.stops = { calls.add(1, ordering: .relaxed).newValue > 3 ? 1 : 0 }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.interrupted && result.accepted == result.sent && result.seconds < 30)
     }
 
@@ -118,7 +119,7 @@ struct LoadRunnerTests {
         arguments: [
             (RefusalCode.notLeader, "no leader for shards 1, 2"), (RefusalCode.diskFull, "disk full on node"),
         ])
-    func refused(code: RefusalCode, reason: String) throws {
+    func refused(code: RefusalCode, reason: String) async throws {
         let cluster = try LoopbackCluster(shards: 2, behaviour: .init(refusal: code))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(2_000, seconds: 1))
@@ -126,22 +127,22 @@ struct LoadRunnerTests {
         configuration.intervalSeconds = 0.5
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         let lines = live.withLock { $0 }
         let first = try #require(lines.first { $0.hasPrefix("1 s:") })
         // The columns: 1 s: offered accepted
         #expect(first.split(separator: " ").dropFirst(3).first == "0" && first.contains(reason), "\(first)")
-        let refused = result.refused.reduce(0) { $0 + $1.count }
+        let refused = result.refusedCount
         #expect(result.rejected.isEmpty && refused > 0 && refused + result.unknown == result.sent)
         #expect(result.undecided?.contains(reason.prefix(9)) == true, "\(result)")
         // The user learns that the load waits, and sees the last replies. The gap lasts from the beginning to the end.
         let wait = try #require(lines.firstIndex { $0.hasPrefix("waiting up to 1 s for ") }, "\(lines)")
         #expect(wait < lines.count - 1 && result.longestGapMs > 1_500, "\(lines) \(result)")
-        #expect(result.table.split(separator: "\n").contains { $0.hasPrefix("latency p50") && $0.hasSuffix(" -") })
+        #expect(result.text.split(separator: "\n").contains { $0.hasPrefix("latency p50") && $0.hasSuffix(" -") })
     }
 
     @Test("a refused certificate is reported, and the banks are not blamed for it")
-    func refusedCertificate() throws {
+    func refusedCertificate() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 0.5))
@@ -153,7 +154,7 @@ struct LoadRunnerTests {
         configuration.identities[0].credentials = TLSCredentials(authority: cluster.authority, issued: issued)
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.accepted > 0 && result.undecided != nil)
         #expect(result.refusal?.contains("does not know the CA") == true, "\(result)")
         let lines = live.withLock { $0 }
@@ -162,39 +163,55 @@ struct LoadRunnerTests {
     }
 
     @Test("a second stop ends the wait, and the payments in flight are unknown")
-    func stopTwice() throws {
+    func stopTwice() async throws {
         let cluster = try LoopbackCluster(behaviour: .init(refusal: .notLeader))
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 60))
         // The load polls ten times a second, so it is stopped every 1.5 s.
         let calls = Atomic<Int>(0)
         configuration.stops = { calls.add(1, ordering: .relaxed).newValue / 15 }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.interrupted && result.sent > 0 && result.unknown == result.sent)
         #expect(result.longestGapMs < 8_000, "it does not wait until the payments expire")
     }
 
+    @Test("a cancelled load does not wait, and still has a result")
+    func cancelled() async throws {
+        let cluster = try LoopbackCluster(behaviour: .init(refusal: .notLeader))
+        defer { try? cluster.stop() }
+        var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 60))
+        let (intervals, sink) = AsyncStream.makeStream(of: LoadInterval.self)
+        configuration.interval = { sink.yield($0) }
+        let load = Task { [configuration] in try await LoadRunner.run(configuration) }
+        _ = await intervals.first { $0.sent > 0 }
+        load.cancel()
+        let result = try await load.value
+        #expect(result.interrupted && result.unknown == result.sent && result.longestGapMs < 8_000)
+    }
+
     @Test("a generator that is late but not busy was not the limit")
-    func late() throws {
+    func late() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 1))
         configuration.intervalSeconds = 0.2
         // Like a thread that waits for a core.
         configuration.interval = { _ in usleep(100_000) }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.late > result.sent / 10 && !result.generatorLimited)
     }
 
     @Test("what cannot run says why")
-    func errors() throws {
+    func errors() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.configuration(cluster, .rate(1_000, seconds: 1))
         configuration.identities = []
-        #expect(throws: LoadError.noIdentity) { try LoadRunner.run(configuration) }
+        await #expect(throws: LoadError.noIdentity) { try await LoadRunner.run(configuration) }
         configuration = try Self.configuration(cluster, .rate(1_000, seconds: 1))
         configuration.journalPath = "/nowhere/journal"
-        #expect(throws: LoadError.file(path: "/nowhere/journal", code: ENOENT)) { try LoadRunner.run(configuration) }
+        await #expect(throws: LoadError.file(path: "/nowhere/journal", code: ENOENT)) {
+            try await LoadRunner.run(configuration)
+        }
     }
 }

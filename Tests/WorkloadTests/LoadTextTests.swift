@@ -1,4 +1,5 @@
 import Testing
+import Text
 import Workload
 
 /// What `suanpan load` prints for people.
@@ -75,7 +76,7 @@ struct LoadTextTests {
                 """)
     }
 
-    @Test func theResult() {
+    @Test func theResult() throws {
         var result = LoadResult()
         result.offeredRate = 20_000
         result.acceptedPerSecond = 19_950.4
@@ -105,23 +106,8 @@ struct LoadTextTests {
             generator busy at most  25%
 
             """
-        #expect(result.table == text)
-        #expect(result.json.hasSuffix(", \"signing\": null}"))
-
-        // A load of new payers also says how many of them have paid.
-        var signing = SigningFigures()
-        (signing.paid, signing.notSigned, signing.left, signing.notPaid) = (861, 7, 99, 33)
-        result.signing = signing
-        let payers = """
-            new payers              1000
-            signing rejected        7
-            left before paying      99
-            payment rejected        33
-            have paid               861
-            success rate            86.1%
-
-            """
-        #expect(result.table == text + payers)
-        #expect(result.json.hasSuffix(", \"notPaid\": 33, \"successRate\": 0.861}}"))
+        #expect(result.text == text)
+        result.rejected = ["amountZero": 3]
+        #expect(try JSON.decode(from: JSON.bytes(result)) == result)
     }
 }

@@ -20,7 +20,7 @@ struct MeasurementTests {
     }
 
     @Test("a warm-up does not count, and the phases are reported")
-    func warmUp() throws {
+    func warmUp() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 1))
@@ -30,7 +30,7 @@ struct MeasurementTests {
         let intervals = Mutex<[LoadInterval]>([])
         configuration.phase = { phase in phases.withLock { $0.append(phase) } }
         configuration.interval = { interval in intervals.withLock { $0.append(interval) } }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(abs(Int(result.accepted) - 1_000) <= 10 && result.unknown == 0)
         #expect(abs(result.seconds - 0.5) < 0.05 && abs(result.acceptedPerSecond - 2_000) < 200)
         #expect(phases.withLock { $0 } == [.measuring, .draining])
@@ -40,7 +40,7 @@ struct MeasurementTests {
     }
 
     @Test("a warm-up ends early if somebody says so")
-    func shortWarmUp() throws {
+    func shortWarmUp() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 1))
@@ -49,26 +49,26 @@ struct MeasurementTests {
         let intervals = Atomic<Int>(0)
         configuration.interval = { _ in intervals.add(1, ordering: .relaxed) }
         configuration.endsWarmUp = { intervals.load(ordering: .relaxed) >= 2 }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.seconds > 0.5 && result.seconds < 0.85, "\(result.seconds)")
         #expect(result.accepted > 1_000 && result.unknown == 0)
     }
 
     @Test("as many payments are in flight as configured", arguments: [1, 40])
-    func window(count: Int) throws {
+    func window(count: Int) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20)))
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .maximum(seconds: 0.5))
         configuration.connections = 16
         configuration.window = count
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         // Each takes 20 ms: 25 rounds in half a second.
         #expect(result.accepted == result.sent && result.accepted <= UInt64(26 * count))
         #expect(result.accepted >= UInt64(10 * count) && result.p50Ms >= 20)
     }
 
     @Test("requests of a shard, and those of a connection, stay within their bound", arguments: [true, false])
-    func requests(ofShard: Bool) throws {
+    func requests(ofShard: Bool) async throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20)))
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .maximum(seconds: 0.5))
@@ -76,41 +76,41 @@ struct MeasurementTests {
         configuration.connections = 3
         configuration.window = 6_000
         if ofShard { configuration.requestsPerShard = 2 } else { configuration.requestsPerConnection = 4 }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         // Six shards or three connections: twelve requests of ten a round; the drain takes 50 rounds more.
         #expect(result.acceptedInTime <= 26 * 12 * 10 && result.acceptedInTime >= 10 * 12 * 10)
         #expect(result.accepted == result.sent && result.unknown == 0)
     }
 
     @Test("requests without a rate are full")
-    func full() throws {
+    func full() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .maximum(seconds: 0.5))
         configuration.batch = 500
         configuration.requestsPerShard = 2
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         #expect(result.accepted == result.sent && result.accepted > 10_000)
         // What is left at the end goes in one last request of each shard.
         #expect(UInt64(cluster.submits) <= result.accepted / 500 + 6)
     }
 
     @Test("a journal kept until the end is the journal written on the way")
-    func kept() throws {
+    func kept() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(20_000, seconds: 1))
         configuration.journalPath = "/tmp/suanpan-load-\(getpid())-kept.journal"
         configuration.journalKept = 0
         defer { unlink(configuration.journalPath!) }
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         let lines = LoadRunnerTests.lines(configuration.journalPath!)
         #expect(result.accepted == 20_000 && Set(lines).count == 20_000)
         #expect(lines.allSatisfy { $0.hasPrefix("{\"id\":\"") && $0.contains("\"outcome\":\"accepted\"") })
     }
 
     @Test("each acceptance is recorded, and so are the payments of an interval that took long")
-    func recording() throws {
+    func recording() async throws {
         let cluster = try LoopbackCluster(behaviour: .init(delay: .milliseconds(20)))
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(2_000, seconds: 1))
@@ -121,7 +121,7 @@ struct MeasurementTests {
         configuration.intervalSeconds = 0.3
         configuration.slowMs = { 10 }
         let begin = Clocks.monotonic()
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         let (recorded, end) = (log.recorded(), Clocks.monotonic())
         let shards = (1...6).map { ShardID($0) }
         #expect(shards.reduce(0) { $0 + recorded.count(of: $1, from: begin, to: end) } == result.accepted)
@@ -182,17 +182,17 @@ struct MeasurementTests {
     }
 
     @Test("fewer connections than nodes, or a warm-up without end, are refused")
-    func errors() throws {
+    func errors() async throws {
         let cluster = try LoopbackCluster()
         defer { try? cluster.stop() }
         var configuration = try Self.bureau(cluster, .rate(1_000, seconds: 1))
         configuration.connections = 2
-        #expect(throws: LoadError.self) { try LoadRunner.run(configuration) }
+        await #expect(throws: LoadError.self) { try await LoadRunner.run(configuration) }
         configuration.connections = 3
         configuration.warmUpSeconds = 1
-        #expect(throws: LoadError.self) { try LoadRunner.run(configuration) }
+        await #expect(throws: LoadError.self) { try await LoadRunner.run(configuration) }
         configuration.warmUpSeconds = 0
         configuration.requestsPerShard = 0
-        #expect(throws: LoadError.self) { try LoadRunner.run(configuration) }
+        await #expect(throws: LoadError.self) { try await LoadRunner.run(configuration) }
     }
 }

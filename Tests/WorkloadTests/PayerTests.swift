@@ -1,6 +1,7 @@
 import ClearingModel
 import TestKit
 import Testing
+import Text
 import Workload
 
 @Suite("Payers who resume a purchase after a failed payment", .serialized)
@@ -94,23 +95,23 @@ struct PayerTests {
     }
 
     @Test("a load recovers purchases, and each of them is paid once", arguments: [1, 50])
-    func load(batch: Int) throws {
+    func load(batch: Int) async throws {
         let cluster = try LoopbackCluster(nodes: 1, behaviour: .init(firstAnswer: .accountBlocked))
         defer { try? cluster.stop() }
         var configuration = try LoadRunnerTests.configuration(cluster, .rate(1_000, seconds: 1))
         configuration.authorisations = .always
         configuration.batch = batch
-        let givenUp = try LoadRunner.run(configuration)
+        let givenUp = try await LoadRunner.run(configuration)
         #expect(givenUp.sent == 1_000 && givenUp.accepted == 0 && givenUp.payers == nil)
 
         configuration.payers = Self.behaviour(.init(.unlock, share: 1, seconds: 0.2))
-        let result = try LoadRunner.run(configuration)
+        let result = try await LoadRunner.run(configuration)
         let payers = try #require(result.payers)
         #expect(payers.failed > 0 && payers.resumed > 0 && payers.recovered == payers.resumed)
         #expect(result.accepted == payers.recovered && result.sent == payers.failed + payers.resumed)
         // Resumed payments are a part of the rate. Only the last of them may come after the end of the plan.
         #expect(result.sent >= 1_000 && result.sent < 1_000 + payers.resumed && result.unknown == 0)
-        #expect(result.rejected.map(\.reason) == ["accountBlocked"])
-        #expect(result.table.contains("recovered purchases") && result.json.contains("\"recovered\": "))
+        #expect(result.rejected.keys.sorted() == ["accountBlocked"])
+        #expect(result.text.contains("recovered purchases") && JSON.text(result).contains("\"recovered\":"))
     }
 }

@@ -5,9 +5,12 @@ import ServiceLifecycle
 import UnixSignals
 
 /// Runs long work that stops gracefully on Ctrl-C, on SIGTERM, and when its terminal closes. The work learns of it from
-/// `gracefulShutdown()`, `cancelWhenGracefulShutdown` or `Task.isShuttingDownGracefully`. A second Ctrl-C ends the
-/// process at once.
-func interruptible<Result: Sendable>(_ work: @escaping @Sendable () async throws -> Result) async throws -> Result {
+/// `gracefulShutdown()`, `cancelWhenGracefulShutdown` or `Task.isShuttingDownGracefully`. A second Ctrl-C calls
+/// `again`, which usually ends the process at once.
+func interruptible<Result: Sendable>(
+    _ work: @escaping @Sendable () async throws -> Result,
+    again: @escaping @Sendable () -> Void = { _exit(ExitStatus.interrupted) }
+) async throws -> Result {
     // 'nohup' lets the command continue without its terminal.
     let survivesTerminal = unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
     let signals = await UnixSignalsSequence(trapping: [.sigint, .sigterm] + (survivesTerminal ? [] : [.sighup]))
@@ -21,7 +24,7 @@ func interruptible<Result: Sendable>(_ work: @escaping @Sendable () async throws
         var isStopping = false
         for await signal in signals {
             // A terminal that closes may send its signal twice.
-            if isStopping, signal != .sighup { _exit(ExitStatus.interrupted) }
+            if isStopping, signal != .sighup { again() }
             isStopping = true
             await group.triggerGracefulShutdown()
         }

@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// Which participants are paid.
-package enum LoadCredits: String, Sendable, CaseIterable {
+package enum LoadCredits: String, Codable, Sendable, CaseIterable {
     /// The kind of a payment determines its creditor: mostly one of the largest institutions.
     case mixed = "mix"
     /// Any participant on the debtor's own shard. No credit goes to another shard.

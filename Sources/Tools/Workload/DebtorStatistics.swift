@@ -14,7 +14,9 @@ struct DebtorStatistics {
         latencies[outcome, default: LoadStatistics.histogram()].record(microseconds)
     }
 
-    var outcomes: [Outcome: LoadResult.OutcomeFigures] {
-        latencies.mapValues { .init(count: $0.totalCount, p99Ms: LoadStatistics.milliseconds($0, 99)) }
+    var outcomes: [String: LoadResult.OutcomeFigures] {
+        latencies.reduce(into: [:]) { all, one in
+            all[one.key.name] = .init(count: one.value.totalCount, p99Ms: LoadStatistics.milliseconds(one.value, 99))
+        }
     }
 }

@@ -49,7 +49,7 @@ package final class FeedMeter: Sendable {
 }
 
 /// The notifications of a measurement.
-package struct FeedFigures: Hashable, Sendable {
+package struct FeedFigures: Codable, Hashable, Sendable {
     /// A payment is a line for each certificate that names one of its participants.
     package var lines: UInt64
     /// From the ledger time of a payment until a subscriber was notified.

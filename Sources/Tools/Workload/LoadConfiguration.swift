@@ -16,9 +16,6 @@ package struct LoadConfiguration: Sendable {
     /// What payers do after a failure, if the load requests authorisations. Their next payments are a part of the
     /// plan's rate. With `nil`, all payers give up.
     package var payers: PayerBehaviour?
-    /// If set, all payers are new: they sign an agreement, and pay for the first time. `mix` and `authorisations` do
-    /// not count then.
-    package var signing: LoadSigning?
     package var seed: UInt64 = 1
     /// The most payments in one request. With 1, each payment has its own request.
     package var batch = 1

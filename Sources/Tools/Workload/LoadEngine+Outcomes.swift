@@ -74,7 +74,6 @@ extension LoadEngine {
             // A line with the act `payment` repeats the reply: there was no authorisation, or the payment was rejected.
             for line in part.lines where line.payment.act != .payment {
                 if line.payment.act == .accept || line.payment.act == .reject { bankResponses += 1 }
-                if configuration.signing != nil { generator.newPayers?.notified(line, &statistics.counts.signing) }
                 var isOwn = false
                 while let intended = openPayments.end(line.payment.id) {
                     ended(line.payment.id, .decided(line.decision), part.shard, intended: intended, elapsed)
@@ -103,7 +102,6 @@ extension LoadEngine {
         _ id: TransactionID, _ result: RecordResult, _ shard: ShardID, intended: UInt64, _ elapsed: UInt64
     ) {
         outstanding -= 1
-        if configuration.signing != nil { generator.newPayers?.ended(id, result, &statistics.counts.signing) }
         statistics.ended(id, result, intended: intended, elapsed: elapsed)
         acceptances?.ended(result)
         if let kept {

@@ -78,8 +78,7 @@ final class LoadEngine: ClientDriverOwner {
                 population: configuration.population, identities: configuration.identities.map(\.participants),
                 mix: configuration.mix, credits: configuration.credits, slots: configuration.topology.slots,
                 authorisations: configuration.authorisations, responseTimeout: configuration.responseTimeout,
-                signing: configuration.signing, seed: configuration.seed, day: configuration.day(at: wall),
-                sequence: first)
+                seed: configuration.seed, day: configuration.day(at: wall), sequence: first)
         else { throw LoadError.noIdentity }
         guard generator.canCredit else {
             throw LoadError.invalid(

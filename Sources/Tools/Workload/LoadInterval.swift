@@ -1,7 +1,7 @@
 import Text
 
 /// The figures of one interval of a load. An interval is usually a second.
-package struct LoadInterval: Hashable, Sendable {
+package struct LoadInterval: Codable, Hashable, Sendable {
     /// The first interval has the number 1.
     package var number = 0
     /// Seconds from the start of the load to the end of the interval.

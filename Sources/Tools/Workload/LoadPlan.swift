@@ -2,8 +2,8 @@ import ClearingModel
 import Text
 
 /// How many payments per second a load sends, and for how long.
-package struct LoadPlan: Hashable, Sendable {
-    package struct Step: Hashable, Sendable {
+package struct LoadPlan: Codable, Hashable, Sendable {
+    package struct Step: Codable, Hashable, Sendable {
         /// Payments per second. With `nil`, as many as the cluster takes.
         package var rate: Double?
         package var seconds: Double

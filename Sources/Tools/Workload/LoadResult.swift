@@ -5,7 +5,7 @@ import Text
 ///
 /// Numbers and latencies cover the payments whose intended time was in the measured time, even if they ended later. The
 /// accepted rate and the CPU time cover everything that ended in the measured time.
-package struct LoadResult: Hashable, Sendable {
+package struct LoadResult: Codable, Hashable, Sendable {
     package var offeredRate = 0.0
     package var sent: UInt64 = 0
     /// Those of them that need authorisation.
@@ -14,10 +14,10 @@ package struct LoadResult: Hashable, Sendable {
     package var late: UInt64 = 0
     package var accepted: UInt64 = 0
     package var acceptedPerSecond = 0.0
-    /// Payments that the ledger rejected, or that had a conflicting id. Sorted by reason.
-    package var rejected: [Rejection] = []
-    /// Payments that the cluster refused and did not decide. Sorted by reason.
-    package var refused: [Rejection] = []
+    /// Payments that the ledger rejected, or that had a conflicting id, by reason.
+    package var rejected: [String: UInt64] = [:]
+    /// Payments that the cluster refused and did not decide, by reason.
+    package var refused: [String: UInt64] = [:]
     package var unknown: UInt64 = 0
     package var p50Ms = 0.0
     package var p90Ms = 0.0
@@ -31,9 +31,6 @@ package struct LoadResult: Hashable, Sendable {
     package var cpuMicrosPerTransaction = 0.0
     /// `nil` = no payer of this load resumes after a failure.
     package var payers: PayerFigures?
-    /// The payers who were done in the measured time; `nil` = there were no new payers.
-    package var signing: SigningFigures?
-    // The values from here on are not part of the JSON.
     /// The length of the measured time: from the end of the warm-up to the end of the plan.
     package var seconds = 0.0
     /// Payments that the ledger decided, and accepted, in the measured time. Some of them may have been sent earlier.
@@ -45,22 +42,25 @@ package struct LoadResult: Hashable, Sendable {
     /// The largest share of time in which the generator's thread was busy, measured over half a second or more.
     package var generatorBusy = 0.0
     package var interrupted = false
-    /// How the payments of `LoadConfiguration.apart` ended.
-    package var apart: [Outcome: OutcomeFigures] = [:]
+    /// How the payments of `LoadConfiguration.apart` ended, by the name of the outcome.
+    package var apart: [String: OutcomeFigures] = [:]
     /// The payments that make up `unknown`, without those that were open when somebody ended the wait for replies.
+    /// They may be millions, so the JSON does not have them.
     package var unanswered: [TransactionID] = []
     /// Problems with connections, as text.
     package var errors: [String] = []
     /// Why connections with one of the certificates were refused at the end. `nil` = none was.
     package var refusal: String?
 
-    package struct Rejection: Hashable, Sendable {
-        package var reason: String
-        package var count: UInt64
+    private enum CodingKeys: CodingKey {
+        case offeredRate, sent, withAuthorisation, notSent, late, accepted, acceptedPerSecond, rejected, refused
+        case unknown, p50Ms, p90Ms, p99Ms, p999Ms, p9999Ms, maxMs, longestGapMs, generatorLimited
+        case cpuMicrosPerTransaction, payers, seconds, decidedInTime, acceptedInTime, ownCPUSeconds, processCPUSeconds
+        case generatorBusy, interrupted, apart, errors, refusal
     }
 
     /// The payments with the same outcome.
-    package struct OutcomeFigures: Hashable, Sendable {
+    package struct OutcomeFigures: Codable, Hashable, Sendable {
         package var count: UInt64
         package var p99Ms: Double
         package init(count: UInt64, p99Ms: Double) {
@@ -71,25 +71,11 @@ package struct LoadResult: Hashable, Sendable {
 
     package init() {}
 
-    /// The fields that `load --json` prints. `bench` adds its own fields.
-    package var fields: JSONObject {
-        [
-            "offeredRate": Fixed(offeredRate), "sent": sent, "withAuthorisation": withAuthorisation, "notSent": notSent,
-            "late": late,
-            "accepted": accepted, "acceptedPerSecond": Fixed(acceptedPerSecond),
-            "rejected": JSONObject(rejected.map { ($0.reason, $0.count) }),
-            "refused": JSONObject(refused.map { ($0.reason, $0.count) }), "unknown": unknown,
-            "p50Ms": Fixed(p50Ms), "p90Ms": Fixed(p90Ms), "p99Ms": Fixed(p99Ms), "p999Ms": Fixed(p999Ms),
-            "p9999Ms": Fixed(p9999Ms), "maxMs": Fixed(maxMs), "longestGapMs": Fixed(longestGapMs),
-            "generatorLimited": generatorLimited, "cpuMicrosPerTransaction": Fixed(cpuMicrosPerTransaction),
-            "payers": payers?.fields, "signing": signing?.fields,
-        ]
-    }
-
-    package var json: String { fields.json }
+    package var rejectedCount: UInt64 { rejected.values.reduce(0, +) }
+    package var refusedCount: UInt64 { refused.values.reduce(0, +) }
 
     /// The result for people.
-    package var table: String {
+    package var text: String {
         var rows = [
             ["offered load, TPS", "\(UInt64(offeredRate.rounded()))"],
             ["throughput, TPS", "\(UInt64(acceptedPerSecond.rounded()))"],
@@ -100,8 +86,8 @@ package struct LoadResult: Hashable, Sendable {
             ["not sent", "\(notSent)"], ["sent late", "\(late)"], ["accepted", "\(accepted)"],
             ["unknown", "\(unknown)"],
         ]
-        for rejection in rejected { rows.append(["rejected: \(rejection.reason)", "\(rejection.count)"]) }
-        for refusal in refused { rows.append(["refused: \(refusal.reason)", "\(refusal.count)"]) }
+        for (reason, count) in rejected.sorted(by: <) { rows.append(["rejected: \(reason)", "\(count)"]) }
+        for (reason, count) in refused.sorted(by: <) { rows.append(["refused: \(reason)", "\(count)"]) }
         if let payers { rows += payers.rows }
         let milliseconds = [
             ("latency p50", p50Ms), ("latency p90", p90Ms), ("latency p99", p99Ms), ("latency p99.9", p999Ms),
@@ -112,7 +98,6 @@ package struct LoadResult: Hashable, Sendable {
         rows += milliseconds.map { ["\($0.0), ms", figure($0.1)] }
         rows.append(["CPU per payment, µs", figure(cpuMicrosPerTransaction)])
         rows.append(["generator busy at most", "\(Int(generatorBusy * 100))%"])
-        if let signing { rows += signing.rows }
         return Table(["load", ""], rows: rows).text
     }
 
@@ -121,9 +106,9 @@ package struct LoadResult: Hashable, Sendable {
         let share = { (count: UInt64) in "\(Fixed(Double(count) * 100 / Double(max(sent, 1)), 1))%" }
         var parts: [String] = []
         if !refused.isEmpty {
-            let codes = RefusalCode.allCases.filter { code in refused.contains { $0.reason == code.name } }
+            let codes = RefusalCode.allCases.filter { refused[$0.name] != nil }
             let reasons = Set(codes.map(\.reason)).sorted().joined(separator: ", ")
-            parts.append("\(share(refused.reduce(0) { $0 + $1.count })) refused (\(reasons))")
+            parts.append("\(share(refusedCount)) refused (\(reasons))")
         }
         if unknown > 0 { parts.append("\(share(unknown)) with unknown outcome") }
         return parts.isEmpty ? nil : "not decided: \(parts.joined(separator: ", "))"

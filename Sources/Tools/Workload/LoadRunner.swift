@@ -1,13 +1,28 @@
 import ClearingModel
 import NIOCore
 import NIOPosix
+import Synchronization
 
 package enum LoadRunner {
-    /// Runs a load on an event loop of its own. Blocks the calling thread until every sent payment has a result.
+    /// Runs a load on an event loop of its own, until every sent payment has a result. If the task is cancelled, the
+    /// load ends without waiting: the payments in flight are unknown, and the result is valid.
     ///
     /// - Throws: `LoadError` if the load cannot run. If the load runs but finds problems, the result contains them.
-    package static func run(_ configuration: LoadConfiguration) throws -> LoadResult {
+    package static func run(_ configuration: LoadConfiguration) async throws -> LoadResult {
         try check(configuration)
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        defer { group.shutdownGracefully { _ in } }
+        let isCancelled = Atomic(false)
+        var cancellable = configuration
+        cancellable.stops = { configuration.stops() + (isCancelled.load(ordering: .relaxed) ? 2 : 0) }
+        return try await withTaskCancellationHandler {
+            try await run(cancellable, on: group.next())
+        } onCancel: {
+            isCancelled.store(true, ordering: .relaxed)
+        }
+    }
+
+    private static func run(_ configuration: LoadConfiguration, on loop: any EventLoop) async throws -> LoadResult {
         let journal = try configuration.journalPath.map { try LineFile(path: $0) }
         let series: LineFile?
         do { series = try configuration.seriesPath.map { try LineFile(path: $0) } } catch {
@@ -15,9 +30,6 @@ package enum LoadRunner {
             throw error
         }
         series?.buffer.append(contentsOf: LoadInterval.header.utf8)
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        defer { try? group.syncShutdownGracefully() }
-        let loop = group.next()
         let finished = loop.makePromise(of: LoadResult.self)
         let kept = journal == nil ? nil : configuration.journalKept.map { KeptJournal(payments: $0) }
         // Only the event loop uses these until the load is over.
@@ -37,7 +49,7 @@ package enum LoadRunner {
         }
         let result: LoadResult
         do {
-            result = try finished.futureResult.wait()
+            result = try await finished.futureResult.get()
         } catch {
             try? journal?.finish()
             try? series?.finish()

@@ -12,8 +12,6 @@ struct LoadStatistics {
         var withAuthorisation: UInt64 = 0
         var notSent: UInt64 = 0
         var late: UInt64 = 0
-        /// The new payers who were done since the measurement began.
-        var signing = SigningFigures()
         /// `accepted` to `conflicts` count only payments whose intended time is in the measured time.
         fileprivate var accepted: UInt64 = 0
         fileprivate var declined: UInt64 = 0
@@ -210,9 +208,10 @@ struct LoadStatistics {
         (result.accepted, result.unknown) = (counts.accepted, counts.unknown + UInt64(open))
         (result.decidedInTime, result.acceptedInTime) = (inTime.allDecided, inTime.allAccepted)
         result.acceptedPerSecond = Double(inTime.allAccepted) / result.seconds
-        result.signing = inTime.signing.payers > 0 ? inTime.signing : nil
-        result.rejected = rejections()
-        result.refused = refused()
+        result.rejected = Self.named(outcomes) { Outcome(rawValue: $0)?.name }
+        result.rejected[Outcome.accepted.name] = nil
+        if counts.conflicts > 0 { result.rejected["idConflict"] = counts.conflicts }
+        result.refused = Self.named(refusals) { RefusalCode(rawValue: $0)?.name }
         result.p50Ms = Self.milliseconds(total, 50)
         result.p90Ms = Self.milliseconds(total, 90)
         result.p99Ms = Self.milliseconds(total, 99)
@@ -234,20 +233,9 @@ struct LoadStatistics {
         return result
     }
 
-    private func rejections() -> [LoadResult.Rejection] {
-        var all: [LoadResult.Rejection] = []
-        for code in 0...UInt8.max where code != Outcome.accepted.rawValue && outcomes[Int(code)] > 0 {
-            all.append(.init(reason: Outcome(rawValue: code)?.name ?? "other", count: outcomes[Int(code)]))
-        }
-        if counts.conflicts > 0 { all.append(.init(reason: "idConflict", count: counts.conflicts)) }
-        return all.sorted { $0.reason < $1.reason }
-    }
-
-    private func refused() -> [LoadResult.Rejection] {
-        var all: [LoadResult.Rejection] = []
-        for code in 0...UInt8.max where refusals[Int(code)] > 0 {
-            all.append(.init(reason: RefusalCode(rawValue: code)?.name ?? "other", count: refusals[Int(code)]))
-        }
-        return all.sorted { $0.reason < $1.reason }
+    /// The counts that are not 0, by the name of their code.
+    private static func named(_ counts: [UInt64], _ name: (UInt8) -> String?) -> [String: UInt64] {
+        let pairs = zip(0...UInt8.max, counts).filter { $0.1 > 0 }.map { (name($0.0) ?? "other", $0.1) }
+        return Dictionary(pairs, uniquingKeysWith: +)
     }
 }

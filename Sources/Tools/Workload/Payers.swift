@@ -1,5 +1,4 @@
 import ClearingModel
-import Text
 
 /// The payers of a load whose payments have failed. Some of them resume, and pay for the same purchase again.
 ///
@@ -116,7 +115,7 @@ package struct Payers: Sendable {
 }
 
 /// What became of the purchases of a load whose first payment has failed for a reason that somebody can repair.
-package struct PayerFigures: Hashable, Sendable {
+package struct PayerFigures: Codable, Hashable, Sendable {
     package var failed: UInt64 = 0
     /// Payments that have replaced failed ones. A purchase may need several.
     package var resumed: UInt64 = 0
@@ -124,8 +123,6 @@ package struct PayerFigures: Hashable, Sendable {
     package var recovered: UInt64 = 0
 
     package init() {}
-
-    var fields: JSONObject { ["failed": failed, "resumed": resumed, "recovered": recovered] }
 
     var rows: [[String]] {
         [

@@ -1,7 +1,7 @@
 import ClearingModel
 
 /// Which payments a load sends.
-package enum LoadMix: String, Sendable, CaseIterable {
+package enum LoadMix: String, Codable, Sendable, CaseIterable {
     /// Only payments that the debtor can pay, without duplicates. They need no authorisation.
     case transfers
     /// What a national network does, in its proportions: all kinds of payments, refunds, signings with a first payment,
@@ -14,7 +14,7 @@ package enum LoadMix: String, Sendable, CaseIterable {
 }
 
 /// Which payments the debtor's bank authorises before money moves.
-package enum LoadAuthorisations: String, Sendable, CaseIterable {
+package enum LoadAuthorisations: String, Codable, Sendable, CaseIterable {
     /// Those that the `LoadMix` names.
     case mixed = "mix"
     /// All of them. The debtor of a payout or refund is the institution that sends it, so the institution authorises it
@@ -77,22 +77,17 @@ package struct PaymentGenerator {
 
     /// `nil` for `LoadCredits.mixed`.
     private let choice: CreditorChoice?
-    /// If all payers are new, those who are still on their way to their first payment.
-    var newPayers: NewPayers?
 
     /// - Parameters:
     ///   - identities: for each certificate, the participants that it names. Only these participants send payments.
     ///   - slots: the shard of each participant. `LoadCredits.mixed` does not need it.
     ///   - responseTimeout: how long a bank may take to respond, in units of 100 ms.
-    ///   - signing: all payers are new, and sign an agreement in this way. `mix` and `authorisations` do not count
-    ///     then.
     ///   - sequence: the first sequence number. Two loads must not use the same ids.
     /// - Returns: `nil` if no certificate names an institution of the population.
     package init?(
         population: Population, identities: [[ParticipantID]], mix: LoadMix, credits: LoadCredits = .mixed,
         slots: SlotMap = SlotMap(shardCount: 1), authorisations: LoadAuthorisations = .mixed,
-        responseTimeout: UInt16 = LoadAuthorisations.usualTimeout, signing: LoadSigning? = nil, seed: UInt64,
-        day: BusinessDay, sequence: UInt64
+        responseTimeout: UInt16 = LoadAuthorisations.usualTimeout, seed: UInt64, day: BusinessDay, sequence: UInt64
     ) {
         let played = population.instructing.compactMap { one in
             identities.firstIndex { $0.contains(one.participant) }.map { (one, $0) }
@@ -100,15 +95,12 @@ package struct PaymentGenerator {
         guard !played.isEmpty else { return nil }
         self.mix = mix
         authorisesPayouts = authorisations == .always
-        authorisesOthers = signing != nil || authorisations == .always || (authorisations == .mixed && mix == .clearing)
+        authorisesOthers = authorisations == .always || (authorisations == .mixed && mix == .clearing)
         self.responseTimeout = responseTimeout
         self.day = day
         self.sequence = sequence
         random = SeededRandom(seed: seed)
-        let weights: [Double] = [60, 14 * 2 / 3, 14 / 3, 12, 3]
-        // New payers pay only by agreement.
-        kinds = AliasTable(weights: signing == nil ? weights : [1, 0, 0, 0, 0])
-        newPayers = signing.map { NewPayers($0, seed: seed) }
+        kinds = AliasTable(weights: [60, 14 * 2 / 3, 14 / 3, 12, 3])
         institutions = AliasTable(weights: played.map(\.0.share))
         institutionIDs = played.map(\.0.participant)
         self.identities = played.map(\.1)
@@ -136,14 +128,8 @@ package struct PaymentGenerator {
     /// Draws the next step. A new payment is in `instruction`.
     @inline(__always)
     package mutating func next() -> Step {
-        if newPayers != nil { return nextOfNewPayers() }
         guard mix == .clearing else { return .payment(identity: draw()) }
         return nextOfClearing()
-    }
-
-    private mutating func nextOfNewPayers() -> Step {
-        let identity = draw()
-        return .payment(identity: newPayers?.next(&instruction, from: identity) ?? identity)
     }
 
     /// Puts a new payment into `instruction`. Returns the identity that sends the payment.
@@ -243,7 +229,7 @@ package struct PaymentGenerator {
         // 5% of the payments are rejected, as in a real network. With authorisation, the banks decline most of them.
         let invalid: UInt64 = authorisesOthers ? 15 : 45
         if dice == 83, authorisesOthers, instruction.kind != .payout {
-            instruction = instruction.signing(paying: instruction.amount)
+            instruction = instruction.withSigning
         } else if dice > 83, dice <= 83 + invalid {
             switch (dice - 84) * 9 / invalid {
             case 0..<5: instruction.creditor = ParticipantID(UInt32(Limits.maximumParticipants) + 1)
@@ -286,5 +272,17 @@ package struct PaymentGenerator {
             instruction.timeoutOrReason = responseTimeout
         }
         return identity
+    }
+}
+
+extension Instruction {
+    /// The signing of an agreement, with this payment as the first one.
+    fileprivate var withSigning: Instruction {
+        var record = Instruction.sign(
+            id, paying: amount, currency: currency, to: creditor, maximumAmount: 0, validUntil: .none,
+            timeout: timeoutOrReason)
+        record.debtorAccount = debtorAccount
+        record.digest = digest
+        return record
     }
 }

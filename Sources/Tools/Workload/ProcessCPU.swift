@@ -1,7 +1,7 @@
 import Glibc
 
 /// The CPU time that a process has used, in nanoseconds.
-package struct ProcessCPU: Hashable, Sendable {
+package struct ProcessCPU: Codable, Hashable, Sendable {
     package var user: UInt64
     package var system: UInt64
     package var total: UInt64 { user + system }

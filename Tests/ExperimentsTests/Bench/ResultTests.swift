@@ -197,8 +197,8 @@ struct ResultTests {
         return DeadBankFigures(
             intervals, at: 4,
             apart: [
-                .accepted: .init(count: 500, p99Ms: 7), .debtorTimeout: .init(count: 300, p99Ms: 3_200),
-                .debtorOffline: .init(count: 700, p99Ms: 4),
+                "accepted": .init(count: 500, p99Ms: 7), "debtorTimeout": .init(count: 300, p99Ms: 3_200),
+                "debtorOffline": .init(count: 700, p99Ms: 4),
             ])
     }
 

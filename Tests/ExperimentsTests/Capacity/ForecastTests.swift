@@ -21,39 +21,22 @@ struct ForecastTests {
     @Test func text() {
         #expect(
             Forecast(PlanSample.record(), PlanSample.requirements).text == """
-                21 machines are enough until February 2028: memory runs out first, the largest
-                    debtor's shard in June 2028.
-                Six machines, as in the measurement, are enough until April 2026: memory runs
-                    out first, throughput in January 2027.
+                21 machines are enough until 2028-02: memory runs out first.
+                6 machines are enough until 2026-04: memory runs out first.
 
-                                       TPS  within p99 20 ms                     source
-                all six machines   600,000  590,000 to 610,000                   measured
-                one machine down   500,000  outage 0.48 s, 40,000 late payments  measured
-                one city down      400,000  outage 0.60 s, 92,000 late payments  measured
-                after an overload        -  within the SLO again after 1.8 s     measured
+                warning: to survive a city and one more machine takes 5 replicas in 5 cities,
+                    or 7 in 4
+                warning: only 6 were measured: measure more machines before you buy 21
 
-                derived: the peak for low, middle and high growth; machines for the middle one
-                          low   middle       high                              cost per
-                year     peak     peak       peak  TPS  memory  disk  average   million
-                2026  135,000  135,000    135,000    3       6     3   10,000    $0.067
-                2027  203,000  270,000    405,000    6      12     3   20,000    $0.067
-                2028  304,000  540,000  1,220,000   12      21     3   40,000    $0.058
+                Measured
+                                       TPS  within p99 20 ms
+                all nodes          600,000  590,000 to 610,000
+                one node down      500,000  outage 0.48 s, 40,000 late payments
+                one city down      400,000  outage 0.60 s, 92,000 late payments
+                after an overload        -  within the SLO again after 1.8 s
 
-                derived for 2028: 21 machines · largest debtor 108,000 TPS, its shard takes
-                    150,000 · memory 47 GB of 64 GB · disk 395 GB of 4 TB · restart 13 min
-                While a city is down, one more lost machine stops its shards: 3 replicas in 3
-                    cities. To survive both takes 5 replicas in 5 cities, or 7 in 4.
-                derived: each shard is unavailable for 0.54 s a year, 0.48 s because of lost
-                    machines, 0.06 s because of lost cities
-                21 machines are more than twice the six that were measured. Measure a larger
-                    cluster before you buy them.
-
-                assumed: usual peak 90,000 TPS · busiest day 1.5 × the usual peak · average
-                    10,000 TPS · growth in a year 50%, 100%, 200% · must survive the loss of a
-                    city · a machine has 64 GB of memory, 4 TB of disk, $0.40 an hour · a
-                    machine fails once a year · a city fails every 10 years · retention 4 days
-                    · utilisation at most 70% of the measured capacity · memory and disk are at
-                    most 80% full · capacity grows linearly with machines and cores
+                Derived
+                downtime of a shard  0.54 s a year
 
                 """)
     }
@@ -65,7 +48,7 @@ struct ForecastTests {
         #expect(small.code == 1)
         #expect(
             Self.joined(small.text).contains(
-                "Six machines, as in the measurement, are not enough today, because of throughput."))
+                "6 machines are not enough today, because of throughput."))
         let tiny = Self.answer({ $0.searches[0].found.verdict = .never })
         #expect(tiny.code == 1 && tiny.text.hasPrefix("Not even 610,000 TPS meet p99 20 ms."))
     }
@@ -96,8 +79,7 @@ struct ForecastTests {
         })
         #expect(
             Self.joined(short.text).contains(
-                "Not measured: the loss of a city, an overload, the shard of the largest debtor, the memory and disk "
-                    + "of a payment."))
+                "Not measured: the loss of a city, an overload, the largest debtor's shard, memory and disk"))
         let cut = Self.answer({ record in
             record.searches[0].found = .init(verdict: .unconfirmed, rate: 500_000, range: 500_000...650_000)
         })
@@ -107,14 +89,14 @@ struct ForecastTests {
 
     @Test func memoryCountsOnlyIfSomebodyHasSaidIt() {
         let text = Self.answer({ _ in }, { $0.machine.memoryBytes = nil }).text
-        #expect(text.contains("Memory and disk count only if --machine says"))
+        #expect(text.contains("memory and disk count only if --machine gives"))
     }
 
     /// The measured nodes had so many cores each.
     @Test(arguments: [(0.25, "0.5"), (0.8, "1"), (2, "2")])
     func coresThatNobodyHasMeasured(measured: Double, counted: String) {
         let text = Self.answer({ $0.machine.coresPerNode = measured }, { $0.machine.cores = 8 }).text
-        #expect(text.contains("Only \(counted) of the 8 cores of a machine count."), "\(text)")
+        #expect(text.contains("only \(counted) of 8 cores count"), "\(text)")
         // On a faster machine, the shard of the largest debtor is faster too.
         #expect(Self.joined(text).contains("its shard takes 150,000") == (measured == 2), "\(text)")
     }
@@ -144,7 +126,7 @@ struct ForecastTests {
     @Test func whatAPaymentCosts() {
         let trials = [100_000, 200_000, 300_000, 400_000].map { PlanSample.trial(.nothing, $0) }
         let text = Self.answer({ $0.trials = trials }).text
-        #expect(text.contains("a payment takes 2.00 µs of CPU time"))
+        #expect(text.contains("1.00 cores, and 2.00 µs a payment"))
         #expect(!Self.answer({ $0.trials = Array(trials.dropLast()) }).text.contains("µs"))
     }
 

@@ -15,12 +15,12 @@ struct PlanPageTests {
     @Test func thePageShowsAllParts() {
         let html = PlanPage.html(Self.record(), PlanSample.requirements)
         #expect(PageTags.problems(ofReport: html) == [])
-        #expect(html.contains("<h1>21 machines are enough until February 2028"))
+        #expect(html.contains("<h1>21 machines are enough until 2028-02"))
         // Three charts of latency, with dots in two colours, and the forecast.
         #expect(html.split(separator: "<svg class='chart'").count == 5)
         #expect(html.contains("path class='dot'") && html.contains("path class='dot orange'"))
-        #expect(html.contains("SLO: p99 20 ms") && html.contains("middle: February 2028"))
-        for part in ["What runs out first", "What to buy", "What is assumed", "All trials", "Conditions"] {
+        #expect(html.contains("SLO: p99 20 ms") && html.contains("middle: 2028-02"))
+        for part in ["Measured", "Derived: what runs out first", "Assumed", "All trials", "Conditions"] {
             #expect(html.contains("<h2>\(part)"), "\(part)")
         }
     }
@@ -33,7 +33,7 @@ struct PlanPageTests {
             record.references = []
         }
         let html = PlanPage.html(record, PlanSample.requirements)
-        #expect(PageTags.problems(ofReport: html) == [] && !html.contains("What to buy"))
+        #expect(PageTags.problems(ofReport: html) == [] && !html.contains("Assumed"))
     }
 
     @Test func textsFromOutsideStayTexts() {

@@ -199,10 +199,10 @@ final class BenchRun {
         let stolen = figures.share(figures.machine.stolen)
         if stolen > 0.02 { texts.append("\(Int(stolen * 100))% of all cores went to other guests of the host") }
         for rejection in figures.load.rejected {
-            texts.append("\(rejection.count) payments were rejected: \(rejection.reason)")
+            texts.append("\(rejection.value) payments were rejected: \(rejection.key)")
         }
         for refusal in figures.load.refused {
-            texts.append("\(refusal.count) payments were refused: \(refusal.reason)")
+            texts.append("\(refusal.value) payments were refused: \(refusal.key)")
         }
         if figures.load.unknown > 0 { texts.append("\(figures.load.unknown) payments have an unknown outcome") }
         // If the case kills nodes, connections break. Do not report them then.

@@ -134,8 +134,8 @@ extension ChaosRun {
 
         run.sent = result.sent
         run.accepted = result.accepted + resolved.accepted
-        run.rejected = result.rejected.reduce(0) { $0 + $1.count } + resolved.rejected
-        run.refused = result.refused.reduce(0) { $0 + $1.count } + resolved.undecided
+        run.rejected = result.rejectedCount + resolved.rejected
+        run.refused = result.refusedCount + resolved.undecided
         run.unknownFirst = result.unknown
         run.unknown = result.unknown - resolved.accepted - resolved.rejected - resolved.undecided
         run.lastingOutage = lastingOutage

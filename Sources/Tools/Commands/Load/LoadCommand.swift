@@ -3,9 +3,11 @@ import ClearingModel
 import CommandSupport
 import Glibc
 import LocalCluster
+import ServiceLifecycle
+import Synchronization
 import Workload
 
-struct LoadCommand: ParsableCommand {
+struct LoadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load", abstract: "Generate load, and measure throughput and latency.",
         discussion: """
@@ -25,98 +27,50 @@ struct LoadCommand: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Payments per second (TPS), or steps as in 20000:30s,80000:30s (default 10000).") var rate: String?
     @Flag(help: "Measure the maximum throughput, in a closed loop.") var max = false
-    @Option(help: "The batch size: the most payments in one request.") var batch = 1
+    @Option(in: 1...Limits.maximumRecords, help: "The batch size: the most payments in one request.") var batch = 1
     @Option(help: "Connections in all, as a service bureau (default: one for each institution and node).")
     var connections: Int?
-    @Option(help: "With --max: the payments in flight; 1 shows the latency of a single one (default 32768).")
-    var inFlight: Int?
-    @Option(help: "The most requests in flight for each shard. Further payments queue, which counts as latency.")
-    var perShard: Int?
-    @Option(help: "The same for each connection.") var perConnection: Int?
-    @Option(help: "A warm-up that is not measured, as in 5s.") var warmUp: String?
     @Option(
-        help: "Who is credited: mix, inside (on the debtor's shard) or across (on another one), over all participants.",
-        completion: .list(LoadCredits.allCases.map(\.rawValue)))
-    var credits = "mix"
-    @Option(help: "How long, as in 30s or 5m.") var duration = "30s"
+        in: 1...1_000_000,
+        help: "With --max: the payments in flight; 1 shows the latency of a single one (default 32768).")
+    var inFlight: Int?
+    @Option(
+        in: 1...1_000_000,
+        help: "The most requests in flight for each shard. Further payments queue, which counts as latency.")
+    var perShard: Int?
+    @Option(in: 1...1_000_000, help: "The same for each connection.") var perConnection: Int?
+    @Option(help: "A warm-up that is not measured, as in 5s.") var warmUp: DurationOption?
+    @Option(
+        help: "Who is credited: mix, inside (on the debtor's shard) or across (on another one), over all participants.")
+    var credits = LoadCredits.mixed
+    @Option(in: DurationOption(argument: "1ms")!...DurationOption(argument: "2400h")!, help: "How long, as in 5m.")
+    var duration = DurationOption(seconds: 30)
     @Option(
         help: """
             transfers (no authorisation) or clearing (realistic: most payments need authorisation). Default: \
             clearing if the cluster has simulated banks.
-            """,
-        completion: .list(LoadMix.allCases.map(\.rawValue)))
-    var mix: String?
+            """)
+    var mix: LoadMix?
     @Option(
         help: """
             Which payments the debtor's bank authorises: mix (those that --mix says), always or never. If the cluster \
             has no simulated banks, first start 'suanpan simulate bank'.
-            """,
-        completion: .list(LoadAuthorisations.allCases.map(\.rawValue)))
-    var authorise = "mix"
+            """)
+    var authorise = LoadAuthorisations.mixed
     @OptionGroup var resuming: PayerOptions
-    @OptionGroup var newPayers: LoadSigningOptions
     @Option(help: "The same seed gives the same payments.") var seed: UInt64 = 1
     @Option(help: "Write a journal to this file: a line of JSON for each payment.", completion: .file()) var journal:
         String?
     @Option(help: "Write a time series to this file: a line of CSV for each second.", completion: .file()) var series:
         String?
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        let workspace = location.workspace
-        guard let seconds = LoadPlan.seconds(duration) else {
-            throw FlagError("--duration '\(duration)': give a time, as in 500ms, 30s, 5m or 1h")
-        }
-        guard !(max && rate != nil) else { throw FlagError("give --rate or --max, not both") }
-        guard let plan = max ? .maximum(seconds: seconds) : LoadPlan(rate ?? "10000", seconds: seconds) else {
-            throw FlagError("--rate '\(rate ?? "")': give payments per second, or steps as in 20000:30s,80000:30s")
-        }
-        let chosenMix = mix.flatMap { LoadMix(rawValue: $0) }
-        if let mix, chosenMix == nil { throw FlagError("--mix '\(mix)': give transfers or clearing") }
-        guard let authorisations = LoadAuthorisations(rawValue: authorise) else {
-            throw FlagError("--authorise '\(authorise)': give mix, always or never")
-        }
-        guard let credits = LoadCredits(rawValue: credits) else {
-            throw FlagError("--credits '\(credits)': give mix, inside or across")
-        }
-        let payers = try resuming.behaviour()
-        let signing = try newPayers.checked()
-        if signing != nil, mix != nil || authorise != "mix" || !resuming.resume.isEmpty {
-            throw FlagError("--signing determines what the payers do: leave out --mix, --authorise and --resume")
-        }
-        try LoadSetup.requireWritable(journal, flag: "journal")
-        try LoadSetup.requireWritable(series, flag: "series")
-        let warmUpSeconds = try warmUpSeconds(of: plan)
-        try checkNumbers()
-        var configuration = try LoadSetup.configuration(workspace, plan: plan, asBureau: connections != nil)
-        let nodes = configuration.topology.nodes.count
-        if let connections, connections < nodes {
-            throw FlagError("--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
-        }
-        configuration.signing = signing
-        if signing == nil { configuration.mix = try chosenMix ?? LoadSetup.usualMix(workspace) }
-        configuration.credits = credits
-        configuration.authorisations = authorisations
-        // New payers who went on after a failure would hide how many succeed at once.
-        configuration.payers = signing == nil ? payers : nil
-        configuration.seed = seed
-        configuration.batch = batch
-        configuration.connections = connections
-        configuration.requestsPerShard = perShard
-        configuration.requestsPerConnection = perConnection
-        configuration.window = inFlight
-        configuration.warmUpSeconds = warmUpSeconds
-        configuration.journalPath = journal
-        configuration.seriesPath = series
-        configuration.live = { Terminal.note($0) }
-        Interrupts.install()
-        configuration.stops = { Interrupts.count }
-        Terminal.note(LoadInterval.heading)
-        let result = try LoadRunner.run(configuration)
+    func run() async throws {
+        let result = try await Self.run(try load())
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
-        Terminal.out(json ? result.json : result.table)
+        output.render(result)
         if let undecided = result.undecided {
-            let reason = result.refusal ?? "'suanpan cluster status\(workspace.flag)' shows what is wrong now"
+            let reason = result.refusal ?? "'suanpan cluster status\(location.workspace.flag)' shows what is wrong now"
             Terminal.note("\(undecided); \(reason)")
         }
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
@@ -128,25 +82,64 @@ struct LoadCommand: ParsableCommand {
         if result.accepted == 0 { throw ExitCode(ExitStatus.failed) }
     }
 
-    private func warmUpSeconds(of plan: LoadPlan) throws -> Double {
-        guard let warmUp else { return 0 }
-        guard let seconds = LoadPlan.seconds(warmUp), seconds < plan.totalSeconds else {
-            throw FlagError("--warm-up '\(warmUp)': give a time shorter than the load, as in 5s")
-        }
-        return seconds
+    /// The first Ctrl-C ends the plan, and the second one the wait for outcomes. The journal is whole in both cases.
+    private static func run(_ load: LoadConfiguration) async throws -> LoadResult {
+        let stops = Atomic(0)
+        let stop: @Sendable () -> Void = { stops.add(1, ordering: .relaxed) }
+        var load = load
+        load.stops = { stops.load(ordering: .relaxed) }
+        load.live = { Terminal.note($0) }
+        return try await interruptible(
+            { [load] in
+                Terminal.note(LoadInterval.heading)
+                return try await withGracefulShutdownHandler(
+                    operation: { try await LoadRunner.run(load) }, onGracefulShutdown: stop)
+            }, again: stop)
     }
 
-    private func checkNumbers() throws {
-        guard (1...Limits.maximumRecords).contains(batch) else {
-            throw FlagError("--batch \(batch): give 1 to \(Limits.maximumRecords)")
+    private func load() throws -> LoadConfiguration {
+        let (plan, payers) = (try plan(), try resuming.behaviour())
+        try LoadSetup.requireWritable(journal, flag: "journal")
+        try LoadSetup.requireWritable(series, flag: "series")
+        var load = try LoadSetup.configuration(location.workspace, plan: plan, asBureau: connections != nil)
+        let nodes = load.topology.nodes.count
+        if let connections, connections < nodes {
+            throw FlagError("--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
         }
+        load.mix = try mix ?? LoadSetup.usualMix(location.workspace)
+        load.credits = credits
+        load.authorisations = authorise
+        load.payers = payers
+        load.seed = seed
+        load.batch = batch
+        load.connections = connections
+        load.requestsPerShard = perShard
+        load.requestsPerConnection = perConnection
+        load.window = inFlight
+        load.warmUpSeconds = warmUp?.seconds ?? 0
+        load.journalPath = journal
+        load.seriesPath = series
+        return load
+    }
+
+    private func plan() throws(FlagError) -> LoadPlan {
+        guard !(max && rate != nil) else { throw FlagError("give --rate or --max, not both") }
         if inFlight != nil, !max { throw FlagError("--in-flight goes with --max: at a rate, payments leave when due") }
-        for (flag, value) in [("in-flight", inFlight), ("per-shard", perShard), ("per-connection", perConnection)] {
-            guard let value, !(1...1_000_000).contains(value) else { continue }
-            throw FlagError("--\(flag) \(value): give 1 to 1000000")
+        let seconds = duration.seconds
+        guard let plan = max ? .maximum(seconds: seconds) : LoadPlan(rate ?? "10000", seconds: seconds) else {
+            throw FlagError("--rate '\(rate ?? "")': give payments per second, or steps as in 20000:30s,80000:30s")
         }
+        if let warmUp, warmUp.seconds >= plan.totalSeconds {
+            throw FlagError("--warm-up '\(warmUp)': give a time shorter than the load, as in 5s")
+        }
+        return plan
     }
 }
+
+extension LoadResult: Output {}
+extension LoadMix: ExpressibleByArgument {}
+extension LoadCredits: ExpressibleByArgument {}
+extension LoadAuthorisations: ExpressibleByArgument {}
 
 enum LoadSetup {
     static func configuration(

@@ -41,7 +41,7 @@ extension PlanStage {
         let steady = run.tenths.count { (slo.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= slo.milliseconds }
         trial.shareWithinSLO = Double(steady) / Double(max(run.tenths.count, 1))
         let due = Double(max(result.sent + result.notSent, 1))
-        trial.refused = Double(result.refused.reduce(result.notSent) { $0 + $1.count }) / due
+        trial.refused = Double(result.refusedCount + result.notSent) / due
         trial.unknown = Double(result.unknown) / due
         // A short pause at the very end says nothing about the trial.
         let last = run.tenths.suffix(10).map(\.inFlight).sorted()

@@ -1,4 +1,3 @@
-import Foundation
 import Synchronization
 import Workload
 
@@ -8,8 +7,9 @@ final class BackgroundLoad: Sendable {
     private let result = Mutex<Result<LoadResult, any Error>?>(nil)
 
     init(_ configuration: LoadConfiguration) {
-        Thread.detachNewThread { [self] in
-            let outcome = Result { try LoadRunner.run(configuration) }
+        Task.detached { [self] in
+            let outcome: Result<LoadResult, any Error>
+            do { outcome = .success(try await LoadRunner.run(configuration)) } catch { outcome = .failure(error) }
             result.withLock { $0 = outcome }
         }
     }

@@ -105,3 +105,18 @@ package struct BenchReport: Sendable {
         return "{\"manifest\": \(manifest.fields.json), \"cases\": [\(lines)]}\n"
     }
 }
+
+extension LoadResult {
+    fileprivate var fields: JSONObject {
+        [
+            "offeredRate": Fixed(offeredRate), "sent": sent, "withAuthorisation": withAuthorisation, "notSent": notSent,
+            "late": late,
+            "accepted": accepted, "acceptedPerSecond": Fixed(acceptedPerSecond),
+            "rejected": JSONObject(rejected.sorted(by: <).map { ($0.key, $0.value) }),
+            "refused": JSONObject(refused.sorted(by: <).map { ($0.key, $0.value) }), "unknown": unknown,
+            "p50Ms": Fixed(p50Ms), "p90Ms": Fixed(p90Ms), "p99Ms": Fixed(p99Ms), "p999Ms": Fixed(p999Ms),
+            "p9999Ms": Fixed(p9999Ms), "maxMs": Fixed(maxMs), "longestGapMs": Fixed(longestGapMs),
+            "generatorLimited": generatorLimited, "cpuMicrosPerTransaction": Fixed(cpuMicrosPerTransaction),
+        ]
+    }
+}

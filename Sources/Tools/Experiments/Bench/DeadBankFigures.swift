@@ -20,7 +20,7 @@ package struct DeadBankFigures: Hashable, Sendable {
     ///   - intervals: all intervals of the load, in order, without the payments of the dead bank.
     ///   - death: seconds from the start of the load.
     ///   - apart: how the payments of the dead bank ended.
-    package init(_ intervals: [LoadInterval], at death: Double, apart: [Outcome: LoadResult.OutcomeFigures]) {
+    package init(_ intervals: [LoadInterval], at death: Double, apart: [String: LoadResult.OutcomeFigures]) {
         func median(_ intervals: [LoadInterval]) -> Double? {
             // At the end, the load may wait for payments of the dead bank only. Then the others have no latency.
             let values = intervals.map(\.p99Ms).filter { $0 > 0 }.sorted()
@@ -28,9 +28,9 @@ package struct DeadBankFigures: Hashable, Sendable {
         }
         before = median(intervals.filter { !$0.isWarmUp && $0.end <= death })
         after = median(intervals.filter { $0.end > death })
-        timedOut = apart[.debtorTimeout]?.count ?? 0
-        refused = apart[.debtorOffline]?.count ?? 0
-        refusedP99Ms = apart[.debtorOffline]?.p99Ms
+        timedOut = apart[Outcome.debtorTimeout.name]?.count ?? 0
+        refused = apart[Outcome.debtorOffline.name]?.count ?? 0
+        refusedP99Ms = apart[Outcome.debtorOffline.name]?.p99Ms
     }
 
     /// The p99 after the death, divided by the p99 before it.

@@ -2,7 +2,7 @@ import Glibc
 import LocalCluster
 
 /// The file system that contains a directory.
-package struct FileSystem: Hashable, Sendable {
+package struct FileSystem: Codable, Hashable, Sendable {
     package var type: String
     package var device: String
     package var options: String

@@ -3,7 +3,9 @@ import LocalCluster
 
 /// Describes this machine, and measures the CPU time of all its cores.
 package enum Host {
-    package static var description: String { "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)" }
+    package static var description: String {
+        "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)"
+    }
 
     package static var processors: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
     package static var memoryBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
@@ -37,7 +39,7 @@ package enum Host {
 }
 
 /// The time of all cores in nanoseconds, by what they did.
-package struct HostTime: Hashable, Sendable {
+package struct HostTime: Codable, Hashable, Sendable {
     package var user: UInt64 = 0
     package var system: UInt64 = 0
     /// Hardware and software interrupts. This is network and disk work that belongs to no process.

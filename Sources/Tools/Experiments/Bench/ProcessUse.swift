@@ -4,7 +4,7 @@ import Text
 import Workload
 
 /// What one process has used, either since its start or between two readings.
-package struct ProcessUse: Hashable, Sendable {
+package struct ProcessUse: Codable, Hashable, Sendable {
     package var cpu = ProcessCPU()
     /// Bytes that the kernel wrote to disk for this process: log, checkpoints, prepared log files.
     package var writtenBytes: UInt64 = 0
@@ -93,7 +93,7 @@ package struct ProcessMeter: Sendable {
 }
 
 /// What one process of a case has used. The names are `load`, `node-1` and so on, and those that begin with `bank`.
-package struct ProcessFigures: Hashable, Sendable {
+package struct ProcessFigures: Codable, Hashable, Sendable {
     package var name: String
     package var use: ProcessUse
     package init(name: String, use: ProcessUse) {

@@ -49,24 +49,16 @@ package struct Forecast: Sendable {
             return ["The capacity is \(rate) TPS within \(record.slo.name)."]
         }
         let (planned, measured) = (fleet.planned, record.cluster.nodes)
-        let verdict = fate(of: planned, planned.machines.sentence, fleet)
-        if planned == measured { return [verdict] }
-        return [verdict, fate(of: measured, "\(measured.machines.sentence), as in the measurement,", fleet)]
+        return (planned == measured ? [planned] : [planned, measured]).map { fate(of: $0, fleet) }
     }
 
     /// How long so many machines are enough.
-    private func fate(of machines: Int, _ subject: String, _ fleet: Fleet) -> String {
-        let verb = machines == 1 ? "is" : "are"
-        let ends = fleet.ends(machines: machines)
-        guard let first = ends.first, first.growth >= 1 else {
-            return "\(subject) \(verb) not enough today, because of \(ends.first?.resource.name ?? "throughput")."
-        }
-        guard let month = self.month(of: first.growth) else { return "\(subject) \(verb) enough for 50 years." }
-        var text = "\(subject) \(verb) enough until \(month): \(first.resource.name) runs out first"
-        if ends.count > 1, let next = self.month(of: ends[1].growth) {
-            text += ", \(ends[1].resource.name) in \(next)"
-        }
-        return "\(text)."
+    private func fate(of machines: Int, _ fleet: Fleet) -> String {
+        let subject = "\(machines.counted("machine")) \(machines == 1 ? "is" : "are")"
+        let first = fleet.ends(machines: machines)[0]
+        guard first.growth >= 1 else { return "\(subject) not enough today, because of \(first.resource.name)." }
+        guard let month = self.month(of: first.growth) else { return "\(subject) enough for 50 years." }
+        return "\(subject) enough until \(month): \(first.resource.name) runs out first."
     }
 
     /// The month in which payments have grown so much. `nil` = not within 50 years.

@@ -25,7 +25,7 @@ package struct PlanComparison {
         }
         var rows: [Row] = []
         for loss in Trial.Loss.allCases {
-            let state = loss == .nothing ? "" : ", \(loss.name(nodes: 0))"
+            let state = loss == .nothing ? "" : ", \(loss.name)"
             rows += [
                 row("capacity, TPS\(state)", .high, \.rate) { $0.exactRate(loss) },
                 row("outage\(state)", .low, Readable.seconds) { $0.outage(loss)?.seconds },
@@ -44,12 +44,12 @@ package struct PlanComparison {
         }
     }
 
-    private static func bytes(_ value: Double) -> String { "\(value.rounded(places: 1).json) bytes" }
-    private static func micros(_ value: Double) -> String { "\(value.rounded(places: 2).json) µs" }
+    private static func bytes(_ value: Double) -> String { "\(value.rounded(places: 1).plain) bytes" }
+    private static func micros(_ value: Double) -> String { "\(value.rounded(places: 2).plain) µs" }
 
     static func conditions(of record: PlanRecord) -> [(name: String, text: String)] {
         let (machine, cluster) = (record.machine, record.cluster)
-        let share = machine.coresPerNode.map { "\($0.rounded(places: 2).json) cores for each node" }
+        let share = machine.coresPerNode.map { "\($0.rounded(places: 2).plain) cores for each node" }
         return [
             (name: "CPU", text: machine.name),
             (name: "cores", text: "\(machine.cores), \(share ?? "shared by all nodes")"),

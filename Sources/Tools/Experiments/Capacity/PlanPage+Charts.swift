@@ -1,4 +1,5 @@
 import Reports
+import Text
 
 extension PlanPage {
     /// Latency over rate, with everything, without a machine, and without a city. The charts have the same ends.
@@ -11,7 +12,7 @@ extension PlanPage {
             let trials = record.trials.filter { $0.loss == loss }
             guard !trials.isEmpty else { return nil }
             let chart = CurveChart(
-                loss.name(nodes: record.cluster.nodes).sentence, dots(trials, slo),
+                loss.name.sentence, dots(trials, slo),
                 x: .init(rates, text: Readable.whole), y: .init(latencies, text: Readable.milliseconds)
             ).with(limit: slo.milliseconds, name: "SLO: \(slo.name)")
             guard let rate = record.search(loss)?.found.rate, rate > 0 else { return chart.markup }
@@ -73,13 +74,13 @@ extension PlanPage {
             ],
             x: .init(.linear(to: end), text: { forecast.time(after: $0).month }),
             y: .init(.linear(to: max(highest, min(capacity, 2 * highest)) * 1.05), text: Readable.whole)
-        ).with(limit: capacity, name: "\(fleet.planned.machines): \(capacity.rate) TPS")
+        ).with(limit: capacity, name: "\(fleet.planned.counted("machine")): \(capacity.rate) TPS")
         for (name, rate) in [("high growth", growth.high), ("middle", growth.middle), ("low", growth.low)] {
             let years = Fleet.years(until: first.growth, rate: rate)
             if years <= end { chart = chart.with(mark: years, name: "\(name): \(forecast.time(after: years).month)") }
         }
         return """
-            <h2>How long \(fleet.planned.machines) \(fleet.planned == 1 ? "is" : "are") enough</h2>
+            <h2>How long \(fleet.planned.counted("machine")) \(fleet.planned == 1 ? "is" : "are") enough</h2>
             <p class='soft'>Derived from the measured rates and the assumed growth.</p>
             <div class='plot'>
             \(chart.markup)

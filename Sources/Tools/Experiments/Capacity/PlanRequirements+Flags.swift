@@ -27,7 +27,7 @@ extension PlanRequirements {
         }
         if let average { self.average = try Self.number(average, flag: "average", in: 1...1e7) }
         if let one = self.average, let other = self.peak, one > other {
-            throw FlagError("--average \(one.json) is above --peak \(other.json): give the average of a whole day")
+            throw FlagError("--average \(one.plain) is above --peak \(other.plain): give the average of a whole day")
         }
         if let events { self.events = try Self.number(events, flag: "events", in: 1...10) }
         if let growth { try read(growth: growth) }
@@ -110,7 +110,7 @@ extension PlanRequirements {
         _ text: String, flag: String, in range: ClosedRange<Double>
     ) throws(FlagError) -> Double {
         guard let value = Double(text), range.contains(value) else {
-            throw FlagError("--\(flag) '\(text)': give \(range.lowerBound.json) to \(range.upperBound.json)")
+            throw FlagError("--\(flag) '\(text)': give \(range.lowerBound.plain) to \(range.upperBound.plain)")
         }
         return value
     }

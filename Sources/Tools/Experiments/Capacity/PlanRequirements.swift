@@ -25,6 +25,7 @@ package struct PlanRequirements: Codable, Hashable, Sendable {
         package var low = 0.3
         package var middle = 0.4
         package var high = 0.6
+        var all: [Double] { [low, middle, high] }
         package init() {}
     }
 

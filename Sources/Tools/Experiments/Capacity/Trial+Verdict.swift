@@ -28,7 +28,7 @@ extension ServiceLevelObjective {
     package func mostInFlight(at rate: Double) -> Double { 3 * rate * milliseconds / 1_000 }
 
     /// For people: `p99 20 ms`.
-    package var name: String { "p\((quantile * 100).rounded(places: 4).json) \(milliseconds.json) ms" }
+    package var name: String { "p\((quantile * 100).rounded(places: 4).plain) \(milliseconds.plain) ms" }
 }
 
 extension Trial {

@@ -3,52 +3,43 @@
 /// The runner fills it. Whether the trial passes, and which one comes next, is decided from it alone.
 package struct Trial: Codable, Hashable, Sendable {
     /// What the cluster had lost during the trial.
-    package enum Loss: String, Codable, CaseIterable, Sendable { case nothing, node, city }
+    package enum Loss: String, Codable, CaseIterable, Sendable {
+        case nothing, node, city
+
+        package var name: String { self == .nothing ? "all nodes" : "one \(rawValue) down" }
+    }
 
     package var loss: Loss
     /// Payments per second that were due, and how many of them were decided in time.
     package var rate: Double
-    package var decidedPerSecond: Double
+    package var decidedPerSecond = 0.0
     /// Length of the measurement, without the warm-up.
     package var seconds: Double
     /// The latency at the quantile of the SLO, and others for the report. In milliseconds, from the moment when a
     /// payment was due.
-    package var latencyMs: Double
-    package var p50Ms: Double
-    package var p99Ms: Double
+    package var latencyMs = 0.0
+    package var p50Ms = 0.0
+    package var p99Ms = 0.0
     /// The part of the time in which the latency was within the SLO.
-    package var shareWithinSLO: Double
+    package var shareWithinSLO = 0.0
     /// Parts of all payments: refused because of overload, and without a known outcome.
-    package var refused: Double
-    package var unknown: Double
+    package var refused = 0.0
+    package var unknown = 0.0
     /// Payments in flight at the end, and by how many a second their number grew.
-    package var inFlight: Double
-    package var growthPerSecond: Double
+    package var inFlight = 0.0
+    package var growthPerSecond = 0.0
     /// How busy the load generator's thread was in its busiest second (1 = all the time), and the part of the payments
     /// that it sent more than 10 ms late.
-    package var generatorBusy: Double
-    package var late: Double
+    package var generatorBusy = 0.0
+    package var late = 0.0
     /// CPU time of all nodes, in seconds, and the time in which their share of the CPU was used up.
-    package var nodeSeconds: Double
-    package var throttledSeconds: Double
+    package var nodeSeconds = 0.0
+    package var throttledSeconds = 0.0
 
     package init(loss: Loss, rate: Double, seconds: Double) {
         self.loss = loss
         self.rate = rate
         self.seconds = seconds
-        decidedPerSecond = 0
-        latencyMs = 0
-        p50Ms = 0
-        p99Ms = 0
-        shareWithinSLO = 0
-        refused = 0
-        unknown = 0
-        inFlight = 0
-        growthPerSecond = 0
-        generatorBusy = 0
-        late = 0
-        nodeSeconds = 0
-        throttledSeconds = 0
     }
 }
 
