@@ -54,10 +54,10 @@ extension TimedProcesses {
         }
         for (arguments, says) in [
             (["--max", "--rate", "5"], "not both"), (["--in-flight", "1"], "goes with --max"),
-            (["--max", "--per-shard", "0"], "--per-shard 0"),
-            (["--max", "--per-connection", "0"], "--per-connection 0"),
+            (["--max", "--per-shard", "0"], "give 1 to 1000000"),
+            (["--max", "--per-connection", "0"], "give 1 to 1000000"),
             (["--warm-up", "30s"], "shorter than the load"), (["--batch", "8193"], "1 to 8192"),
-            (["--credits", "far"], "mix, inside or across"),
+            (["--credits", "far"], "'mix', 'inside' or 'across'"),
         ] {
             let outcome = try bench.run(["load"] + arguments)
             #expect(outcome.code == 64 && outcome.error.contains(says), "\(outcome)")

@@ -38,6 +38,37 @@ struct ForecastTests {
                 Derived
                 downtime of a shard  0.54 s a year
 
+                Derived: the peak for low, middle and high growth; machines for the middle one
+                year      low   middle       high  TPS  memory  disk  average  $/million
+                2026  135,000  135,000    135,000    3       6     3   10,000      0.067
+                2027  203,000  270,000    405,000    6      12     3   20,000      0.067
+                2028  304,000  540,000  1,220,000   12      21     3   40,000      0.058
+
+                Derived: what runs out first with 21 machines
+                                            low      middle   high     what helps
+                memory                      2029-08  2028-02  2027-05  more machines
+                the largest debtor's shard  2030-03  2028-06  2027-07  faster CPUs
+                throughput                  2030-11  2028-11  2027-10  more machines
+                disk                        2034-07  2031-01  2029-03  more machines
+
+                Derived: the fullest machine in 2028
+                largest debtor  108,000 TPS, its shard takes 150,000
+                memory          47 GB of 64 GB
+                disk            395 GB of 4 TB
+                restart         13.2 min
+
+                Assumed
+                --peak       90,000 TPS on a usual day
+                --events     1.5 times as many on the busiest day
+                --average    10,000 TPS
+                --growth     50%, 100%, 200% a year
+                --survive    the loss of a city
+                --machine    measured cores, 64 GB memory, 4 TB disk, $0.40 an hour
+                --faults     1 a year of each machine, 0.1 of each city
+                --retain     2 closed days, and 2 open ones
+                utilisation  70% of capacity, 80% of memory and disk
+                scaling      linear with machines and cores
+
                 """)
     }
 
