@@ -96,7 +96,7 @@ struct DrawnScenarioTests {
     @Test func schedulesVary() {
         let scenarios = (1...200).map { Self.drawn(UInt64($0), .minority) }
         let steps = scenarios.flatMap(\.steps)
-        #expect(Set(steps.map(\.fault.kind)) == Set(Fault.Kind.allCases))
+        #expect(Set(steps.map(\.fault.kind)) == Set(Fault.Kind.allCases).subtracting([.bank, .centralBank]))
         // Other nodes elect a leader after an election timeout of 150 to 600 ms.
         let freezes = steps.filter { $0.fault.kind == .pause }.map(\.seconds)
         #expect(freezes.contains { $0 < 0.15 } && freezes.contains { $0 > 0.6 })

@@ -8,9 +8,10 @@ struct PublicScenarioTests {
         .deletingLastPathComponent().appendingPathComponent("cluster/scenarios")
 
     private func scenarios() throws -> [(file: String, text: String)] {
-        try FileManager.default.contentsOfDirectory(atPath: Self.folder.path).sorted().map { file in
-            (file, try String(contentsOf: Self.folder.appendingPathComponent(file), encoding: .utf8))
-        }
+        try FileManager.default.contentsOfDirectory(atPath: Self.folder.path).filter { $0.hasSuffix(".yaml") }.sorted()
+            .map { file in
+                (file, try String(contentsOf: Self.folder.appendingPathComponent(file), encoding: .utf8))
+            }
     }
 
     @Test func allFilesAreReadAndWritten() throws {
@@ -30,7 +31,7 @@ struct PublicScenarioTests {
             let scenario = try ScenarioFile.read(text, file: file)
             let cluster = try #require(scenario.cluster, "\(file)")
             #expect((3...6).contains(cluster.nodes), "\(file)")
-            #expect(scenario.load.rate <= 20_000, "\(file)")
+            #expect(scenario.load.rate ?? .max <= 20_000, "\(file)")
             #expect(scenario.plannedEnd <= 30, "\(file)")
         }
     }

@@ -82,6 +82,32 @@ struct ScenarioFileTests {
         #expect(try read(scenario.yaml) == scenario)
     }
 
+    @Test func aBenchCaseWithFailingBanks() throws {
+        let scenario = try read(
+            """
+            version: 1
+            name: case
+            load:
+              {rate: max, from: 100, warmUp: 2s, for: 20s, payments: 5000, credits: across, authorise: always,
+               batch: 64, connections: 32, inFlight: 2048, perConnection: 1, perShard: 4, seed: 9}
+            banks: instant
+            subscribers: {unread: 10}
+            windows: 2s
+            faults:
+              - {at: 5s, bank: 17, for: 1s}
+              - {at: 5s, centralBank: down, for: 3s}
+            """)
+        var load = Scenario.Load()
+        (load.rate, load.from, load.warmUp, load.seconds, load.payments) = (nil, 100, 2, 20, 5_000)
+        (load.credits, load.authorise, load.batch, load.connections) = ("across", "always", 64, 32)
+        (load.inFlight, load.perConnection, load.perShard, load.seed) = (2_048, 1, 4, 9)
+        #expect(scenario.load == load)
+        #expect(scenario.banks == .instant && scenario.subscribers == .unread(10) && scenario.windows == 2)
+        #expect(scenario.steps.map(\.fault) == [.bank(ParticipantID(17)), .centralBank])
+        #expect(try read(scenario.yaml) == scenario)
+        #expect(try read("version: 1\nname: a\nload: {mix: clearing, for: 1s}\n").banks == .usual)
+    }
+
     @Test func aFaultWithoutAnEndOutlastsTheOthers() throws {
         let scenario = try read(Self.head + "faults:\n  - {at: 6s, pause: 3}\n  - {at: 8s, kill: 4, for: 2s}\n")
         #expect(scenario.steps.map(\.seconds) == [9, 2])
@@ -92,7 +118,7 @@ struct ScenarioFileTests {
         let steps = "faults:\n  - {at: 6s, kill: 3, for: 1s}\n  - {at: 9s, kill: 4, for: 1s}\n"
         var scenario = try read(Self.head + steps + "  - {after: 2, kill: 5, for: 1s}\n")
         scenario.steps.removeFirst()
-        #expect(scenario.yaml.contains("  - left out\n  - {at: 9s, kill: 4, for: 1s}\n"))
+        #expect(scenario.yaml.contains("\n- left out\n- {at: 9s, kill: 4, for: 1s}\n"))
         #expect(try read(scenario.yaml) == scenario)
     }
 
@@ -158,6 +184,9 @@ struct ScenarioFileTests {
         ("disk: ▸{node: 3}", "has 0", "stall: 800ms"),
         ("disk: ▸{node: 3, slow: 20ms, full: true}", "has 2", "stall: 800ms"),
         ("disk: {node: 3, full: ▸false}", "not full", "true"),
+        ("bank: ▸some", "bank is 'some'", "participant's id"),
+        ("bank: ▸all", "no payment waits for a bank", "authorise: always"),
+        ("centralBank: ▸down", "nobody settles", "windows: 1s"),
         ("clock: {node: 3, jump: ▸3s}", "jump is '3s'", "+3s"),
         ("clock: {node: 3, jump: ▸+3}", "jump is '+3'", "+3s"),
     ]
@@ -173,6 +202,8 @@ struct ScenarioFileTests {
         ("name: a\ncluster: ▸{nodes: 5, sites: 3x2}\nfaults: []", "6 data centres", "add nodes"),
         ("name: a\ncluster: ▸{nodes: 3, replicas: 5}\nfaults: []", "5 replicas on 3 nodes", "odd number"),
         ("name: a\nload: {mix: ▸all}\nfaults: []", "mix is 'all'", "clearing"),
+        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: ▸[bank]}", "cannot be drawn", "'faults'"),
+        ("name: a\nwindows: ▸500ms\nfaults: []", "whole seconds", "1s"),
         ("name: a\nload: {steady: ▸0s}\nfaults: []", "steady is '0s'", "above zero"),
         ("name: a\nexpect: {▸kil: {outage: 1s}}\nfaults: []", "unknown key 'kil'", "'kill'"),
         ("name: a\nfaults: []\nrandom: ▸{every: 5s}", "cannot go with 'faults'", "keep one"),

@@ -30,41 +30,9 @@ extension Fault {
     /// in two ways. If nobody knows yet which nodes are meant, there is no contradiction.
     fileprivate func contradicts(_ other: Fault, in cluster: Scenario.Cluster?) -> Bool {
         guard kind.part == other.kind.part else { return false }
-        if let links { return kind == other.kind && links == other.links }
-        guard let target, let theirs = other.target else { return false }
-        return target.meets(theirs, in: cluster)
-    }
-
-    /// `nil` = the fault is in the links.
-    private var target: Target? {
-        switch self {
-        case .kill(let target), .pause(let target), .powerOff(let target), .restart(let target), .wipe(let target):
-            target
-        case .disk(let target, _): target
-        case .clock(let target, milliseconds: _): target
-        case .partition, .slow, .reset: nil
-        }
-    }
-
-    private var links: Links? {
-        switch self {
-        case .partition(let links), .reset(let links): links
-        case .slow(let links, _): links
-        case .kill, .pause, .powerOff, .restart, .wipe, .disk, .clock: nil
-        }
-    }
-}
-
-extension Fault.Kind {
-    enum Part { case process, links, disk, clock }
-
-    /// What the fault affects.
-    var part: Part {
-        switch self {
-        case .kill, .pause, .powerOff, .restart, .wipe: .process
-        case .partition, .slow, .reset: .links
-        case .disk: .disk
-        case .clock: .clock
+        return switch (scope, other.scope) {
+        case (.nodes(let mine), .nodes(let theirs)): mine.meets(theirs, in: cluster)
+        default: kind == other.kind && scope == other.scope
         }
     }
 }

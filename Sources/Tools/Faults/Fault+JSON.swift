@@ -17,7 +17,7 @@ extension Fault {
         let kind = try Kind(of: value, besides: [], example: Self.example)
         let block = try value.block("the fault", keys: [kind.rawValue])
         // Nobody knows here which nodes exist, and how much traffic the links have.
-        let reader = FaultReader(cluster: nil, rate: 0)
+        let reader = FaultFormat(cluster: nil, rate: 0)
         self = try reader.fault(kind, try block.required(kind.rawValue))
     }
 }

@@ -1,7 +1,10 @@
 import ClearingModel
 
 /// One fault, as a scenario, a command or a button injects it. The catalogue is in docs/operating/chaos.md.
-package enum Fault: Hashable, Sendable {
+///
+/// A new kind of fault needs a case here, its keys in `FaultFormat`, its meaning in `ActiveFault`, and a translation
+/// in the simulator. Everything else follows from its `scope` and its `Kind.part`.
+package enum Fault: Codable, Hashable, Sendable {
     /// The processes end at once. They start again when the fault is over.
     case kill(Target)
     /// The processes are paused, and continue when the fault is over. Their connections stay open.
@@ -21,9 +24,13 @@ package enum Fault: Hashable, Sendable {
     case restart(Target)
     /// The disks are lost. The nodes come back with empty ones, and their shards take them in again.
     case wipe(Target)
+    /// A simulated bank responds to no authorisation request. `nil` = all banks.
+    case bank(ParticipantID?)
+    /// The simulated central bank does not reply, so no window is settled.
+    case centralBank
 
     /// Where a link fault has an effect.
-    package enum Links: Hashable, Sendable {
+    package enum Links: Codable, Hashable, Sendable {
         /// All links between these nodes and the others. Clients still reach them.
         case around(Target)
         /// The links between two groups of nodes. `isOneWay`: only what goes from the first to the second.
@@ -35,7 +42,7 @@ package enum Fault: Hashable, Sendable {
     }
 
     /// The delay and bandwidth of a slow link.
-    package struct Pace: Hashable, Sendable {
+    package struct Pace: Codable, Hashable, Sendable {
         /// One way.
         package var delayMilliseconds: UInt32
         /// `nil` = as much as comes.
@@ -46,7 +53,7 @@ package enum Fault: Hashable, Sendable {
         }
     }
 
-    package enum DiskFault: Hashable, Sendable {
+    package enum DiskFault: Codable, Hashable, Sendable {
         /// No operation ends until the fault is over.
         case stall
         /// Every sync takes this much longer.
@@ -60,21 +67,79 @@ package enum Fault: Hashable, Sendable {
 
     /// The name in scenarios, commands and reports.
     package enum Kind: String, CaseIterable, Codable, Sendable {
-        case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe
+        case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank
+
+        /// What the fault breaks. Two faults of the same part and the same nodes contradict each other.
+        package var part: Part {
+            switch self {
+            case .kill, .pause, .powerOff, .restart, .wipe: .process
+            case .partition, .slow, .reset: .links
+            case .disk: .disk
+            case .clock: .clock
+            case .bank, .centralBank: .participant
+            }
+        }
+
+        /// Whether a node injects it into itself, which needs `allowFaults`.
+        package var isInsideNode: Bool { [.links, .disk, .clock].contains(part) }
+
+        /// Whether the leaders that it hits are gone at once. Otherwise some go on, and a shard may stop at any time
+        /// while the fault lasts.
+        package var stopsLeaders: Bool { part == .process && self != .restart }
     }
 
-    package var kind: Kind {
+    package enum Part: Sendable { case process, links, disk, clock, participant }
+
+    /// Where a fault is.
+    package enum Scope: Hashable, Sendable {
+        case nodes(Target)
+        case links(Links)
+        /// Outside the cluster.
+        case participant
+    }
+
+    package var kind: Kind { summary.kind }
+    package var scope: Scope { summary.scope }
+
+    private var summary: (kind: Kind, scope: Scope) {
         switch self {
-        case .kill: .kill
-        case .pause: .pause
-        case .powerOff: .powerOff
-        case .partition: .partition
-        case .slow: .slow
-        case .reset: .reset
-        case .disk: .disk
-        case .clock: .clock
-        case .restart: .restart
-        case .wipe: .wipe
+        case .kill(let target): (.kill, .nodes(target))
+        case .pause(let target): (.pause, .nodes(target))
+        case .powerOff(let target): (.powerOff, .nodes(target))
+        case .partition(let links): (.partition, .links(links))
+        case .slow(let links, _): (.slow, .links(links))
+        case .reset(let links): (.reset, .links(links))
+        case .disk(let target, _): (.disk, .nodes(target))
+        case .clock(let target, _): (.clock, .nodes(target))
+        case .restart(let target): (.restart, .nodes(target))
+        case .wipe(let target): (.wipe, .nodes(target))
+        case .bank: (.bank, .participant)
+        case .centralBank: (.centralBank, .participant)
+        }
+    }
+
+    /// The same fault with other targets.
+    func replacingTargets(_ new: (Target) throws -> Target) rethrows -> Fault {
+        func replaced(_ links: Links, _ new: (Target) throws -> Target) rethrows -> Links {
+            switch links {
+            case .around(let target): .around(try new(target))
+            case .between(let one, let other, let isOneWay): .between(try new(one), try new(other), isOneWay: isOneWay)
+            case .ring: .ring
+            case .clients(let target): .clients(try new(target))
+            }
+        }
+        return switch self {
+        case .kill(let target): .kill(try new(target))
+        case .pause(let target): .pause(try new(target))
+        case .powerOff(let target): .powerOff(try new(target))
+        case .partition(let links): .partition(try replaced(links, new))
+        case .slow(let links, let pace): .slow(try replaced(links, new), pace)
+        case .reset(let links): .reset(try replaced(links, new))
+        case .disk(let target, let fault): .disk(try new(target), fault)
+        case .clock(let target, let milliseconds): .clock(try new(target), milliseconds: milliseconds)
+        case .restart(let target): .restart(try new(target))
+        case .wipe(let target): .wipe(try new(target))
+        case .bank, .centralBank: self
         }
     }
 }

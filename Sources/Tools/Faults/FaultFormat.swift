@@ -1,12 +1,14 @@
 import ClearingModel
 import Configuration
 import Text
+import Yams
 
-/// Reads the faults of a scenario: what stands behind `kill:`, `partition:` and the others.
-struct FaultReader {
+/// Reads and writes the faults of a scenario: what stands behind `kill:`, `partition:` and the others.
+struct FaultFormat {
     /// At most this many bytes wait in a slow link between two nodes. If more come, the connection breaks.
     private static let mostHeldBytes = 64.0 * 1_048_576
     private static let bytesOfRecord = 128.0
+    private static let units: [(name: String, bytes: UInt64)] = [("MB", 1_000_000), ("KB", 1_000), ("B", 1)]
 
     private static let linkKeys = ["node", "from", "to", "oneWay"]
     private static let paceKeys = ["delay", "rate"]
@@ -29,6 +31,14 @@ struct FaultReader {
         case .slow: return .slow(try links(value, kind, moreKeys: Self.paceKeys), try pace(value))
         case .disk: return try disk(value)
         case .clock: return try clock(value)
+        case .bank:
+            let text = try value.text("bank")
+            if let number = UInt32(text), number > 0 { return .bank(ParticipantID(number)) }
+            guard text == "all" else { throw value.error("bank is '\(text)'", "give a participant's id, or all") }
+            return .bank(nil)
+        case .centralBank:
+            _ = try value.choice("centralBank", of: ["down"])
+            return .centralBank
         }
     }
 
@@ -133,8 +143,7 @@ struct FaultReader {
 
     private func bytes(_ value: YAMLValue) throws(ConfigurationError) -> UInt64 {
         let text = try value.text("rate")
-        let units: [(name: String, bytes: UInt64)] = [("MB", 1_000_000), ("KB", 1_000), ("B", 1)]
-        guard let unit = units.first(where: { text.hasSuffix($0.name) }),
+        guard let unit = Self.units.first(where: { text.hasSuffix($0.name) }),
             let count = UInt64(text.dropLast(unit.name.count)), (1...1 << 40).contains(count)
         else {
             throw value.error("rate is '\(text)'", "give bytes per second with a unit, as in 500KB or 2MB")
@@ -184,5 +193,63 @@ struct FaultReader {
         let seconds = try value.seconds(what)
         guard seconds <= 3_600 else { throw value.error("\(what) is longer than an hour", "give less, as in 50ms") }
         return UInt32((seconds * 1_000).rounded())
+    }
+}
+
+// MARK: - Writing
+
+extension FaultFormat {
+    /// The keys of a step that say what happens, and for how long.
+    static func fields(of fault: Fault, seconds: Double) -> [Node.Field] {
+        let (name, end) = (fault.kind.rawValue, Node.Field("for", seconds.timeText))
+        switch fault {
+        case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
+            return [.init(name, node(target)), end]
+        case .restart(let target): return [.init(name, node(target))]
+        case .partition(let links), .reset(let links):
+            let fields = fields(of: links)
+            return [.init(name, fields[0].key == "node" ? fields[0].value! : Node(line: fields)), end]
+        case .slow(let links, let pace):
+            let delay = pace.delayMilliseconds > 0 ? time(pace.delayMilliseconds) : nil
+            let more = [Node.Field("delay", delay), .init("rate", pace.bytesPerSecond.map(size))]
+            return [.init(name, Node(line: fields(of: links) + more)), end]
+        case .disk(let target, let disk):
+            let what: Node.Field =
+                switch disk {
+                case .stall: .init("stall", seconds.timeText)
+                case .slow(let milliseconds): .init("slow", time(milliseconds))
+                case .full: .init("full", true)
+                case .failWrite(let number): .init("failWrite", number)
+                case .failSync(let number): .init("failSync", number)
+                }
+            return [.init(name, Node(line: [.init("node", node(target)), what]))] + (disk == .stall ? [] : [end])
+        case .clock(let target, let milliseconds):
+            let jump = (milliseconds < 0 ? "-" : "+") + time(milliseconds.magnitude)
+            return [.init(name, Node(line: [.init("node", node(target)), .init("jump", jump)])), end]
+        case .bank(let bank): return [.init(name, bank?.description ?? "all"), end]
+        case .centralBank: return [.init(name, "down"), end]
+        }
+    }
+
+    private static func fields(of links: Fault.Links) -> [Node.Field] {
+        switch links {
+        case .around(let target): [.init("node", node(target))]
+        case .between(let from, let to, let isOneWay):
+            [.init("from", node(from)), .init("to", node(to)), .init("oneWay", isOneWay ? true : nil)]
+        case .ring: [.init("node", "ring")]
+        case .clients(let target): [.init("clients", node(target))]
+        }
+    }
+
+    private static func node(_ target: Target) -> Node {
+        guard case .list(let nodes) = target else { return Node(target.description) }
+        return Node(nodes.map { Node($0.description) }, .implicit, .flow)
+    }
+
+    private static func time(_ milliseconds: some BinaryInteger) -> String { (Double(milliseconds) / 1_000).timeText }
+
+    private static func size(_ bytes: UInt64) -> String {
+        let unit = units.first { bytes % $0.bytes == 0 }!
+        return "\(bytes / unit.bytes)\(unit.name)"
     }
 }

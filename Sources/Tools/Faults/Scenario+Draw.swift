@@ -18,7 +18,8 @@ extension Scenario {
     /// - Parameters:
     ///   - seconds: about when the last fault ends, counted from the beginning of the load.
     ///   - cluster: the scenario makes this cluster. For a cluster that exists, set `cluster` to `nil` afterwards.
-    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int, cluster: Cluster) -> Scenario {
+    package static func drawn(seed: UInt64, profile: Profile, seconds: Double, rate: Int, cluster: Cluster) -> Scenario
+    {
         var scenario = Scenario(
             name: "seed-\(seed)-\(profile.rawValue)",
             about: "Drawn from seed \(seed) with the profile \(profile.rawValue).")
@@ -46,6 +47,11 @@ struct FaultDraw {
     private static let restartLength = 1_000
     private static let longestRound = 6_000
 
+    /// The kinds that can be drawn. Every seed would give other faults if this list changed.
+    static let known: [Fault.Kind] = [
+        .kill, .pause, .powerOff, .partition, .slow, .reset, .disk, .clock, .restart, .wipe,
+    ]
+
     var kinds: [Fault.Kind]
     /// About how many seconds pass from one round to the next.
     var every = 5.0
@@ -66,7 +72,7 @@ struct FaultDraw {
         random = SeededRandom(seed: seed)
         kinds =
             switch profile {
-            case .minority, .all: Fault.Kind.allCases
+            case .minority, .all: Self.known
             case .site: [.kill, .pause, .powerOff, .partition, .slow, .reset]
             case .disk: [.disk, .wipe]
             }
@@ -179,6 +185,7 @@ extension FaultDraw {
             // A failing disk ends the process, so that no other fault finds it.
             if isAlone { faults += [.failWrite(operation), .failSync(operation)] }
             return .disk(target, pick(faults))
+        default: preconditionFailure("only the known kinds are drawn")
         }
     }
 

@@ -1,5 +1,3 @@
-import Faults
-
 extension Scenario {
     /// The scenario with only some of its steps, which keep their numbers. If a step waits for one that is left out, it
     /// begins when that one would have been over. So no faults come together that were apart.

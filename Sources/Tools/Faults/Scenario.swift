@@ -1,11 +1,11 @@
-/// A test of a cluster under load: which faults are injected, when, and what is expected. docs/operating/chaos.md has
-/// the file format.
+/// An experiment on a cluster: its load, which faults are injected, when, and what is expected. A chaos test and a case
+/// of the benchmark are both scenarios. docs/operating/chaos.md has the file format.
 ///
-///     load ──▶ baseline (`Load.steady`) ──▶ faults, each with its beginning and its end ──▶ everything heals ──▶ audit
+///     warm-up ──▶ baseline (`Load.steady`) ──▶ faults, each with its beginning and end ──▶ everything heals ──▶ audit
 ///
-/// All times are in seconds from the beginning of the load.
+/// All times are in seconds from the end of the warm-up.
 package struct Scenario: Hashable, Sendable {
-    /// The cluster that is made for the run. Only its shape: it always has simulated banks if `load.mix` needs them.
+    /// The cluster that is made for the run.
     package struct Cluster: Hashable, Sendable {
         package var nodes = 6
         /// Cities x data centres, as in `3x2`; `nil` = by the number of nodes.
@@ -15,14 +15,54 @@ package struct Scenario: Hashable, Sendable {
         package init() {}
     }
 
+    /// The texts are the raw values of `LoadMix`, `LoadCredits` and `LoadAuthorisations`. `LoadConfiguration` explains
+    /// the limits on requests.
     package struct Load: Hashable, Sendable {
-        /// Payments per second.
-        package var rate = 20_000
+        /// Payments per second. `nil` = as many as the cluster takes.
+        package var rate: Int? = 20_000
+        /// Another rate for the warm-up and the baseline, so that the load takes a step.
+        package var from: Int?
         /// `transfers` (no authorisation) or `clearing` (most payments need it).
         package var mix = "transfers"
+        package var credits = "mix"
+        package var authorise = "mix"
+        /// The time before the measurement.
+        package var warmUp = 0.0
         /// How long the load runs before the first fault may begin. What is normal is measured in this time.
         package var steady = 5.0
+        /// The load runs at least this long, and until so many payments are accepted. It always outlasts the faults.
+        package var seconds: Double?
+        package var payments: UInt64?
+        package var batch = 1
+        package var connections: Int?
+        package var inFlight: Int?
+        package var perConnection: Int?
+        package var perShard: Int?
+        package var seed: UInt64 = 1
         package init() {}
+    }
+
+    /// How the simulated banks respond.
+    package enum Banks: String, CaseIterable, Sendable {
+        /// As real banks do: after 20 to 200 ms, and with some declines.
+        case usual
+        /// They approve at once, and subscribe to their bookings.
+        case instant
+    }
+
+    /// Who is notified of the payments while they are made.
+    package enum Subscribers: Hashable, Sendable {
+        /// So many service bureaus. Together they are notified of the payments of all participants.
+        case bureaus(Int)
+        /// So many subscribers to all payments. They never read what the nodes send.
+        case unread(Int)
+
+        package var count: Int {
+            switch self {
+            case .bureaus(let count), .unread(let count): count
+            }
+        }
+        package var areReading: Bool { self == .bureaus(count) }
     }
 
     package struct Step: Hashable, Sendable {
@@ -68,6 +108,11 @@ package struct Scenario: Hashable, Sendable {
     /// `nil` = the cluster in `--dir`.
     package var cluster: Cluster?
     package var load = Load()
+    /// `nil` = no payment needs authorisation.
+    package var banks: Banks?
+    package var subscribers: Subscribers?
+    /// Every so many seconds, a settlement window is cut off and settled. `nil` = never.
+    package var windows: Int?
     package var steps: [Step] = []
     package var limits: [Fault.Kind: Limit] = [:]
     /// True if faults may take away the quorum of some shard for good. Then the shard may stop, but never be wrong.

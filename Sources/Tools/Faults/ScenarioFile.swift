@@ -16,10 +16,20 @@ package enum ScenarioFile {
     package static func read(_ text: String, file: String) throws(ConfigurationError) -> Scenario {
         let top = try YAMLValue.top(
             text, file: file, "the scenario", required: ["name"],
-            optional: ["cluster", "load", "faults", "random", "expect", "mayStop"], example: example)
+            optional: ["cluster", "load", "banks", "subscribers", "windows", "faults", "random", "expect", "mayStop"],
+            example: example)
         var scenario = Scenario(name: try name(try top.required("name")), about: about(text))
         if let value = top["cluster"] { scenario.cluster = try cluster(value) }
         if let value = top["load"] { scenario.load = try load(value) }
+        let load = scenario.load
+        if load.authorise == "always" || load.authorise == "mix" && load.mix == "clearing" { scenario.banks = .usual }
+        if let value = top["banks"] { scenario.banks = try value.choice("banks") }
+        if let value = top["subscribers"] { scenario.subscribers = try subscribers(value) }
+        if let value = top["windows"] {
+            let seconds = try value.seconds("windows")
+            guard seconds == seconds.rounded() else { throw value.error("a window lasts whole seconds", "write 1s") }
+            scenario.windows = Int(seconds)
+        }
         if let value = top["expect"] { scenario.limits = try limits(value) }
         if let value = top["mayStop"] { scenario.mayStop = try value.flag("mayStop") }
         if let faults = top["faults"] {
@@ -30,8 +40,10 @@ package enum ScenarioFile {
         } else if let random = top["random"] {
             var draw = try draw(random, text: text, cluster: scenario.cluster)
             scenario.steps = draw.steps(from: scenario.load.steady)
-        } else {
-            throw top.whole.error("the scenario has no 'faults'", "add them, for example:\n\(example)")
+        } else if load.seconds == nil, load.payments == nil {
+            throw top.whole.error(
+                "the scenario has no 'faults', and its load has no end",
+                "give the load 'for: 20s', or add faults, for example:\n\(example)")
         }
         return scenario
     }
@@ -79,17 +91,41 @@ package enum ScenarioFile {
     }
 
     private static func load(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Load {
-        let block = try value.block("'load'", keys: ["rate", "mix", "steady"])
-        var load = Scenario.Load()
-        if let rate = block["rate"] { load.rate = try rate.number("rate", in: 1...100_000_000) }
-        if let mix = block["mix"] {
-            load.mix = try mix.text("mix")
-            guard ["transfers", "clearing"].contains(load.mix) else {
-                throw mix.error("mix is '\(load.mix)'", "write transfers or clearing")
-            }
+        let keys = [
+            "rate", "from", "mix", "credits", "authorise", "warmUp", "steady", "for", "payments", "batch",
+            "connections", "inFlight", "perConnection", "perShard", "seed",
+        ]
+        let block = try value.block("'load'", keys: keys)
+        func count(_ key: String, upTo most: Int = 1_000_000) throws(ConfigurationError) -> Int? {
+            try block[key]?.number(key, in: 1...most)
         }
-        if let steady = block["steady"] { load.steady = try steady.seconds("steady") }
+        var load = Scenario.Load()
+        let isMaximum = try block["rate"]?.text("rate") == "max"
+        load.rate = isMaximum ? nil : try count("rate", upTo: 100_000_000) ?? load.rate
+        load.from = try count("from", upTo: 100_000_000)
+        load.mix = try block["mix"]?.choice("mix", of: ["transfers", "clearing"]) ?? load.mix
+        load.credits = try block["credits"]?.choice("credits", of: ["mix", "inside", "across"]) ?? load.credits
+        load.authorise = try block["authorise"]?.choice("authorise", of: ["mix", "always", "never"]) ?? load.authorise
+        load.warmUp = try block["warmUp"]?.seconds("warmUp") ?? load.warmUp
+        load.steady = try block["steady"]?.seconds("steady") ?? load.steady
+        load.seconds = try block["for"]?.seconds("for")
+        load.payments = try block["payments"]?.number("payments", in: 1...1_000_000_000_000)
+        load.batch = try count("batch", upTo: Limits.maximumRecords) ?? load.batch
+        load.connections = try count("connections")
+        load.inFlight = try count("inFlight")
+        load.perConnection = try count("perConnection")
+        load.perShard = try count("perShard")
+        load.seed = try block["seed"]?.number("seed", in: 0...UInt64.max) ?? load.seed
         return load
+    }
+
+    private static func subscribers(_ value: YAMLValue) throws(ConfigurationError) -> Scenario.Subscribers {
+        let block = try value.block("'subscribers'", keys: ["bureaus", "unread"])
+        switch (block["bureaus"], block["unread"]) {
+        case (let count?, nil): return .bureaus(try count.number("bureaus", in: 1...100))
+        case (nil, let count?): return .unread(try count.number("unread", in: 1...100))
+        default: throw value.error("it is not clear who subscribes", "write {bureaus: 10} or {unread: 10}")
+        }
     }
 
     private static func limits(_ value: YAMLValue) throws(ConfigurationError) -> [Fault.Kind: Scenario.Limit] {
@@ -115,15 +151,7 @@ package enum ScenarioFile {
                 "'random' chooses among nodes and cities, but the file has no 'cluster'",
                 "add for example 'cluster: {nodes: 3, shards: 6}'")
         }
-        var profile = Scenario.Profile.minority
-        if let name = block["profile"] {
-            let text = try name.text("profile")
-            guard let wanted = Scenario.Profile(rawValue: text) else {
-                let known = Scenario.Profile.allCases.map(\.rawValue)
-                throw name.error("profile is '\(text)'", "known profiles: \(known.joined(separator: ", "))")
-            }
-            profile = wanted
-        }
+        let profile: Scenario.Profile = try block["profile"]?.choice("profile") ?? .minority
         // FNV-1a, of 64 bits.
         var seed: UInt64 = text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
         if let value = block["seed"] { seed = try value.number("seed", in: 0...UInt64.max) }
@@ -132,6 +160,9 @@ package enum ScenarioFile {
             draw.kinds = []
             for item in try value.list("kinds") { draw.kinds.append(try Fault.Kind(item)) }
             guard !draw.kinds.isEmpty else { throw value.error("'kinds' is empty", "name some, or leave 'kinds' out") }
+            if let other = draw.kinds.first(where: { !FaultDraw.known.contains($0) }) {
+                throw value.error("'\(other.rawValue)' cannot be drawn", "list such faults under 'faults'")
+            }
             guard !draw.kinds.contains(.wipe) || draw.mayWipe else {
                 throw value.error(
                     "payments would be lost if several disks were wiped at one time",
@@ -146,6 +177,17 @@ package enum ScenarioFile {
 }
 
 extension YAMLValue {
+    /// Reads one of a few words.
+    func choice(_ what: String, of words: [String]) throws(ConfigurationError) -> String {
+        let word = try text(what)
+        if words.contains(word) { return word }
+        throw error("\(what) is '\(word)'", "choose from \(words.joined(separator: ", "))")
+    }
+
+    func choice<Word: CaseIterable & RawRepresentable<String>>(_ what: String) throws(ConfigurationError) -> Word {
+        Word(rawValue: try choice(what, of: Word.allCases.map(\.rawValue)))!
+    }
+
     /// Reads a time such as `800ms`, `5s` or `2m`. The result has whole milliseconds.
     func seconds(_ what: String) throws(ConfigurationError) -> Double {
         let text = try text(what)

@@ -10,12 +10,12 @@ struct StepReader {
     static let leftOut = "left out"
 
     private let scenario: Scenario
-    private let faults: FaultReader
+    private let faults: FaultFormat
     /// Those that stand above.
     private var steps: [Scenario.Step] = []
 
     static func read(_ value: YAMLValue, of scenario: Scenario) throws(ConfigurationError) -> [Scenario.Step] {
-        let faults = FaultReader(cluster: scenario.cluster, rate: scenario.load.rate)
+        let faults = FaultFormat(cluster: scenario.cluster, rate: scenario.load.rate ?? 0)
         var reader = StepReader(scenario: scenario, faults: faults)
         for (index, item) in try value.list("'faults'").enumerated() where (try? item.text("a step")) != leftOut {
             let step = try reader.step(index + 1, item)
@@ -43,6 +43,12 @@ struct StepReader {
         let value = try block.required(kind.rawValue)
         let begins = try beginning(number, block)
         let fault = try faults.fault(kind, value)
+        if kind == .bank, scenario.banks == nil {
+            throw value.error("no payment waits for a bank", "give the load 'mix: clearing' or 'authorise: always'")
+        }
+        if fault == .centralBank, scenario.windows == nil {
+            throw value.error("nobody settles at the central bank", "add 'windows: 1s' to the scenario")
+        }
         var step = Scenario.Step(number, begins, fault, seconds: try length(number, fault, value, block["for"]))
         if let wait = block["wait"] {
             guard case .after = begins else {

@@ -2,7 +2,7 @@ import ClearingModel
 
 /// The nodes that a command or a fault means. The cluster decides which nodes these are at the moment
 /// (`LocalCluster`, `Target.nodes`).
-package enum Target: Hashable, Sendable, CustomStringConvertible {
+package enum Target: Codable, Hashable, Sendable, CustomStringConvertible {
     case node(NodeID)
     /// Several nodes, in this order.
     case list([NodeID])

@@ -43,6 +43,10 @@ extension SimScenario {
             case .between, .clients: return (aim.isOneWay ? .oneWay : .pair, aim)
             case .ring: return (.ring, aim)
             }
+        case .bank, .centralBank:
+            throw ConfigurationError(
+                file: file, problem: "a scenario cannot aim the fault '\(fault.kind.rawValue)' in the simulator",
+                remedy: "leave it out. Without --scenario, simulated banks and the central bank fail at random")
         }
     }
 
@@ -88,7 +92,6 @@ extension Fault {
     /// What is different if the fault is simulated. `nil` = nothing.
     var difference: String? {
         switch self {
-        case .kill, .pause, .partition, .clock, .restart, .wipe, .disk(_, .stall), .disk(_, .slow), .disk(_, .full): nil
         case .powerOff: "here the disks also lose what they have not synced"
         case .slow(_, let pace) where pace.bytesPerSecond == nil: nil
         case .slow(_, let pace) where pace.delayMilliseconds == 0:
@@ -97,6 +100,7 @@ extension Fault {
         case .reset: "here connections break once, and no new one opens until the fault is over"
         case .disk(_, .failWrite): "here the next write fails, and the node starts again after 0.2 s"
         case .disk(_, .failSync): "here the next sync fails, and the node starts again after 0.2 s"
+        default: nil
         }
     }
 }

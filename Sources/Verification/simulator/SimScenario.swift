@@ -19,7 +19,7 @@ struct SimScenario {
         // Without a cluster of its own, the scenario is for any cluster.
         cluster = scenario.cluster ?? Scenario.Cluster()
         try setCluster(isGiven: scenario.cluster != nil)
-        setLoad(scenario.load)
+        setLoad(scenario)
         if !scenario.limits.isEmpty {
             differences.append("expect: not checked, because simulated times say nothing about real ones")
         }
@@ -70,9 +70,13 @@ struct SimScenario {
         world.participants = max(world.participants, 5 * cluster.shards)
     }
 
-    private mutating func setLoad(_ load: Scenario.Load) {
+    private mutating func setLoad(_ scenario: Scenario) {
         world.rate = SimWorlds.usualRate
-        world.banks = load.mix == "transfers" ? 0 : 1
-        differences.append("load: 200 TPS instead of \(load.rate), because every step is checked")
+        world.banks = scenario.banks == nil ? 0 : 1
+        let rate = scenario.load.rate?.description ?? "the maximum"
+        differences.append("load: 200 TPS instead of \(rate), because every step is checked")
+        if scenario.subscribers != nil || scenario.windows != nil {
+            differences.append("subscribers, windows: the simulated world has its own")
+        }
     }
 }

@@ -91,16 +91,6 @@ struct EvaluationTextTests {
         }
     }
 
-    @Test func markdown() {
-        var run = Self.run
-        run.faults[0].text = "a | b"
-        let lines = Evaluation(run).markdown.split(separator: "\n")
-        #expect(lines.first == "### leader-lost: unknown")
-        #expect(lines.contains("- fault 2 affected no payments: no shard was exposed to it"))
-        #expect(lines.contains("| 1 | a \\| b | signal | process gone | 4 | 41 ms | 66 ms | 0.3 s | 2,910 |"))
-        #expect(lines.last == "Rerun: `suanpan chaos run leader-lost.yaml`")
-    }
-
     @Test func junit() {
         var run = Self.run
         run.name = "a<b & \"c\""

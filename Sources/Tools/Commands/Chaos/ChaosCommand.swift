@@ -17,7 +17,7 @@ struct ChaosCommand: ParsableCommand {
             Example:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
             """,
-        subcommands: [ChaosRunCommand.self, ChaosPreview.self, ChaosCheck.self, ChaosDoctor.self])
+        subcommands: [ChaosRunCommand.self, ChaosPreview.self, ChaosCheck.self])
 }
 
 /// The flags for random faults.
@@ -58,7 +58,7 @@ struct DrawOptions: ParsableArguments {
             throw FlagError("--duration '\(duration ?? "")': give 10s to 1h")
         }
         return Scenario.drawn(
-            seed: seed, profile: profile, seconds: seconds, rate: rate ?? Scenario.Load().rate,
+            seed: seed, profile: profile, seconds: seconds, rate: rate ?? 20_000,
             cluster: Scenario.Cluster())
     }
 }

@@ -115,7 +115,8 @@ extension ChaosRun {
             nodes: cluster.topology.nodes.map {
                 RunRecord.Node(id: $0.id.rawValue, city: $0.city, dataCentre: $0.dataCentre)
             },
-            shards: cluster.topology.shardCount, rate: scenario.load.rate, mix: scenario.load.mix, steady: baselineEnd,
+            shards: cluster.topology.shardCount, rate: scenario.load.rate ?? 0, mix: scenario.load.mix,
+            steady: baselineEnd,
             lateLimitMs: lateLimit ?? 20, mayStop: scenario.mayStop)
         run.limits = Dictionary(uniqueKeysWithValues: scenario.limits.map { ($0.key.rawValue, $0.value) })
         run.tenths = load.tenths.map { RunRecord.Tenth($0) }

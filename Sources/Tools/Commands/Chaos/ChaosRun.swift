@@ -49,7 +49,7 @@ final class ChaosRun {
             _ = lines.next()
             return (node.id, lines)
         }
-        let plan = LoadPlan.rate(Double(scenario.load.rate), seconds: RunLoad.longestSeconds)
+        let plan = LoadPlan.rate(Double(scenario.load.rate ?? 1), seconds: RunLoad.longestSeconds)
         var configuration = try LoadSetup.configuration(cluster.workspace, plan: plan, asBureau: true)
         configuration.mix = LoadMix(rawValue: scenario.load.mix) ?? .transfers
         configuration.journalPath = journal

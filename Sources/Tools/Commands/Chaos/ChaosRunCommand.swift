@@ -39,7 +39,7 @@ struct ChaosRunCommand: ParsableCommand {
         if let count {
             guard (1...10_000).contains(count) else { throw FlagError("--count \(count): give 1 to 10000") }
             guard !output.hasFiles, out == nil || count == 1 else {
-                throw FlagError("--out, --report, --junit and --markdown are for one run: leave out --count")
+                throw FlagError("--out, --report and --junit are for one run: leave out --count")
             }
         }
         try output.check()

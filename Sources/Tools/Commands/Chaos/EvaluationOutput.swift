@@ -10,15 +10,13 @@ struct EvaluationOutput: ParsableArguments {
     var report: String?
     @Option(help: "Write the verdict to this file as JUnit, for CI.", completion: .file(extensions: ["xml"]))
     var junit: String?
-    @Option(help: "Write a summary to this file as Markdown, for CI.", completion: .file(extensions: ["md"]))
-    var markdown: String?
     @Flag(help: "Print JSON.") var json = false
 
-    var hasFiles: Bool { report != nil || junit != nil || markdown != nil }
+    var hasFiles: Bool { report != nil || junit != nil }
 
     /// Finds files that cannot be written before the work begins.
     func check() throws(FlagError) {
-        for (path, flag) in [(report, "report"), (junit, "junit"), (markdown, "markdown")] {
+        for (path, flag) in [(report, "report"), (junit, "junit")] {
             try LoadSetup.requireWritable(path, flag: flag)
         }
     }
@@ -27,7 +25,6 @@ struct EvaluationOutput: ParsableArguments {
     func write(_ run: RunRecord, _ evaluation: Evaluation, _ folder: RunFolder, flag: String = "") throws {
         if let report { try LoadSetup.write(ReportPage.html(run, evaluation), to: report) }
         if let junit { try LoadSetup.write(evaluation.junit, to: junit) }
-        if let markdown { try LoadSetup.write(evaluation.markdown, to: markdown) }
         Terminal.out(json ? Self.object(run, evaluation, folder).json : evaluation.text(in: folder.path, flag: flag))
     }
 

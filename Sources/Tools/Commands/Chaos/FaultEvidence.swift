@@ -36,7 +36,7 @@ struct FaultEvidence {
                 guard let free = node.freeBytes, free < UInt64(Limits.diskReserveBytes) else { continue }
                 texts.append("node \(node.id): disk full")
             }
-        case .partition, .slow, .reset, .clock, .restart: break
+        default: break
         }
     }
 
@@ -52,7 +52,7 @@ struct FaultEvidence {
             let changed = zip(before, now(status)).filter { $0.faults?.revision != $1.faults?.revision }
             if !changed.isEmpty { texts.append("\(changed.map { NodeID($0.0.id) }.named): clock changed") }
         case .restart: note("process replaced") { !$0.isAlive }
-        case .kill, .wipe, .pause, .powerOff: break
+        default: break
         }
     }
 

@@ -22,6 +22,8 @@ extension ActiveFault {
             self.init(
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.nodes.map { Part(node: $0, faults: faults) })
+        case .bank, .centralBank:
+            throw .usage("only a scenario can fail a bank or the central bank: 'suanpan chaos list' shows some")
         case .slow(.clients, _), .reset(.clients):
             throw .usage("slow links and connection resets exist only between nodes: partition the clients instead")
         case .partition(let meant):

@@ -34,12 +34,12 @@ package struct ActiveFault: Codable, Hashable, Sendable {
 
     /// How it is injected.
     package var way: String {
-        switch kind {
-        case .kill, .pause, .powerOff, .wipe: "signal"
-        case .partition, .slow, .reset: "link gate"
+        switch kind.part {
+        case .process: kind == .restart ? "restart" : "signal"
+        case .links: "link gate"
         case .disk: "disk gate"
         case .clock: "clock"
-        case .restart: "restart"
+        case .participant: "simulation"
         }
     }
 

@@ -147,7 +147,7 @@ extension Launcher {
             _ = Deadline(seconds: 1).await(every: 1) {
                 paused.contains { $0.isAlive && !$0.isPaused } ? nil : true
             }
-        case .partition, .slow, .reset, .disk, .clock, .restart: break
+        default: break
         }
     }
 
