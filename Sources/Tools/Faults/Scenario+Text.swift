@@ -29,9 +29,9 @@ extension Scenario {
             .init("windows", windows.map { "\($0)s" }), .init("faults", Node(faults)),
             .init("expect", limits.isEmpty ? nil : Node(line: expected)), .init("mayStop", mayStop ? true : nil),
         ]
-        // Only an alias without an anchor can fail, and there is none.
-        return comment.joined()
-            + (try! Yams.serialize(node: Node(fields, style: .block), width: -1, allowUnicode: true))
+        let file = try? Yams.serialize(node: Node(fields, style: .block), width: -1, allowUnicode: true)
+        guard let file else { preconditionFailure("texts, lists and blocks are always YAML") }
+        return comment.joined() + file
     }
 }
 
