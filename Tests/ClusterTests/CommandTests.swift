@@ -170,7 +170,7 @@ struct CommandTests {
     }
 
     @Test(arguments: [
-        (["--slo", "20ms"], "--slo '20ms'"), (["--growth", "much"], "--growth 'much'"),
+        (["--slo", "20ms"], "such as p99=20ms"), (["--growth", "much"], "give 0% to 300%"),
         (["--machine", "price=cheap"], "price="), (["--budget", "1s"], "--budget '1s': give 10s to 24h"),
         (["--out", "/no/such/run.json"], "--out /no/such/run.json cannot be written"),
         (["--from", "/no/such.json"], "/no/such.json cannot be read"),

@@ -4,6 +4,7 @@ import CommandSupport
 import Experiments
 import Faults
 import LocalCluster
+import SuanpanClient
 import Text
 import Workload
 
@@ -55,7 +56,7 @@ struct PlanCommand: ParsableCommand {
         let code: Int32
         if let from {
             let run = try PlanFile(path: from).read()
-            code = try forecast(run, try requirements.read(run.requirements))
+            code = try forecast(run, try requirements.read(run.requirements, date: Clocks.wall().milliseconds))
         } else {
             code = try measure()
         }
@@ -84,7 +85,7 @@ struct PlanCommand: ParsableCommand {
         guard let seconds = LoadPlan.seconds(text), (10...86_400).contains(seconds) else {
             throw FlagError("--budget '\(text)': give 10s to 24h, as in 30m")
         }
-        let requirements = try self.requirements.read()
+        let requirements = try self.requirements.read(date: Clocks.wall().milliseconds)
         let existing = dir.map { Workspace(path: $0) }
         var record = try record(requirements, existing)
         // Before the first trial, only one thing can be certain: no such cluster survives what it should.
