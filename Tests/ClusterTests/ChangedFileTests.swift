@@ -51,7 +51,7 @@ extension RealProcesses {
         defer { cluster.end() }
         let (name, fund) = ("central-bank.json", ["participants", "fund", "17", "3.00"])
         try cluster.mustRun(fund)
-        let (older, olderState) = (cluster.text(name), cluster.text("cluster.json"))
+        let (older, olderRevision) = (cluster.text(name), cluster.text("central-bank.revision"))
         try cluster.mustRun(["window", "cut-off"])
         try cluster.mustRun(["settle"])
         let newest = cluster.text(name)
@@ -67,7 +67,7 @@ extension RealProcesses {
         try expectRefusal("belongs to cluster", of: fund)
         try cluster.put(name, older)
         try expectRefusal("older copy", of: fund)
-        try cluster.put("cluster.json", olderState)
+        try cluster.put("central-bank.revision", olderRevision)
         try expectRefusal("lacks window 1", of: fund)
         try cluster.put(name, newest)
         try cluster.mustRun(fund)

@@ -1,5 +1,6 @@
 import ClearingModel
 import Glibc
+import Participants
 import TestKit
 import Testing
 import Workload
@@ -111,7 +112,7 @@ struct AgreementTests {
             var behaviour = BankBehaviour()
             behaviour.declines = [.init(.agreementMissing, share: 1)]
             var authorisation = payment(17, 1, 5, sequence: 43, instructing: 1, kind: kind).withAuthorisation()
-            (authorisation.debtorAccount, authorisation.agreement) = (9, Agreement.earlierNumber(account: 9))
+            (authorisation.debtorAccount, authorisation.agreement) = (9, EarlierAgreement.number(account: 9))
             return behaviour.responses(to: authorisation, at: 0).first?.reason
         }
         #expect(reason(.agreementDebit) == .agreementMissing && reason(.qrMerchantPresented) == nil)

@@ -1,4 +1,5 @@
 import ClearingModel
+import Participants
 import TestKit
 import Testing
 import Workload
@@ -9,7 +10,7 @@ struct BankTests {
         var request = payment(17, 2, 5_200, sequence: sequence, instructing: 1)
         request.flags = Instruction.debtorAuthorises
         request.timeoutOrReason = time
-        (request.debtorAccount, request.agreement) = (9, Agreement.earlierNumber(account: 9))
+        (request.debtorAccount, request.agreement) = (9, EarlierAgreement.number(account: 9))
         return request
     }
 

@@ -1,4 +1,5 @@
 import ClearingModel
+import Participants
 import Testing
 import Workload
 

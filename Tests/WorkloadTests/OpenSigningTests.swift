@@ -1,6 +1,7 @@
 import ClearingModel
 import Client
 import NIOCore
+import Participants
 import SuanpanClient
 import TestKit
 import Testing

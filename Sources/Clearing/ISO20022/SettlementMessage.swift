@@ -1,4 +1,5 @@
 import ClearingModel
+import Settlement
 import Text
 
 /// The net positions of a window as an ISO 20022 message (pacs.009, credit transfers between banks).
@@ -88,82 +89,6 @@ package struct SettlementMessage: Hashable, Sendable {
     private static func text(of time: WallTime) -> String { "\(time.date)T\(time.timeOfDay)Z" }
 
     private static func text(of day: BusinessDay) -> String { day.start(offsetMinutes: 0).date }
-
-    // MARK: - Reading
-
-    /// Reads a text that `xml` has written.
-    package init(xml text: String) throws(FileError) {
-        let message = try XMLReader.read(text).child("FICdtTrf")
-        let header = try message.child("GrpHdr")
-        let id = try header.child("MsgId")
-        let parts = id.text.split(separator: "-")
-        guard parts.count == 2, let window = UInt32(parts[0]), let digest = UInt64(parts[1], radix: 16) else {
-            throw id.error("'\(id.text)' is not the number of a window and a digest, as in 7-0123456789abcdef")
-        }
-        self.window = WindowID(window)
-        self.digest = digest
-        time = try Self.time(try header.child("CreDtTm"))
-        day = try Self.day(try header.child("IntrBkSttlmDt"))
-        agent = try Self.party(try header.child("InstgAgt"))
-        var positions: [NetPosition] = []
-        var total = ControlSum()
-        for transfer in message.children where transfer.name == "CdtTrfTxInf" {
-            positions.append(try Self.position(transfer, agent: agent, &total))
-        }
-        self.positions = positions
-        let (count, sum) = (try header.child("NbOfTxs"), try header.child("CtrlSum"))
-        guard count.text == "\(positions.count)" else { throw count.error("the file has \(positions.count) transfers") }
-        guard sum.text == total.text else { throw sum.error("the transfers add up to \(total.text)") }
-    }
-
-    private static func position(
-        _ transfer: XMLElement, agent: ParticipantID, _ total: inout ControlSum
-    ) throws(FileError) -> NetPosition {
-        let amount = try transfer.child("IntrBkSttlmAmt")
-        let letters = amount.attributes.first { $0.name == "Ccy" }?.value ?? ""
-        guard let currency = CurrencyCode(letters: letters) else { throw amount.error("'\(letters)' is no currency") }
-        guard let units = DecimalAmount.units(amount.text, places: currency.places) else {
-            throw amount.error("'\(amount.text)' is no amount of \(letters)")
-        }
-        total.add(units, currency)
-        let debtor = try party(try transfer.child("Dbtr"))
-        let creditor = try party(try transfer.child("Cdtr"))
-        guard (debtor == agent) != (creditor == agent) else {
-            throw transfer.error("one side must be the settlement agent, participant \(agent)")
-        }
-        return NetPosition(
-            participant: debtor == agent ? creditor : debtor, currency: currency.number,
-            net: debtor == agent ? Int128(units) : -Int128(units))
-    }
-
-    private static func party(_ role: XMLElement) throws(FileError) -> ParticipantID {
-        let member = try role.child("FinInstnId").child("ClrSysMmbId").child("MmbId")
-        guard let id = UInt32(member.text), id > 0 else { throw member.error("'\(member.text)' is no participant") }
-        return ParticipantID(id)
-    }
-
-    private static func day(_ element: XMLElement) throws(FileError) -> BusinessDay {
-        let numbers = element.text.split(separator: "-").compactMap { Int($0) }
-        if numbers.count == 3, let day = BusinessDay(year: numbers[0], month: numbers[1], day: numbers[2]),
-            text(of: day) == element.text
-        {
-            return day
-        }
-        throw element.error("'\(element.text)' is no date as in 2026-12-21")
-    }
-
-    private static func time(_ element: XMLElement) throws(FileError) -> WallTime {
-        let numbers = element.text.split { !$0.isNumber }.compactMap { UInt64($0) }
-        if numbers.count == 7, numbers.allSatisfy({ $0 < 10_000 }),
-            let day = BusinessDay(year: Int(numbers[0]), month: Int(numbers[1]), day: Int(numbers[2]))
-        {
-            let seconds = (numbers[3] * 60 + numbers[4]) * 60 + numbers[5]
-            let midnight = day.start(offsetMinutes: 0).milliseconds
-            let time = WallTime(milliseconds: midnight + seconds * 1_000 + numbers[6])
-            if text(of: time) == element.text { return time }
-        }
-        throw element.error("'\(element.text)' is no time as in 2026-12-21T20:05:11.177Z")
-    }
 }
 
 /// The sum of all amounts, whatever their currencies.

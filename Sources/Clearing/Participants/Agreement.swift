@@ -1,4 +1,5 @@
 import ClearingModel
+import Workload
 
 /// An agreement, as the payer's bank keeps it: one institution may debit one account.
 package struct Agreement: Hashable, Sendable {
@@ -25,10 +26,6 @@ package struct Agreement: Hashable, Sendable {
     /// The last business day; `none` = the agreement has no end.
     package let validUntil: BusinessDay
     package var status = Status.signing
-
-    /// The number of the agreement that a payer has signed for this account before the banks were simulated. The banks
-    /// do not keep such agreements, and take them as valid. The payments of a load name them.
-    package static func earlierNumber(account: UInt64) -> UInt64 { account >> 2 | 1 << 62 }
 
     /// The agreement that a bank makes when it approves a signing.
     ///
@@ -85,6 +82,6 @@ extension Instruction {
     /// Whether this is a debit that the payer's bank authorises, and whose agreement the bank has to look up.
     var needsAgreement: Bool {
         kind == .agreementDebit && flags == Self.debtorAuthorises
-            && (debtorAccount == 0 || agreement != Agreement.earlierNumber(account: debtorAccount))
+            && (debtorAccount == 0 || agreement != EarlierAgreement.number(account: debtorAccount))
     }
 }

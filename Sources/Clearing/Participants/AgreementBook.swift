@@ -1,5 +1,6 @@
 import ClearingModel
 import Glibc
+import Workload
 
 /// The agreements that the simulated banks of a cluster keep, in a file.
 ///

@@ -1,5 +1,6 @@
 import ClearingModel
 import Glibc
+import Workload
 
 /// How simulated banks respond to authorisation requests. The same request always gets the same responses.
 package struct BankBehaviour: Hashable, Sendable {

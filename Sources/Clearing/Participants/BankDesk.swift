@@ -1,6 +1,7 @@
 import ClearingModel
 import Client
 import Wire
+import Workload
 
 /// The work of the banks, without sockets and clocks.
 ///

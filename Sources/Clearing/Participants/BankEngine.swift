@@ -3,6 +3,7 @@ import Client
 import NIOCore
 import SuanpanClient
 import Wire
+import Workload
 
 /// Running banks, on one event loop. All responses of a loop iteration leave together.
 final class BankEngine: ClientDriverOwner {

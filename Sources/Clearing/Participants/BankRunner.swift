@@ -2,6 +2,7 @@ import ClearingModel
 import NIOCore
 import NIOPosix
 import SuanpanClient
+import Workload
 
 package struct BankConfiguration: Sendable {
     package var topology: ClusterTopology

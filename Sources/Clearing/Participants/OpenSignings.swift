@@ -2,6 +2,7 @@ import ClearingModel
 import Client
 import SuanpanClient
 import Wire
+import Workload
 
 /// Signings whose outcome no bank has received, because the program that has approved is gone. New banks query the
 /// cluster for it. Otherwise an agreement could stay although its signing has failed.

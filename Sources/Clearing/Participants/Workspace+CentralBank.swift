@@ -1,27 +1,27 @@
 import ClearingModel
 import Foundation
+import LocalCluster
 import Settlement
 
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
 /// them before it goes on. A slow bank is a pause afterwards, and a lost answer is one that the caller does not look
 /// at. So no process has to be started, watched or ended.
 extension Workspace {
-    package var centralBankFile: String { "\(root)/central-bank.json" }
-
     /// The content of the file.
     private struct Stored: Codable {
         var cluster: String
-        /// Grows with each change of money. `ClusterState` has the number too, so a lost or older file is noticed.
+        /// Grows with each change of money. The revision file has the number too, so a lost or older file is noticed.
         var revision = 0
         var books = CentralBank()
     }
 
     /// New books if no money has moved yet. Throws an error if the file is lost, older, or of another cluster.
-    package func centralBank() throws(LaunchError) -> CentralBank { try stored(try state()).books }
+    package func centralBank() throws(LaunchError) -> CentralBank { try stored().books }
 
-    /// - Parameter state: must be read before the file, which is written first.
-    private func stored(_ state: ClusterState) throws(LaunchError) -> Stored {
-        let expected = state.centralBankRevision ?? 0
+    private func stored() throws(LaunchError) -> Stored {
+        let state = try state()
+        // The books are written first, so they are read last.
+        let expected = FileStore.read(centralBankRevisionFile).flatMap { Int($0.dropLast()) } ?? 0
         guard FileStore.exists(centralBankFile) else {
             if expected == 0 { return Stored(cluster: state.cluster) }
             throw .configuration("\(centralBankFile) is missing, but the central bank has booked money: restore it")
@@ -45,17 +45,16 @@ extension Workspace {
     }
 
     /// Reads, changes and writes the books in one step. If the central bank refuses, nothing is changed.
-    package func atCentralBank<SubmitStatus>(
-        _ order: (inout CentralBank) throws(CentralBank.Refusal) -> SubmitStatus
-    ) throws(LaunchError) -> SubmitStatus {
+    package func atCentralBank<Reply>(
+        _ order: (inout CentralBank) throws(CentralBank.Refusal) -> Reply
+    ) throws(LaunchError) -> Reply {
         guard hasCluster else { throw .noCluster(workspace: root) }
-        let lock = try lock(lockFile)
+        let lock = try lockBooks()
         defer { close(lock) }
-        var state = try state()
-        var stored = try stored(state)
+        var stored = try stored()
         let before = stored.books
         var books = before
-        let answer: SubmitStatus
+        let answer: Reply
         do throws(CentralBank.Refusal) {
             answer = try order(&books)
         } catch {
@@ -66,10 +65,25 @@ extension Workspace {
         stored.books = books
         if hasMovedMoney { stored.revision += 1 }
         try write(stored)
-        state.centralBankRevision = stored.revision
         // The order is booked, so it must not fail any more. If the disk is full, the next order saves the number.
-        try? write(state)
+        // The file is the lock, so it is written in place. The number never gets shorter.
+        let revision = "\(stored.revision)\n"
+        if pwrite(lock, revision, revision.utf8.count, 0) > 0 { fsync(lock) }
         return answer
+    }
+
+    /// Waits until no other process has the lock. It is held until the caller closes the descriptor.
+    private func lockBooks() throws(LaunchError) -> Int32 {
+        let path = centralBankRevisionFile
+        let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw .file(path: path, action: "open", code: errno) }
+        while flock(descriptor, LOCK_EX) != 0 {
+            let code = errno
+            if code == EINTR { continue }
+            close(descriptor)
+            throw .file(path: path, action: "lock", code: code)
+        }
+        return descriptor
     }
 
     private func write(_ stored: Stored) throws(LaunchError) {

@@ -11,13 +11,6 @@ package struct Settlement: Hashable, Sendable {
     /// Ascending by participant.
     package let rows: [SettlementRow]
 
-    /// Rows that were read from a file.
-    init(window: WindowID, digest: UInt64, rows: [SettlementRow]) {
-        self.window = window
-        self.digest = digest
-        self.rows = rows
-    }
-
     /// Joins the reports of all shards. Throws an error if a report is missing or wrong, or if a sum is not 0.
     ///
     /// - Parameter reports: what each shard has replied, in the order of the shards.

@@ -84,8 +84,6 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var participants: Int
     /// The version of the directory after the import of the generated participants; `nil` before the import.
     package var importedVersion: UInt64?
-    /// The revision of `central-bank.json` that was written last; `nil` = none.
-    var centralBankRevision: Int?
     /// `nil` for a cluster without simulated banks (`--no-authorisation`).
     package var banks: Banks?
     /// The command that has created the cluster, or has claimed it in order to start it. `nil` after another command

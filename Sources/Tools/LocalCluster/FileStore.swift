@@ -32,7 +32,7 @@ package enum FileStore {
 
     /// Replaces a file in one step. Readers see either the whole old text or the whole new text. The new text stays,
     /// also if the machine loses its power.
-    static func replace(_ path: String, with text: String, mode: mode_t = 0o644) throws(LaunchError) {
+    package static func replace(_ path: String, with text: String, mode: mode_t = 0o644) throws(LaunchError) {
         let temporary = "\(path).\(getpid()).tmp"
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
         guard descriptor >= 0 else { throw .file(path: temporary, action: "create", code: errno) }
@@ -105,5 +105,5 @@ package enum FileStore {
         return suanpan_free_bytes(descriptor, &bytes) == 0 ? bytes : nil
     }
 
-    static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+    package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 }

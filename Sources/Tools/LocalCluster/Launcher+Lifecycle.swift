@@ -259,7 +259,7 @@ extension Launcher {
             workspace.certificates.directory, workspace.topologyFile, workspace.requestDirectory, workspace.bankLog,
             workspace.faultFile, workspace.faultLock, workspace.faultLog, workspace.centralBankFile,
             workspace.consoleLog, workspace.targetFile, workspace.agreementFile, workspace.codeDirectory,
-            workspace.settlementRefusalFile,
+            workspace.settlementRefusalFile, workspace.centralBankRevisionFile,
         ] {
             try FileStore.removeAll(path)
         }

@@ -4,6 +4,9 @@ import Wire
 /// No node can know why a closed window cannot be settled. Only the command that tries it does, and it leaves a note
 /// for `cluster status`. The note counts until that window is settled.
 extension Workspace {
+    package var centralBankFile: String { "\(root)/central-bank.json" }
+    /// The revision of the central bank's books that was written last. Whoever changes the books locks this file.
+    package var centralBankRevisionFile: String { "\(root)/central-bank.revision" }
     /// The window in the first line, and the reason after it.
     var settlementRefusalFile: String { "\(root)/settlement-refused.txt" }
 

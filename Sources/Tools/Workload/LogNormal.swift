@@ -21,11 +21,13 @@ struct LogNormal {
 }
 
 /// Draws numbers with a normal distribution. Makes two at a time (polar method of Marsaglia).
-struct NormalSource {
+package struct NormalSource {
     private var spare: Double?
 
+    package init() {}
+
     @inline(__always)
-    mutating func draw(_ random: inout SeededRandom) -> Double {
+    package mutating func draw(_ random: inout SeededRandom) -> Double {
         if let value = spare {
             spare = nil
             return value

@@ -174,7 +174,7 @@ package struct PaymentGenerator {
         instruction.creditorAccount = bits &* 0x9E37_79B9_7F4A_7C15 | 1
         instruction.merchant = kind == .payout ? 0 : bits >> 20 | 1
         instruction.reference = sequence
-        instruction.agreement = kind == .agreementDebit ? Agreement.earlierNumber(account: bits | 1) : 0
+        instruction.agreement = kind == .agreementDebit ? EarlierAgreement.number(account: bits | 1) : 0
         instruction.digest = (bits, bits &* 0xBF58_476D_1CE4_E5B9, ~bits, bits &* 0x94D0_49BB_1331_11EB)
         return identities[position]
     }
@@ -202,7 +202,7 @@ package struct PaymentGenerator {
         var payment = failed.resumed(as: newID(debtor: debtor, instructing: failed.id.instructing))
         // The payer has an agreement at the other bank too.
         if payment.kind == .agreementDebit, payment.agreement == 0 {
-            payment.agreement = Agreement.earlierNumber(account: payment.debtorAccount)
+            payment.agreement = EarlierAgreement.number(account: payment.debtorAccount)
         }
         if payment.flags != 0 { payment.timeoutOrReason = responseTimeout }
         return payment

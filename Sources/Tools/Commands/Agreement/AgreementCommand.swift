@@ -2,6 +2,7 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import Participants
 import Text
 import Workload
 

@@ -2,6 +2,7 @@ import ClearingModel
 import CommandSupport
 import Foundation
 import LocalCluster
+import Participants
 import SuanpanClient
 import Synchronization
 import Text

@@ -91,7 +91,7 @@ struct DemoPayment {
             id: id, kind: .agreementDebit, amount: 5_200, currency: Population.currency, creditor: creditor)
         payment.reference = 42
         payment.debtorAccount = 9_001
-        payment.agreement = Agreement.earlierNumber(account: payment.debtorAccount)
+        payment.agreement = EarlierAgreement.number(account: payment.debtorAccount)
         return payment
     }
 

@@ -1,6 +1,7 @@
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import Participants
 import Settlement
 import SuanpanClient
 import Text

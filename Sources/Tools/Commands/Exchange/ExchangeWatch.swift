@@ -1,6 +1,7 @@
 import ClearingModel
 import Client
 import LocalCluster
+import Participants
 import Settlement
 import SuanpanClient
 import Text

@@ -3,6 +3,7 @@ import CPlatform
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import Participants
 import SuanpanClient
 import Workload
 

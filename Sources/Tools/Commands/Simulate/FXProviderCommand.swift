@@ -3,6 +3,7 @@ import ClearingModel
 import Client
 import CommandSupport
 import LocalCluster
+import Participants
 import Settlement
 import SuanpanClient
 import Text

@@ -1,6 +1,8 @@
 import ClearingModel
 import CommandSupport
+import ISO20022
 import LocalCluster
+import Participants
 import Settlement
 import SuanpanClient
 import Text

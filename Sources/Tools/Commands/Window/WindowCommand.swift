@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import ISO20022
 import LocalCluster
 import Settlement
 import SuanpanClient
