@@ -69,21 +69,21 @@ extension RealProcesses {
         try cluster.mustRun(["simulate", "central-bank", "--delay", "1m"])
         try cluster.mustRun(["window", "cut-off"])
         // Ctrl-C comes before the wait begins: the command still waits for the books of the central bank.
-        let early = try cluster.holding("cluster.lock") {
+        let early = try cluster.holding("central-bank.revision") {
             let settle = try cluster.start("settle")
-            try settle.awaitOpening("cluster.lock")
+            try settle.awaitOpening("central-bank.revision")
             settle.signal(SIGINT)
             return settle
         }
         try expectInterruption(of: early)
         #expect(try cluster.bookedWindow() == 1)
         // Ctrl-C comes after the command has been at the central bank.
-        let late = try cluster.holding("cluster.lock") {
+        let late = try cluster.holding("central-bank.revision") {
             let settle = try cluster.start("settle")
-            try settle.awaitOpening("cluster.lock")
+            try settle.awaitOpening("central-bank.revision")
             return settle
         }
-        try late.awaitWhileRunning("the visit at the central bank") { !late.hasOpened("cluster.lock") }
+        try late.awaitWhileRunning("the visit at the central bank") { !late.hasOpened("central-bank.revision") }
         late.signal(SIGINT)
         try expectInterruption(of: late)
         #expect(try cluster.mustRun(["window", "--json"]).json["settled"] as? Int == 0)

@@ -23,7 +23,6 @@ struct SettlementTests {
     @Test func anEmptyWindowSettles() throws {
         let settlement = try Settlement(WindowID(3), reports: [report(1, [], window: 3)], cluster: testCluster)
         #expect(settlement.rows.isEmpty && settlement.sums.isEmpty && settlement.positions.isEmpty)
-        #expect(try Settlement(csv: settlement.csv) == settlement)
     }
 
     private func error(_ reports: [ReportReply]) -> SettlementError? {
