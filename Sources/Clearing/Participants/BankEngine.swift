@@ -30,6 +30,7 @@ final class BankEngine: ClientDriverOwner {
     private var reported = BankResult()
     /// How often somebody had stopped the banks when they began to drain.
     private var stops = 0
+    private var isInterrupted = false
     /// How long a response waits for its result. After that it is sent again.
     private static let timeout = MonotonicTime.Span.seconds(10)
 
@@ -59,6 +60,9 @@ final class BankEngine: ClientDriverOwner {
         }
         signings.query(driver, now: Clocks.monotonic())
     }
+
+    /// The banks begin to drain with the next tick.
+    func interrupt() { isInterrupted = true }
 
     private func milliseconds(_ now: MonotonicTime) -> UInt64 { (now - start).nanoseconds / 1_000_000 }
 
@@ -113,7 +117,7 @@ final class BankEngine: ClientDriverOwner {
             report()
             signings.query(driver, now: now)
         }
-        let requested = configuration.stops()
+        let requested = isInterrupted ? 1 : configuration.stops()
         switch phase {
         case .subscribing, .responding:
             guard requested > 0 || elapsed >= configuration.seconds ?? .infinity else { return }

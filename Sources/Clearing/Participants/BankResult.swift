@@ -77,16 +77,6 @@ package struct BankResult: Hashable, Sendable {
         return Table.row(Self.columns, ["\(second) s:"] + cells + ["\(open)"])
     }
 
-    package var json: String {
-        let fields: JSONObject = [
-            "requests": requests, "ignored": ignored, "approved": approved, "declined": Self.object(reasons),
-            "booked": booked,
-            "reversed": reversed, "refused": refused, "open": open, "notified": notified,
-            "outcomes": Self.object(outcomes),
-        ]
-        return fields.json
-    }
-
     package var table: String {
         var rows = [["requests", "\(requests)"], ["no response", "\(ignored)"], ["approved", "\(approved)"]]
         rows += Self.counts(reasons).map { ["declined: \($0.name)", "\($0.count)"] }
@@ -97,14 +87,27 @@ package struct BankResult: Hashable, Sendable {
         return Table(["banks", ""], rows: rows).text
     }
 
-    private static func object(_ codes: [UInt64]) -> JSONObject {
-        JSONObject(counts(codes).map { ($0.name, $0.count) })
-    }
-
     /// The codes that have occurred, by name.
     private static func counts(_ codes: [UInt64]) -> [(name: String, count: UInt64)] {
         codes.indices.filter { codes[$0] > 0 }.map { code in
             (Outcome(rawValue: UInt8(code))?.name ?? "other", codes[code])
         }
+    }
+}
+
+extension BankResult: Encodable {
+    private struct Figures: Encodable {
+        let requests, ignored, approved, booked, reversed, refused, open, notified: UInt64
+        let declined, outcomes: [String: UInt64]
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        func byName(_ codes: [UInt64]) -> [String: UInt64] {
+            Dictionary(Self.counts(codes).map { ($0.name, $0.count) }, uniquingKeysWith: +)
+        }
+        try Figures(
+            requests: requests, ignored: ignored, approved: approved, booked: booked, reversed: reversed,
+            refused: refused, open: open, notified: notified, declined: byName(reasons), outcomes: byName(outcomes)
+        ).encode(to: encoder)
     }
 }

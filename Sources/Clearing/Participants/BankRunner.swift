@@ -35,6 +35,30 @@ package struct BankConfiguration: Sendable {
 }
 
 package enum BankRunner {
+    /// Runs banks on an event loop of their own. When the task is cancelled, the banks take no more requests, and end
+    /// once their last responses have results.
+    ///
+    /// - Throws: `ClientError.refused` if the cluster refuses a subscription.
+    package static func run(_ configuration: BankConfiguration) async throws -> BankResult {
+        guard !configuration.identities.isEmpty else { throw LoadError.invalid("there is no bank to simulate") }
+        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        defer { group.shutdownGracefully { _ in } }
+        let loop = group.next()
+        let finished = loop.makePromise(of: BankResult.self)
+        let started = loop.submit {
+            let engine = try BankEngine(configuration, loop: loop, finished: finished)
+            engine.begin()
+            return NIOLoopBound(engine, eventLoop: loop)
+        }
+        started.cascadeFailure(to: finished)
+        // The driver refers to the engine only weakly. `started` keeps it alive until the end.
+        return try await withTaskCancellationHandler {
+            try await started.and(finished.futureResult).get().1
+        } onCancel: {
+            started.whenSuccess { $0.value.interrupt() }
+        }
+    }
+
     /// Runs banks on an event loop of their own. Blocks the calling thread until they have ended.
     ///
     /// - Throws: `ClientError.refused` if the cluster refuses a subscription.

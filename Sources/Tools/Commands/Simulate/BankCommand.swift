@@ -41,7 +41,7 @@ struct BankCommand: ParsableCommand {
             """)
     var bookings = false
     @Option(name: .customLong("for"), help: "How long, as in 60s (default: until Ctrl-C).") var duration: String?
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
     /// The process id of the command that has started the banks. They end together with it.
     @Option(help: .hidden) var parent: Int32?
     /// The banks belong to the cluster, and end with its last node.
@@ -70,7 +70,7 @@ struct BankCommand: ParsableCommand {
         configuration.stops = { Interrupts.count }
         let result = try BankRunner.run(configuration)
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
-        Terminal.out(json ? result.json : result.table)
+        output.render(result, text: result.table)
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }
     }
 
