@@ -347,45 +347,42 @@ struct ClientCoreTests {
     @Test("a call goes to the leader of its group and brings the reply's bytes")
     func call() throws {
         var world = World()
-        var writer = WireWriter()
-        PositionRequest(participant: ParticipantID(5)).encode(into: &writer)
         let taken = world.core.call(
-            .position, body: writer.bytes, to: .leader(ShardID(1)), deadline: world.now + .seconds(1), token: 4,
+            PositionRequest(participant: ParticipantID(5)), deadline: world.now + .seconds(1), token: 4,
             now: world.now, &world.out)
         world.step(5)
         #expect(taken)
         let call = try #require(world.calls.first)
-        guard case .reply(.positionReply, let body) = call.result else { return #expect(Bool(false)) }
-        let reply = try body.withUnsafeBytes { bytes throws(WireError) in try PositionReply.decode(bytes) }
+        let reply = try #require(call.result.reply(as: PositionReply.self))
         #expect(call.token == 4 && reply.participant == ParticipantID(5))
     }
 
     @Test("windows and reports are requested by calls too")
     func windows() throws {
         var world = World()
-        let queries: [(message: any ClientMessage, shard: ShardID)] = [
-            (WindowRequest(.cutOff(WindowID(3))), .directory),
-            (ReportRequest(shard: ShardID(2), window: WindowID(1)), ShardID(2)),
+        let (deadline, report) = (world.now + .seconds(1), ReportRequest(shard: ShardID(2), window: WindowID(1)))
+        let taken = [
+            world.core.call(
+                WindowRequest(.cutOff(WindowID(3))), deadline: deadline, token: 0, now: world.now, &world.out),
+            world.core.call(report, deadline: deadline, token: 1, now: world.now, &world.out),
         ]
-        for (message, shard) in queries {
-            var writer = WireWriter()
-            message.encode(into: &writer)
-            let taken = world.core.call(
-                type(of: message).frameType, body: writer.bytes, to: .leader(shard), deadline: world.now + .seconds(1),
-                token: UInt64(shard.rawValue), now: world.now, &world.out)
-            #expect(taken)
-        }
         world.step(5)
-        #expect(world.calls.count == 2)
-        for call in world.calls {
-            guard case .reply(let type, let body) = call.result else { return #expect(Bool(false)) }
-            if call.token == 0 {
-                let reply = try body.withUnsafeBytes { bytes throws(WireError) in try WindowReply.decode(bytes) }
-                #expect(type == .windowReply && reply.result == .notNext && reply.windows == .first)
-            } else {
-                let reply = try body.withUnsafeBytes { bytes throws(WireError) in try ReportReply.decode(bytes) }
-                #expect(type == .reportReply && reply.result == .notClosed && reply.shard == ShardID(2))
-            }
+        try #require(taken == [true, true] && world.calls.count == 2)
+        let results = world.calls.sorted { $0.token < $1.token }.map(\.result)
+        let windows = try #require(results[0].reply(as: WindowReply.self))
+        #expect(windows.result == .notNext && windows.windows == .first)
+        let page = try #require(results[1].reply(as: ReportReply.self))
+        #expect(page.result == .notClosed && page.shard == ShardID(2))
+    }
+
+    @Test("a request is not taken if the topology lacks its target, or if an unsafe recovery names no node")
+    func withoutTarget() {
+        var world = World()
+        let beyond = ShardID(UInt16(world.core.topology.placements.count))
+        for operation in [Operation.transferLeadership(shard: beyond, to: nil), .recoverShard(ShardID(1))] {
+            let taken = world.core.call(
+                OperateRequest(operation), deadline: world.now + .seconds(1), token: 0, now: world.now, &world.out)
+            #expect(!taken)
         }
     }
 }

@@ -27,7 +27,7 @@ struct ConnectionTests {
         world.cluster.nodes[leader].isFull = true
         world.submit(1, within: .seconds(1))
         let isTaken = world.core.call(
-            .cluster, body: [], to: .node(NodeID(UInt32(leader + 1))), deadline: world.now + .seconds(1), token: 9,
+            ClusterRequest(to: .node(NodeID(UInt32(leader + 1)))), deadline: world.now + .seconds(1), token: 9,
             now: world.now, &world.out)
         world.step(500)
         #expect(isTaken && world.core.blockers(now: world.now) == ["too many connections to node \(leader + 1)"])

@@ -43,7 +43,7 @@ struct SharesTests {
     @discardableResult
     private func query(_ count: Int, of debtor: UInt32, from client: TestClient) -> TestClient {
         let ids = Array(repeating: payments(of: debtor, 1)[0].id, count: count)
-        send(from: client) { Query.encode(request: 1, shard: Self.shard, ids, into: &$0) }
+        send(from: client) { Query(shard: Self.shard, ids: ids).encode(request: 1, into: &$0) }
         return client
     }
 

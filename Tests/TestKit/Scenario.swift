@@ -66,7 +66,9 @@ package final class Scenario {
     /// What is known of an id, queried in the same way.
     package func query(_ id: TransactionID) -> Decision? {
         let shard = cluster.topology.slots.route(id)
-        return sendRequest(shard, atMost: 5_000) { send { Query.encode(request: $0, shard: shard, [id], into: &$1) } }
+        return sendRequest(shard, atMost: 5_000) {
+            send { Query(shard: shard, ids: [id]).encode(request: $0, into: &$1) }
+        }
     }
 
     private func sendRequest(_ shard: ShardID, atMost milliseconds: Int, _ send: () -> UInt64) -> Decision? {

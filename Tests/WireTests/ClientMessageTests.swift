@@ -70,7 +70,6 @@ struct ClientMessageTests {
         let noise = (0..<random.below(300)).map { _ in UInt8(truncatingIfNeeded: random.next()) }
         noise.withUnsafeBytes {
             _ = try? Submit.decode($0)
-            _ = try? Query.decode($0)
             _ = try? Decisions.decode($0)
             _ = try? FeedFrame.decode($0)
         }
@@ -200,11 +199,8 @@ struct RecordMessageTests {
     @Test("a query carries ids")
     func query() throws {
         let ids = (0..<3).map { Samples.instruction($0).id }
-        let (header, body) = try Self.frame { Query.encode(request: 7, shard: ShardID(3), ids, into: &$0) }
+        let (header, body) = try Self.frame { Query(shard: ShardID(3), ids: ids).encode(request: 7, into: &$0) }
         #expect(header.type == .query)
-        try body.withUnsafeBytes { body in
-            let query = try Query.decode(body)
-            #expect((0..<query.count).map { query[$0] } == ids)
-        }
+        #expect(try Query.decode(body).ids == ids)
     }
 }

@@ -58,7 +58,8 @@ struct ProtocolDocumentTests {
         #expect(try example("submitReply") == reply)
         let refusal = Refusal(.notLeader, shard: ShardID(3), leader: NodeID(2), leaderAddress: "127.77.1.2:7402")
         #expect(try example("refusal") == frame { refusal.encode(request: 5, into: &$0) })
-        #expect(try example("query") == frame { Query.encode(request: 6, shard: ShardID(3), [payment.id], into: &$0) })
+        #expect(
+            try example("query") == frame { Query(shard: ShardID(3), ids: [payment.id]).encode(request: 6, into: &$0) })
         let subscribe = Subscribe(
             shard: ShardID(3), participant: ParticipantID(104), cluster: cluster, next: Ordinal(1_000))
         #expect(try example("subscribe") == frame { subscribe.encode(request: 7, into: &$0) })

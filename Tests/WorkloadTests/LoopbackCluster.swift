@@ -197,8 +197,8 @@ private final class Server: SecureConnectionDelegate {
             FeedFrame.encode(request: header.request, shard: shard, next: Ordinal(1), lines: [], into: &writer)
         case .query:
             let query = (try? Query.decode(body))!
-            let answers = (0..<query.count).map { position in
-                decided[query[position]]
+            let answers = query.ids.map { id in
+                decided[id]
                     ?? Decision(
                         outcome: .unsupported, status: .notFound, slot: 0,
                         window: WindowID(1), index: .zero, shard: query.shard,

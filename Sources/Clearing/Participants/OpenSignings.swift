@@ -23,20 +23,15 @@ struct OpenSignings {
     /// Queries all of them. Call this once a second, because some still wait for their end.
     func query(_ driver: ClientDriver, now: MonotonicTime) {
         for (agreement, identity) in open {
-            let shard = driver.core.topology.slots.route(agreement.signing)
-            var writer = WireWriter()
-            Query.encode(request: 0, shard: shard, [agreement.signing], into: &writer)
-            _ = driver.call(
-                .query, body: Array(writer.bytes[FrameHeader.size...]), to: .leader(shard), identity: identity,
-                deadline: now + .seconds(1), token: agreement.number, now: now)
+            let query = Query(agreement.signing, in: driver.core.topology.slots)
+            _ = driver.call(query, identity: identity, deadline: now + .seconds(1), token: agreement.number, now: now)
         }
     }
 
     /// Receives the replies to `query`. Without a reply, the next query may get one.
     mutating func receive(_ calls: [CallCompletion]) throws(LoadError) {
         for call in calls {
-            guard case .reply(_, let body) = call.result,
-                let decision = try? body.withUnsafeBytes({ try Decisions.decode($0)[0] }),
+            guard let decision = call.result.reply(as: QueryReply.self)?.decisions[0],
                 decision.status != .decided || decision.outcome != .reserved
             else { continue }
             // If the cluster does not know the signing any more, the payer can sign again.

@@ -38,13 +38,13 @@ extension ClientCore {
             forgetLeader(connections[connection].node)
             leaveFeeds(of: connection, now)
         case .feed: receiveFeed(header.request, body, on: connection, &out)
-        case .queryReply, .positionReply, .clusterReply, .directoryChangeReply, .directoryListReply, .operateReply,
-            .windowReply, .reportReply:
+        default:
+            guard connections[connection].phase != .handshaking, header.request != 0 else { return fail(connection) }
+            // No slot: the request passed its deadline, or another node replied to it before.
             guard let slot = slab.slot(of: header.request) else { return }
-            guard slab.entries[Int(slot)].type.reply == header.type else { return fail(connection) }
+            guard slab.entries[Int(slot)].replyType == header.type else { return fail(connection) }
             replied(slot, by: connection, now, &out)
             end(slot, call: .reply(header.type, Array(body)), &out)
-        default: fail(connection)
         }
     }
 

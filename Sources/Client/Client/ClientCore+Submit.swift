@@ -51,28 +51,35 @@ extension ClientCore {
         return taken
     }
 
-    /// Sends a request that is not a payment: a query, a position, a change of the directory or an operator's command.
+    /// Sends a request to its target. Its result is a `CallCompletion` with this token.
     ///
-    /// - Parameter repeatable: whether it is idempotent, so that the client may send it again if it does not know
-    ///   whether the first one arrived.
-    package mutating func call(
-        _ type: FrameType, body: [UInt8], to target: CallTarget, identity: Int = 0, repeatable: Bool = true,
-        deadline: MonotonicTime, token: UInt64, now: MonotonicTime, _ out: inout ClientOutput
+    /// - Parameter repeatable: whether the client sends it again if it does not know whether the first one arrived.
+    /// - Returns: `false` if `maximumPending` requests are pending, or if the topology does not have the target.
+    package mutating func call<R: Request>(
+        _ request: R, identity: Int = 0, repeatable: Bool = R.isIdempotent, deadline: MonotonicTime, token: UInt64,
+        now: MonotonicTime, _ out: inout ClientOutput
     ) -> Bool {
+        var body = WireWriter()
+        request.encode(into: &body)
         precondition(body.count + FrameHeader.size <= Limits.maximumFrameBytes, "frame too long")
         let route: Int
-        switch target {
-        case .leader(let shard): route = Int(shard.rawValue)
+        switch request.target(topology.slots) {
+        // The directory's route tries one replica after the other.
+        case .anyNode: route = Int(ShardID.directory.rawValue)
+        case .leader(let shard):
+            guard shard.rawValue < topology.placements.count else { return false }
+            route = Int(shard.rawValue)
         case .node(let node):
             guard let position = topology.nodes.firstIndex(where: { $0.id == node }) else { return false }
             route = topology.placements.count + position
         }
-        guard route < routes.count, let slot = slab.allocate() else { return false }
-        slab.entries[Int(slot)].type = type
+        guard let slot = slab.allocate() else { return false }
+        slab.entries[Int(slot)].type = R.frameType
+        slab.entries[Int(slot)].replyType = R.Reply.frameType
         slab.entries[Int(slot)].isBatch = true
         slab.entries[Int(slot)].repeatable = repeatable
         slab.entries[Int(slot)].bytes = Int32(FrameHeader.size + body.count)
-        slab.batches[Int(slot)].body = body
+        slab.batches[Int(slot)].body = body.bytes
         begin(slot, identity: identity, route: Int32(route), token: token, deadline: deadline, now)
         dispatch(slot, now, &out)
         return true

@@ -176,20 +176,3 @@ extension RecordResult {
         }
     }
 }
-
-extension FrameType {
-    /// The frame type of a call's reply.
-    var reply: FrameType? {
-        switch self {
-        case .query: .queryReply
-        case .position: .positionReply
-        case .cluster: .clusterReply
-        case .directoryChange: .directoryChangeReply
-        case .directoryList: .directoryListReply
-        case .operate: .operateReply
-        case .window: .windowReply
-        case .report: .reportReply
-        default: nil
-        }
-    }
-}

@@ -72,17 +72,18 @@ package struct Completion: Hashable, Sendable {
     package var result: RecordResult
 }
 
-package enum CallTarget: Hashable, Sendable {
-    case leader(ShardID)
-    case node(NodeID)
-}
-
 package enum CallResult: Sendable {
     /// Type and body of the reply.
     case reply(FrameType, [UInt8])
     case refused(Refusal)
     /// The deadline passed. Or the connection was lost and the call must not be repeated.
     case unknown
+
+    /// `nil` unless this is a reply of this type that can be read.
+    package func reply<Reply: ClientMessage>(as _: Reply.Type) -> Reply? {
+        guard case .reply(Reply.frameType, let body) = self else { return nil }
+        return try? Reply.decode(body)
+    }
 }
 
 package struct CallCompletion: Sendable {

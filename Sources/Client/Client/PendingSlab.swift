@@ -19,6 +19,7 @@ struct Pending {
 
     var state = PendingState.free
     var type = FrameType.submit
+    var replyType = FrameType.submitReply
     /// Its connection was lost or silent while it was in flight. It may be decided even if a later try is refused.
     var inDoubt = false
     /// Whether it may be sent again when it is in doubt.

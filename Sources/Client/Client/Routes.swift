@@ -13,7 +13,7 @@ import Wire
 struct Route {
     /// The nodes that hold replicas, as positions in the topology. A fixed route has one node.
     var replicas: [Int]
-    /// The route of a `CallTarget.node`. It always goes to this node, so no leader is needed.
+    /// The route of a `RequestTarget.node`. It always goes to this node, so no leader is needed.
     var isFixed = false
     /// Position of the leader's node, or `Route.unknown`.
     var leader: Int

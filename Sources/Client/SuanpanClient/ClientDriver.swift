@@ -90,12 +90,9 @@ package final class ClientDriver {
     }
 
     package func call(
-        _ type: FrameType, body: [UInt8], to target: CallTarget, identity: Int = 0, repeatable: Bool = true,
-        deadline: MonotonicTime, token: UInt64, now: MonotonicTime
+        _ request: some Request, identity: Int = 0, deadline: MonotonicTime, token: UInt64, now: MonotonicTime
     ) -> Bool {
-        core.call(
-            type, body: body, to: target, identity: identity, repeatable: repeatable, deadline: deadline,
-            token: token, now: now, &out)
+        core.call(request, identity: identity, deadline: deadline, token: token, now: now, &out)
     }
 
     package func subscribe(

@@ -97,23 +97,18 @@ package final class SuanpanClient: Sendable {
         for (shard, positions) in byShard.sorted(by: { $0.key < $1.key }) {
             for start in stride(from: 0, to: positions.count, by: Limits.maximumRecords) {
                 let part = positions[start..<min(start + Limits.maximumRecords, positions.count)]
-                var writer = WireWriter()
-                Query.encode(request: 0, shard: shard, part.map { ids[$0] }, into: &writer)
-                let body = Array(writer.bytes[FrameHeader.size...])
-                try Self.read(try call(.query, body: body, to: .leader(shard), within: seconds)) { bytes in
-                    let decisions = try Decisions.decode(bytes)
-                    guard decisions.count == part.count else {
-                        throw WireError.invalid(field: "decision count", value: UInt64(decisions.count))
-                    }
-                    for (position, id) in part.enumerated() { replies[id] = decisions[position] }
+                let decisions = try send(Query(shard: shard, ids: part.map { ids[$0] }), within: seconds).decisions
+                guard decisions.count == part.count else {
+                    throw ClientError.badReply(.invalid(field: "decision count", value: UInt64(decisions.count)))
                 }
+                for (position, id) in part.enumerated() { replies[id] = decisions[position] }
             }
         }
         return replies.map { $0! }
     }
 
     package func position(of participant: ParticipantID) throws -> PositionReply {
-        try call(PositionRequest(participant: participant), to: .leader(topology.slots.home(of: participant)))
+        try send(PositionRequest(participant: participant))
     }
 
     // MARK: - Windows
@@ -121,16 +116,15 @@ package final class SuanpanClient: Sendable {
     /// Applies an operation to the settlement windows; without one, only queries their state. Operations are
     /// idempotent: a retry gets `done` again.
     package func windows(_ operation: WindowOperation? = nil) throws -> WindowReply {
-        try call(WindowRequest(operation), to: .leader(.directory))
+        try send(WindowRequest(operation))
     }
 
     /// A shard's report of a window, with all rows that the certificate may see. Window 0 only queries the shard's
     /// window state.
     package func report(of shard: ShardID, window: WindowID) throws -> ReportReply {
-        var whole: ReportReply = try call(ReportRequest(shard: shard, window: window), to: .leader(shard))
+        var whole: ReportReply = try send(ReportRequest(shard: shard, window: window))
         while whole.hasMore, let last = whole.rows.last {
-            let page: ReportReply = try call(
-                ReportRequest(shard: shard, window: window, after: last.participant), to: .leader(shard))
+            let page: ReportReply = try send(ReportRequest(shard: shard, window: window, after: last.participant))
             // Meanwhile the shard may have forgotten the report.
             guard page.result == .found else { return page }
             whole.rows += page.rows
@@ -145,14 +139,10 @@ package final class SuanpanClient: Sendable {
     /// - Throws: `ClientError.refused` if a node has too many connections to take this client.
     package func windowStatuses() throws -> [(shard: ShardID, reply: ReportReply?)] {
         let shards = topology.placements.map(\.shard).filter { !$0.isDirectory }
-        let replies = shards.map { shard in
-            var writer = WireWriter()
-            ReportRequest(shard: shard, window: .zero).encode(into: &writer)
-            return start(.report, body: writer.bytes, to: .leader(shard), within: 2)
-        }
+        let replies = shards.map { start(ReportRequest(shard: $0, window: .zero), within: 2) }
         return try zip(shards, replies).map { shard, reply -> (shard: ShardID, reply: ReportReply?) in
             do {
-                return (shard, try Self.read(try reply.wait()) { bytes in try ReportReply.decode(bytes) })
+                return (shard, try ReportReply.decode(try reply.wait()))
             } catch ClientError.refused(let refusal) where refusal.code == .tooManyConnections {
                 throw ClientError.refused(refusal)
             } catch {
@@ -182,10 +172,10 @@ package final class SuanpanClient: Sendable {
     // MARK: - The cluster
 
     /// Fetches one node's view of the cluster. Any node can reply; the client tries the leader of the directory first.
-    package func cluster() throws -> ClusterReply { try call(ClusterRequest(), to: .leader(.directory)) }
+    package func cluster() throws -> ClusterReply { try send(ClusterRequest()) }
 
     package func openDays(of shard: ShardID) throws -> ClosedRange<BusinessDay>? {
-        let reply: ClusterReply = try call(ClusterRequest(), to: .leader(shard))
+        let reply: ClusterReply = try send(ClusterRequest(to: .leader(shard)))
         return reply.groups.first { $0.shard == shard }?.openDays
     }
 
@@ -195,7 +185,7 @@ package final class SuanpanClient: Sendable {
         return max(today, try openDays(of: shard)?.lowerBound ?? today)
     }
 
-    package func cluster(node: NodeID) throws -> ClusterReply { try call(ClusterRequest(), to: .node(node)) }
+    package func cluster(node: NodeID) throws -> ClusterReply { try send(ClusterRequest(to: .node(node))) }
 
     /// Sends changes to the directory, in order. Many changes need several requests, each of which is atomic. Nothing
     /// is sent after a refused one.
@@ -205,7 +195,7 @@ package final class SuanpanClient: Sendable {
         var reply = DirectoryChangeReply(version: .zero)
         var applied = 0
         for request in DirectoryChangeRequest.requests(for: changes) where reply.failures.isEmpty {
-            reply = try call(request, to: .leader(.directory))
+            reply = try send(request)
             reply.failures = reply.failures.map { .init(change: $0.change + applied, error: $0.error) }
             if reply.failures.isEmpty { applied += request.changes.count }
         }
@@ -217,8 +207,7 @@ package final class SuanpanClient: Sendable {
         var items: [DirectoryChange] = []
         var cursor: UInt64 = 0
         repeat {
-            let reply: DirectoryListReply = try call(
-                DirectoryListRequest(subject, cursor: cursor), to: .leader(.directory))
+            let reply: DirectoryListReply = try send(DirectoryListRequest(subject, cursor: cursor))
             items += reply.items
             cursor = reply.next
         } while cursor != 0
@@ -233,8 +222,8 @@ package final class SuanpanClient: Sendable {
     /// The participant's profile; `nil` if the directory has none.
     package func profile(of id: ParticipantID) throws -> ParticipantProfile? {
         guard id != .none else { return nil }
-        let reply: DirectoryListReply = try call(
-            DirectoryListRequest(.profiles, cursor: UInt64(id.rawValue) - 1, maximumItems: 1), to: .leader(.directory))
+        let reply: DirectoryListReply = try send(
+            DirectoryListRequest(.profiles, cursor: UInt64(id.rawValue) - 1, maximumItems: 1))
         guard case .profile(let profile)? = reply.items.first, profile.participant == id else { return nil }
         return profile
     }
@@ -247,15 +236,16 @@ package final class SuanpanClient: Sendable {
     /// The merchant with this number; `nil` if the directory has none.
     package func merchant(_ id: MerchantID) throws -> Merchant? {
         guard id != .zero else { return nil }
-        let reply: DirectoryListReply = try call(
-            DirectoryListRequest(.merchants, cursor: id.rawValue - 1, maximumItems: 1), to: .leader(.directory))
+        let reply: DirectoryListReply = try send(
+            DirectoryListRequest(.merchants, cursor: id.rawValue - 1, maximumItems: 1))
         guard case .merchant(let merchant)? = reply.items.first, merchant.id == id else { return nil }
         return merchant
     }
 
     /// Sends an operator's command. If the reply is lost, the command is not sent again.
-    package func operate(_ operation: Operation, at target: CallTarget) throws -> OperateReply {
-        try call(OperateRequest(operation), to: target, repeatable: false)
+    package func operate(_ operation: Operation, at target: RequestTarget) throws -> OperateReply {
+        guard case .node(let node) = target else { return try send(OperateRequest(operation)) }
+        return try send(OperateRequest(operation, at: node))
     }
 
     // MARK: - Calls
@@ -264,36 +254,14 @@ package final class SuanpanClient: Sendable {
         .milliseconds(UInt64(max(seconds ?? timeoutSeconds, 0.001) * 1_000))
     }
 
-    private func call<Reply: ClientMessage>(
-        _ message: some ClientMessage, to target: CallTarget, repeatable: Bool = true
-    ) throws -> Reply {
-        var writer = WireWriter()
-        message.encode(into: &writer)
-        let body = try call(type(of: message).frameType, body: writer.bytes, to: target, repeatable: repeatable)
-        return try Self.read(body) { bytes in try Reply.decode(bytes) }
+    package func send<R: Request>(_ request: R, within seconds: Double? = nil) throws -> R.Reply {
+        let body = try start(request, within: seconds).wait()
+        do { return try R.Reply.decode(body) } catch { throw ClientError.badReply(error) }
     }
 
-    private static func read<Value>(
-        _ body: [UInt8], _ decode: (UnsafeRawBufferPointer) throws -> Value
-    ) throws -> Value {
-        do { return try body.withUnsafeBytes(decode) } catch let error as WireError {
-            throw ClientError.badReply(error)
-        }
-    }
-
-    private func call(
-        _ type: FrameType, body: [UInt8], to target: CallTarget, repeatable: Bool = true, within seconds: Double? = nil
-    ) throws -> [UInt8] {
-        try start(type, body: body, to: target, repeatable: repeatable, within: seconds).wait()
-    }
-
-    private func start(
-        _ type: FrameType, body: [UInt8], to target: CallTarget, repeatable: Bool = true, within seconds: Double? = nil
-    ) -> EventLoopFuture<[UInt8]> {
+    private func start(_ request: some Request, within seconds: Double?) -> EventLoopFuture<[UInt8]> {
         let (worker, span) = (worker, timeout(seconds))
-        return loop.flatSubmit {
-            worker.value.call(type, body: body, to: target, repeatable: repeatable, within: span)
-        }
+        return loop.flatSubmit { worker.value.call(request, within: span) }
     }
 }
 
@@ -321,14 +289,11 @@ private final class Worker: ClientDriverOwner {
         return promise.futureResult
     }
 
-    func call(
-        _ type: FrameType, body: [UInt8], to target: CallTarget, repeatable: Bool, within span: MonotonicTime.Span
-    ) -> EventLoopFuture<[UInt8]> {
+    func call(_ request: some Request, within span: MonotonicTime.Span) -> EventLoopFuture<[UInt8]> {
         let promise = driver.loop.makePromise(of: [UInt8].self)
         lastToken += 1
         let now = Clocks.monotonic()
-        let taken = driver.call(
-            type, body: body, to: target, repeatable: repeatable, deadline: now + span, token: lastToken, now: now)
+        let taken = driver.call(request, deadline: now + span, token: lastToken, now: now)
         if taken { calls[lastToken] = promise } else { promise.fail(ClientError.notTaken) }
         driver.scheduleIteration()
         return promise.futureResult

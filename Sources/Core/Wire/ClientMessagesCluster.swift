@@ -1,9 +1,17 @@
 import ClearingModel
 
 /// Requests a node's view of the cluster.
-public struct ClusterRequest: ClientMessage, Hashable {
+public struct ClusterRequest: Request, Hashable {
+    public typealias Reply = ClusterReply
+    public static let hasLargeReply = true
     public static let frameType = FrameType.cluster
-    public init() {}
+
+    /// The node whose view is wanted. It is not sent.
+    public var receiver: RequestTarget
+    public init(to receiver: RequestTarget = .anyNode) { self.receiver = receiver }
+
+    public var senders: Senders { .anybody }
+    public func target(_ slots: SlotMap) -> RequestTarget { receiver }
 
     public static let blank = ClusterRequest()
     public mutating func fields(_ coder: inout some FieldCoder) {}

@@ -87,8 +87,9 @@ public enum DirectoryError: UInt8, Error, Sendable, CaseIterable {
     }
 }
 
-/// Changes of the directory, in this order. Only operators may send them, and only to the leader of the directory.
-public struct DirectoryChangeRequest: ClientMessage, Hashable {
+/// Changes of the directory, in this order.
+public struct DirectoryChangeRequest: Request, Hashable {
+    public typealias Reply = DirectoryChangeReply
     public static let frameType = FrameType.directoryChange
     public static let maximumChanges = 2_000
     /// So many changes fit into one entry, unless they are profiles with long names.
@@ -96,6 +97,9 @@ public struct DirectoryChangeRequest: ClientMessage, Hashable {
 
     public var changes: [DirectoryChange]
     public init(changes: [DirectoryChange]) { self.changes = changes }
+
+    public var senders: Senders { .operators }
+    public func target(_ slots: SlotMap) -> RequestTarget { .leader(.directory) }
 
     /// Splits changes into as few requests as possible, each of which fits into one entry.
     public static func requests(for changes: [DirectoryChange]) -> [DirectoryChangeRequest] {
@@ -158,8 +162,10 @@ public struct DirectoryChangeReply: ClientMessage, Hashable {
     }
 }
 
-/// Requests one page of the directory. Everybody may list merchants and profiles: a wallet shows their names.
-public struct DirectoryListRequest: ClientMessage, Hashable {
+/// Requests one page of the directory.
+public struct DirectoryListRequest: Request, Hashable {
+    public typealias Reply = DirectoryListReply
+    public static let hasLargeReply = true
     public static let frameType = FrameType.directoryList
     public static let maximumItems = 4_096
     /// A page has at most so many profiles. With the longest names, more would not fit into a frame.
@@ -183,6 +189,10 @@ public struct DirectoryListRequest: ClientMessage, Hashable {
         self.cursor = cursor
         self.maximumItems = maximumItems
     }
+
+    /// A wallet shows the names of merchants and participants.
+    public var senders: Senders { subject == .merchants || subject == .profiles ? .anybody : .overseers }
+    public func target(_ slots: SlotMap) -> RequestTarget { .leader(.directory) }
 
     public static let blank = DirectoryListRequest(.participants)
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {

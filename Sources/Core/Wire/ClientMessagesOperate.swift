@@ -17,13 +17,38 @@ public enum Operation: Hashable, Sendable {
     /// Confirms the date to a leader whose clock is days ahead of its log. If its clock shows this day, the leader
     /// follows the clock. Repeat the command until the reply is `done`.
     case confirmDate(shard: ShardID, today: BusinessDay)
+
+    /// The group that the operation changes.
+    public var shard: ShardID {
+        switch self {
+        case .transferLeadership(let shard, _), .replaceReplica(let shard, _), .recoverShard(let shard),
+            .restartCredits(let shard, _, _), .confirmDate(let shard, _):
+            shard
+        }
+    }
 }
 
-public struct OperateRequest: ClientMessage, Hashable {
+public struct OperateRequest: Request, Hashable {
+    public typealias Reply = OperateReply
+    public static let isIdempotent = false
     public static let frameType = FrameType.operate
 
     public var operation: Operation
-    public init(_ operation: Operation) { self.operation = operation }
+    /// The node that gets it; `nil` = the shard's leader. It is not sent.
+    public var node: NodeID?
+
+    public init(_ operation: Operation, at node: NodeID? = nil) {
+        self.operation = operation
+        self.node = node
+    }
+
+    public var senders: Senders { .operators }
+    public func target(_ slots: SlotMap) -> RequestTarget {
+        if let node { return .node(node) }
+        // Every replica would obey, so none may get it by chance. There is no node 0.
+        if case .recoverShard = operation { return .node(.zero) }
+        return .leader(operation.shard)
+    }
 
     public static let blank = OperateRequest(.recoverShard(.directory))
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.field(&operation) }

@@ -2,11 +2,15 @@ import ClearingModel
 
 /// Queries a participant's position at the leader of its home shard. The leader replies after it has confirmed that it
 /// leads.
-public struct PositionRequest: ClientMessage, Hashable {
+public struct PositionRequest: Request, Hashable {
+    public typealias Reply = PositionReply
     public static let frameType = FrameType.position
 
     public var participant: ParticipantID
     public init(participant: ParticipantID) { self.participant = participant }
+
+    public var senders: Senders { .overseersAndParticipant(participant) }
+    public func target(_ slots: SlotMap) -> RequestTarget { .leader(slots.home(of: participant)) }
 
     public static let blank = PositionRequest(participant: .none)
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.field(&participant) }

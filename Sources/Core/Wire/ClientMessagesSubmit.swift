@@ -115,31 +115,6 @@ public struct Decisions {
     }
 }
 
-/// Queries the outcomes of 1 to 8,192 ids of one shard. It only reads, and the ids stay in the received frame.
-public struct Query {
-    public static let idSize = 16
-
-    public let shard: ShardID
-    public let count: Int
-    public let ids: UnsafeRawBufferPointer
-
-    public static func decode(_ body: UnsafeRawBufferPointer) throws(WireError) -> Query {
-        let (shard, count, ids) = try RecordsFrameHead.decode(body, recordSize: idSize)
-        return Query(shard: shard, count: count, ids: ids)
-    }
-
-    public subscript(_ index: Int) -> TransactionID {
-        precondition(index >= 0 && index < count, "id outside the request")
-        return ids.loadUnaligned(fromByteOffset: index * Self.idSize, as: TransactionID.self)
-    }
-
-    public static func encode(request: UInt64, shard: ShardID, _ ids: [TransactionID], into writer: inout WireWriter) {
-        ids.withUnsafeBytes {
-            RecordsFrameHead.encode(.query, request: request, shard: shard, $0, recordSize: idSize, into: &writer)
-        }
-    }
-}
-
 /// Says that a node did not carry out the request with this id. It gives the reason, and where and when to retry.
 public struct Refusal: ClientMessage, Hashable {
     public static let frameType = FrameType.refusal

@@ -42,13 +42,21 @@ extension WindowOperation: WireValue {
 }
 
 /// Queries the state of the windows at the directory's leader, and applies `operation` if it is not `nil`.
-///
-/// Everybody may query. Operators may send every operation, and a settlement agent may send `settled`.
-public struct WindowRequest: ClientMessage, Hashable {
+public struct WindowRequest: Request, Hashable {
+    public typealias Reply = WindowReply
     public static let frameType = FrameType.window
 
     public var operation: WindowOperation?
     public init(_ operation: WindowOperation? = nil) { self.operation = operation }
+
+    public var senders: Senders {
+        switch operation {
+        case nil: .anybody
+        case .settled: .operatorsAndSettlementAgents
+        case .cutOff, .schedule: .operators
+        }
+    }
+    public func target(_ slots: SlotMap) -> RequestTarget { .leader(.directory) }
 
     public static let blank = WindowRequest()
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
@@ -152,7 +160,9 @@ public struct SettlementRow: WireStruct, Hashable {
 ///
 /// Operators, regulators and settlement agents get all rows. Other participants get their own rows, and those of
 /// participants that they sponsor.
-public struct ReportRequest: ClientMessage, Hashable {
+public struct ReportRequest: Request, Hashable {
+    public typealias Reply = ReportReply
+    public static let hasLargeReply = true
     public static let frameType = FrameType.report
 
     public var shard: ShardID
@@ -166,6 +176,9 @@ public struct ReportRequest: ClientMessage, Hashable {
         self.window = window
         self.after = after
     }
+
+    public var senders: Senders { .anybody }
+    public func target(_ slots: SlotMap) -> RequestTarget { .leader(shard) }
 
     public static let blank = ReportRequest(shard: .directory, window: .zero)
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {

@@ -29,6 +29,8 @@ public enum FrameType: UInt8, Sendable, CaseIterable {
     case windowReply = 34
     case report = 35
     case reportReply = 36
+    case fetch = 37
+    case fetchReply = 38
     // Between nodes
     case raft = 64
     case creditBatch = 65

@@ -16,6 +16,10 @@ extension WireValue {
         try reader.expectEnd()
         return value
     }
+
+    public static func decode(_ bytes: [UInt8]) throws(WireError) -> Self {
+        try bytes.withUnsafeBytes { bytes throws(WireError) in try decode(bytes) }
+    }
 }
 
 /// A struct with one list of its fields, `fields`. The same list writes the fields and reads them:

@@ -261,12 +261,8 @@ final class LoadEngine: ClientDriverOwner {
     }
 
     private func query(_ id: TransactionID, identity: Int, _ now: MonotonicTime) {
-        let shard = configuration.topology.slots.route(id)
-        var writer = WireWriter(reserving: 40)
-        Query.encode(request: 0, shard: shard, [id], into: &writer)
-        let taken = driver.call(
-            .query, body: Array(writer.bytes[FrameHeader.size...]), to: .leader(shard), identity: identity,
-            deadline: now + timeout, token: 0, now: now)
+        let query = Query(id, in: configuration.topology.slots)
+        let taken = driver.call(query, identity: identity, deadline: now + timeout, token: 0, now: now)
         if taken { queriesInFlight += 1 }
     }
 

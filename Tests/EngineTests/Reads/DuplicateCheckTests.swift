@@ -107,7 +107,7 @@ struct DuplicateCheckTests {
         let other = TestClient([.participant(payment.id.debtor)])
         cluster.connect(other, to: leader.node)
         var writer = WireWriter()
-        Query.encode(request: 5, shard: ShardID(1), [payment.id], into: &writer)
+        Query(shard: ShardID(1), ids: [payment.id]).encode(request: 5, into: &writer)
         cluster.send(writer.bytes, from: other)
         cluster.settle()
         let count = reads { readOn { other.decisions[5] != nil } }

@@ -16,7 +16,7 @@ struct QueryTests {
             let client = TestClient([.regulator("test")])
             scenario.cluster.connect(client, to: leader)
             var writer = WireWriter()
-            Query.encode(request: 1, shard: shard, [id], into: &writer)
+            Query(shard: shard, ids: [id]).encode(request: 1, into: &writer)
             scenario.cluster.send(writer.bytes, from: client)
             scenario.cluster.settle()
             #expect(client.refusals[1]?.code == .wrongShard, "shard \(shard)")
@@ -39,13 +39,13 @@ struct ReadWindowTests {
 
         machine.holdsDisk = true
         var writer = WireWriter()
-        for request in UInt64(1)...10_000 { Query.encode(request: request, shard: ShardID(1), ids, into: &writer) }
+        for request in UInt64(1)...10_000 { Query(shard: ShardID(1), ids: ids).encode(request: request, into: &writer) }
         cluster.send(writer.bytes, from: client)
         cluster.settle()
         let taken = Limits.maximumReads / 2 / ids.count
         var found = engine.inspectResources()
         #expect(found.reads == Limits.maximumReads / 2 && found.connectionRequests == taken)
-        #expect(found.connectionBytes == taken * (FrameHeader.size + 8 + ids.count * Query.idSize))
+        #expect(found.connectionBytes == taken * (FrameHeader.size + 8 + ids.count * MemoryLayout<TransactionID>.size))
         let reads = machine.heldOperations.filter { if case .read = $0.kind { true } else { false } }
         #expect(reads.count <= Limits.originalReads)
         #expect(client.decisions.isEmpty && client.refusals.count == 10_000 - taken)
@@ -78,7 +78,7 @@ struct ReadWindowTests {
         cluster.run(milliseconds: 5)
         var writer = WireWriter()
         for request in UInt64(1)...20 {
-            Query.encode(request: request, shard: ShardID(1), ids, into: &writer)
+            Query(shard: ShardID(1), ids: ids).encode(request: request, into: &writer)
             PositionRequest(participant: scenario.participants[0]).encode(request: 100 + request, into: &writer)
         }
         cluster.send(writer.bytes, from: client)
@@ -128,7 +128,8 @@ struct ReadWindowTests {
             (CertificateHolder.participant(id.debtor), nil), (.regulator("r"), nil), (.operator("o"), nil),
             (.participant(scenario.participants[5]), RefusalCode.unauthorised),
         ] {
-            #expect(refusal(role, of: leader) { Query.encode(request: 5, shard: ShardID(1), [id], into: &$0) } == code)
+            #expect(
+                refusal(role, of: leader) { Query(shard: ShardID(1), ids: [id]).encode(request: 5, into: &$0) } == code)
         }
         for node in cluster.machines.map(\.node) {
             let code = refusal(.regulator("r"), of: node) {

@@ -123,11 +123,6 @@ final class DirectoryShard {
 /// Directory requests of operators and readers.
 extension Engine {
     func changeDirectory(_ request: DirectoryChangeRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        guard connection.authority.operatorName != nil else {
-            return refuse(
-                reply, shard: .directory, .unauthorised,
-                message: "only an operator changes the directory; this is \(connection.authority.summary)")
-        }
         guard logCommand(for: reply, { $0.add(request) }) else { return }
         emit(.directoryChange, ["operator": connection.authority.summary, "changes": "\(request.changes.count)"])
     }
@@ -155,14 +150,7 @@ extension Engine {
         return directory.log(&builder, reply: reply, in: self) || refused(.notLeader)
     }
 
-    func listDirectory(_ request: DirectoryListRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        // Wallets show a payer who is paid.
-        let isPublic = request.subject == .merchants || request.subject == .profiles
-        guard isPublic || connection.authority.operatorName != nil || connection.authority.regulatorName != nil else {
-            return refuse(
-                reply, shard: .directory, .unauthorised,
-                message: "only operators and regulators list participants and permissions")
-        }
+    func listDirectory(_ request: DirectoryListRequest, _ reply: ReplyAddress) {
         // Only the leader replies, because another replica may have an old list. An operator who edits an old list and
         // sends it back would undo newer changes.
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }

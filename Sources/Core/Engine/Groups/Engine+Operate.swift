@@ -2,25 +2,9 @@ import ClearingModel
 import Raft
 import Wire
 
-extension Operation {
-    /// The group that an operation changes.
-    fileprivate var shard: ShardID {
-        switch self {
-        case .transferLeadership(let shard, _), .replaceReplica(let shard, _), .recoverShard(let shard),
-            .restartCredits(let shard, _, _), .confirmDate(let shard, _):
-            shard
-        }
-    }
-}
-
 /// Handles the requests of operators.
 extension Engine {
     func operate(_ request: OperateRequest, _ reply: ReplyAddress, _ connection: Connection) {
-        guard connection.authority.operatorName != nil else {
-            return refuse(
-                reply, shard: .directory, .unauthorised,
-                message: "only an operator may request this operation; this is \(connection.authority.summary)")
-        }
         emit(.operation, ["operator": connection.authority.summary, "command": "\(request.operation)"])
         let shard = request.operation.shard
         guard Int(shard.rawValue) < groups.shardCount else {

@@ -92,7 +92,7 @@ extension Engine {
         where decision.statusCode == SubmitStatus.needsDuplicateCheck.rawValue
             || decision.outcomeCode == Outcome.dayClosed.rawValue
         {
-            let check = PendingCheck(request, shard: shard, isQuery: false, decisions: Array(decisions))
+            let check = PendingCheck(request, shard: shard, kind: .submit, decisions: Array(decisions))
             check.takeRecords(of: entry)
             return duplicateCheck.start(check, in: self)
         }

@@ -26,13 +26,7 @@ extension Engine {
 
     func respond(_ request: WindowRequest, _ reply: ReplyAddress, _ connection: Connection) {
         guard let directory, directory.group.isReady else { return refuse(reply, shard: .directory, .notLeader) }
-        let (ledger, authority) = (directory.ledger, connection.authority)
-        if let operation = request.operation, !authority.mayRequest(operation, in: ledger) {
-            return refuse(
-                reply, shard: .directory, .unauthorised,
-                message: "only an operator may request this, and a settlement agent may report a settlement; this is "
-                    + authority.summary)
-        }
+        let ledger = directory.ledger
         let result = ledger.reply(to: request.operation)
         guard let operation = request.operation, result == .done else {
             let state = WindowReply(
@@ -41,7 +35,7 @@ extension Engine {
             return send(state, to: reply)
         }
         guard logCommand(for: reply, { $0.add(operation) }) else { return }
-        emit(.operation, ["operator": authority.summary, "command": "\(operation)"])
+        emit(.operation, ["operator": connection.authority.summary, "command": "\(operation)"])
     }
 
     func respond(_ request: ReportRequest, _ reply: ReplyAddress, _ connection: Connection) {
@@ -78,9 +72,7 @@ extension ClearingShard {
         // The work is as large as the report, also for a participant that gets only one row.
         connection.largeReplies.bytes += report.rows.count * MemoryLayout<SettlementRow>.size
         let authority = connection.authority
-        let seesAll =
-            authority.operatorName != nil || authority.regulatorName != nil
-            || authority.isSettlementAgent(ledger.participant)
+        let seesAll = authority.isOverseer || authority.isSettlementAgent(ledger.participant)
         // With the hash, a participant could test guesses of the other rows.
         if seesAll { page.hash = report.hash }
         let first = report.rows.partitionPoint { $0.participant <= request.after }
@@ -125,23 +117,5 @@ extension ClearingShard {
         let isRequested =
             stream.restartDue != nil || stream.knownRestart > ledger.lastClosed(to: destination).number.restart
         return isRequested || ledger.isRestarting(to: destination)
-    }
-}
-
-extension Authority {
-    /// Operators may request every operation. A settlement agent may report what is settled.
-    fileprivate func mayRequest(_ operation: WindowOperation, in directory: DirectoryLedger) -> Bool {
-        if operatorName != nil { return true }
-        guard case .settled = operation else { return false }
-        return isSettlementAgent { directory.participant($0)?.record }
-    }
-
-    /// Whether this is the certificate of a settlement agent. It names no other participant, so that a node need not
-    /// look up thousands of them for a small request.
-    ///
-    /// - Parameter find: looks up a participant.
-    fileprivate func isSettlementAgent(_ find: (ParticipantID) -> Participant?) -> Bool {
-        guard participants.count == 1, let participant = find(participants[0]) else { return false }
-        return participant.kind == .settlementAgent && participant.status == .active
     }
 }

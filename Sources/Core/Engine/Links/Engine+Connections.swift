@@ -170,39 +170,6 @@ extension Engine {
         }
     }
 
-    private func dispatchClient(
-        _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection
-    ) throws(WireError) {
-        let reply = ReplyAddress(connection: connection.id, request: header.request)
-        let isLargeReply = header.type == .cluster || header.type == .directoryList || header.type == .report
-        if isLargeReply {
-            if connection.largeReplies.iteration != iteration { connection.largeReplies = (iteration, 0) }
-            guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
-                return refuse(reply, shard: .directory, .overloaded)
-            }
-        }
-        let outputBefore = connection.output.byteCount
-        defer { if isLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore } }
-        switch header.type {
-        case .submit: submit(try Submit.decode(body), bytes: header.length, reply, connection)
-        case .query: queries.query(try Query.decode(body), bytes: header.length, reply, connection, in: self)
-        case .position:
-            queries.position(try PositionRequest.decode(body), bytes: header.length, reply, connection, in: self)
-        case .cluster:
-            _ = try ClusterRequest.decode(body)
-            describeCluster(to: reply)
-        case .directoryChange: changeDirectory(try DirectoryChangeRequest.decode(body), reply, connection)
-        case .directoryList: listDirectory(try DirectoryListRequest.decode(body), reply, connection)
-        case .window: respond(try WindowRequest.decode(body), reply, connection)
-        case .report: respond(try ReportRequest.decode(body), reply, connection)
-        case .operate: operate(try OperateRequest.decode(body), reply, connection)
-        case .subscribe: subscriptions.subscribe(try Subscribe.decode(body), reply, connection, in: self)
-        case .goodbye: effects.close.append(connection.id)
-        default:
-            refuseAndClose(connection, .malformed, "a client does not send \(header.type)", request: header.request)
-        }
-    }
-
     private func sendHello(_ connection: Connection, as side: Hello.Side) {
         let cluster = configuration.topology.cluster
         let digest = side == .peer ? topologyDigest : nil

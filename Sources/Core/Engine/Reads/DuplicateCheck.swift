@@ -5,7 +5,7 @@ import Wire
 
 /// Makes submissions idempotent: gives the exact status for ids that were decided before. When an entry is applied, the
 /// ledger compares only fingerprints of the ids. So the leader reads the original record from the log and compares the
-/// complete records.
+/// complete records. Queries and fetches read their records in the same way.
 ///
 /// ```
 ///  new check ──▶ its client's queue ──▶ one of 16 reads ──▶ the originals in one entry ──▶ all compared: reply
@@ -96,7 +96,7 @@ final class DuplicateCheck {
                 check.needsVerified = true
                 break
             }
-            if status == .chooseAnotherSequence {
+            if status == .chooseAnotherSequence, !check.isDecoy {
                 guard fingerprint(original.instruction.id) == fingerprint(record.id) else {
                     // According to the ledger, the record at this position has the same fingerprint as the submitted
                     // id. This record has another fingerprint, so the wrong record was read.
@@ -129,14 +129,17 @@ final class DuplicateCheck {
     private func finish(_ check: PendingCheck, isUnreadable: Bool = false, in engine: Engine) {
         let (request, shard) = (check.request, check.shard.shard)
         count(-check.repeats, of: check)
-        if check.isQuery { engine.queries.end(request, in: engine) } else { engine.release(request) }
+        if check.kind == .submit { engine.release(request) } else { engine.queries.end(request, in: engine) }
         if isUnreadable {
             return engine.refuse(
-                request.reply, shard: shard, .unavailable, inDoubt: !check.isQuery,
+                request.reply, shard: shard, .unavailable, inDoubt: check.kind == .submit,
                 message: "the record of an earlier decision cannot be read on this replica")
         }
-        let type = check.isQuery ? FrameType.queryReply : .submitReply
-        engine.send(check.decisions[...], type, shard: shard, to: request.reply)
+        switch check.kind {
+        case .submit: engine.send(check.decisions[...], .submitReply, shard: shard, to: request.reply)
+        case .query: engine.send(check.decisions[...], .queryReply, shard: shard, to: request.reply)
+        case .fetch: engine.send(FetchReply(check.decisions[0], check.fetched), to: request.reply)
+        }
     }
 
     // MARK: Requests to peers

@@ -2,35 +2,43 @@ import ClearingModel
 import Ledger
 import LogStore
 import Raft
+import Wire
 
 /// A request that contains ids which the ledger already knows. The reply waits until the original records are read and
 /// compared.
 final class PendingCheck {
+    enum Kind { case submit, query, fetch }
+
     /// The request counts towards its connection's limits until it has its reply.
     let request: PendingRequest
     let shard: ClearingShard
-    let isQuery: Bool
+    let kind: Kind
     var decisions: [Decision]
-    /// The submitted records that are not compared yet, with their positions in `decisions`. For a query, records that
-    /// contain only the id.
+    /// What a fetch returns besides its decision.
+    private(set) var fetched: Instruction?
+    /// Whether a fetch reads the record of another id on purpose.
+    var isDecoy = false
+    /// The submitted records that are not compared yet, with their positions in `decisions`. For a query or a fetch,
+    /// records that contain only the id.
     var open: ArraySlice<(position: Int, record: Instruction)> = []
     /// The ordinals of their originals.
     private(set) var ordinals: ArraySlice<Ordinal> = []
     /// Whether the log must check the bytes that it reads. Before the leader reports a difference between two records,
-    /// it must be sure that the disk has returned the right bytes.
-    var needsVerified = false
-    /// Number of repeated payments in the request. 0 for a query.
+    /// it must be sure that the disk has returned the right bytes. The same holds before it returns them.
+    var needsVerified: Bool
+    /// Number of repeated payments in a submit.
     private(set) var repeats = 0
     /// The entry that has the submitted records.
     private var entry = LogIndex.zero
     /// The positions of the records that came after their business day had closed.
     private var late: Set<Int> = []
 
-    init(_ request: PendingRequest, shard: ClearingShard, isQuery: Bool, decisions: [Decision] = []) {
+    init(_ request: PendingRequest, shard: ClearingShard, kind: Kind, decisions: [Decision] = []) {
         self.request = request
         self.shard = shard
-        self.isQuery = isQuery
+        self.kind = kind
         self.decisions = decisions
+        needsVerified = kind == .fetch
     }
 
     /// Takes the submitted records from their entry, which was just applied.
@@ -65,26 +73,32 @@ final class PendingCheck {
     func begin() {
         open.sort { decisions[$0.position].index < decisions[$1.position].index }
         ordinals = open.map { Ordinal(decisions[$0.position].index) }[...]
-        repeats = isQuery ? 0 : open.count
+        repeats = kind == .submit ? open.count : 0
     }
 
     /// Completes the decision of the first open record with the data of its original.
     ///
-    /// Anybody can send an authorisation response with any id, and name itself as the creditor. So a sender that is no
-    /// party of the original gets what it would get for an unknown id.
+    /// Anybody can send an authorisation response with any id, and name itself as the creditor. And anybody can
+    /// fetch. So a sender that is no party of the original gets what it would get for an unknown id.
     func resolve(_ status: SubmitStatus, _ original: StoredRecord, for sender: Authority?) {
         guard let slot = open.popFirst()?.position, ordinals.popFirst() != nil else { return }
         var decision = decisions[slot]
-        if status == .chooseAnotherSequence {
-            // Another id has the same fingerprint. The requested id itself was never decided.
-            decision.statusCode = (isQuery ? .notFound : status).rawValue
+        let maySee = sender?.maySee(original.instruction) == true
+        if status == .chooseAnotherSequence || kind == .fetch && !maySee {
+            // The requested id was never decided, because the record has another one. Or it must look like that.
+            decision.statusCode = (kind == .submit ? status : .notFound).rawValue
             (decision.outcomeCode, decision.index) = (Outcome.unsupported.rawValue, entry.rawValue)
-        } else if sender?.maySee(original.instruction) == true {
-            decision.statusCode = (isQuery ? .decided : status).rawValue
+        } else if maySee {
+            decision.statusCode = (kind == .submit ? status : .decided).rawValue
             decision.index = original.index.rawValue
             decision.slot = UInt16(original.slot)
             decision.ledgerTime = original.ledgerTime
             decision.window = original.window
+            let line = FeedLine(decision, original.instruction)
+            // A payment that never reached the creditor must not show it the payer's account.
+            if kind == .fetch, sender?.maySee(line.payment.id) == true || line.isShownToCreditor {
+                fetched = line.payment
+            }
         } else {
             RareEvent.thirdPartyResponse.happened()
             let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved

@@ -8,6 +8,7 @@ final class Queries {
     private struct Read {
         enum Want {
             case query([TransactionID])
+            case fetch(TransactionID)
             case position(ParticipantID)
             /// Whether a subscriber's cursor is ahead of everything that the shard has decided.
             case cursor(Subscribe)
@@ -32,51 +33,41 @@ final class Queries {
         guard engine.groups.isClearing(query.shard) else {
             return engine.refuse(reply, shard: query.shard, .wrongShard)
         }
-        for slot in 0..<query.count {
-            guard connection.authority.maySee(query[slot]) else {
-                return engine.refuse(
-                    reply, shard: query.shard, .unauthorised, record: slot,
-                    message: "\(connection.authority.summary) may not see the payments of others")
-            }
+        for (slot, id) in query.ids.enumerated() {
             // Another shard would say that it does not know the payment, and the payer could pay again.
-            let home = engine.configuration.topology.slots.route(query[slot])
+            let home = engine.configuration.topology.slots.route(id)
             guard home == query.shard else {
                 return engine.refuse(
                     reply, shard: query.shard, .wrongShard, record: slot, message: "the id belongs to shard \(home)")
             }
         }
-        let request = PendingRequest(reply: reply, count: query.count, bytes: bytes)
-        read(request, shard: query.shard, connection, in: engine) { .query((0..<query.count).map { query[$0] }) }
+        let request = PendingRequest(reply: reply, count: query.ids.count, bytes: bytes)
+        read(.query(query.ids), request, shard: query.shard, connection, in: engine)
+    }
+
+    func fetch(_ id: TransactionID, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
+        let shard = engine.configuration.topology.slots.route(id)
+        read(.fetch(id), PendingRequest(reply: reply, count: 1, bytes: bytes), shard: shard, connection, in: engine)
     }
 
     func position(
-        _ request: PositionRequest, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine
+        _ position: PositionRequest, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine
     ) {
-        let authority = connection.authority
-        guard
-            authority.operatorName != nil || authority.regulatorName != nil
-                || authority.mayInstruct(request.participant)
-        else {
-            return engine.refuse(
-                reply, shard: .directory, .unauthorised,
-                message: "\(authority.summary) may not see the position of participant \(request.participant)")
-        }
-        read(
-            PendingRequest(reply: reply, count: 1, bytes: bytes),
-            shard: engine.configuration.topology.slots.home(of: request.participant), connection, in: engine
-        ) { .position(request.participant) }
+        let shard = engine.configuration.topology.slots.home(of: position.participant)
+        let request = PendingRequest(reply: reply, count: 1, bytes: bytes)
+        read(.position(position.participant), request, shard: shard, connection, in: engine)
     }
 
     /// Subscribes again when this replica has applied everything that is committed now.
     func confirm(_ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
         let request = PendingRequest(reply: reply, count: 1, bytes: 0)
-        read(request, shard: subscription.shard, connection, in: engine) { .cursor(subscription) }
+        read(.cursor(subscription), request, shard: subscription.shard, connection, in: engine)
     }
 
     /// Accepts a read. The read counts towards its connection's limits until it is served, because each id of a query
     /// may require a read from the disk.
     private func read(
-        _ request: PendingRequest, shard: ShardID, _ connection: Connection, in engine: Engine, want: () -> Read.Want
+        _ want: Read.Want, _ request: PendingRequest, shard: ShardID, _ connection: Connection, in engine: Engine
     ) {
         guard let group = engine.groups[shard], group.clearing != nil, group.isReady else {
             return engine.refuse(request.reply, shard: shard, .notLeader)
@@ -93,7 +84,7 @@ final class Queries {
         connection.pendingRequests += 1
         connection.pendingBytes += request.bytes
         let token = engine.token()
-        waiting[Int(shard.rawValue)][token] = Read(want: want(), request: request)
+        waiting[Int(shard.rawValue)][token] = Read(want: want, request: request)
         engine.raft(of: group) { $0.read(token: token, now: engine.now, &$1) }
     }
 
@@ -118,7 +109,8 @@ final class Queries {
         guard let read = waiting[slot][token], let index = read.index, index <= shard.group.applied else { return }
         waiting[slot][token] = nil
         switch read.want {
-        case .query(let ids): respond(ids, shard, read.request, in: engine)
+        case .query(let ids): engine.duplicateCheck.start(lookUp(ids, for: .query, shard, read.request), in: engine)
+        case .fetch(let id): respond(toFetchOf: id, shard, read.request, in: engine)
         case .position(let participant):
             end(read.request, in: engine)
             engine.send(shard.ledger.position(of: participant), to: read.request.reply)
@@ -129,8 +121,26 @@ final class Queries {
         }
     }
 
-    private func respond(_ ids: [TransactionID], _ shard: ClearingShard, _ request: PendingRequest, in engine: Engine) {
-        let check = PendingCheck(request, shard: shard, isQuery: true)
+    /// A stranger must not learn whether an id exists: not from the time or order of replies, and not from a refusal
+    /// because a record is unreadable. So for an unknown id it waits for the read of another record of the same day.
+    private func respond(
+        toFetchOf id: TransactionID, _ shard: ClearingShard, _ request: PendingRequest, in engine: Engine
+    ) {
+        let check = lookUp([id], for: .fetch, shard, request)
+        if check.open.isEmpty, engine.connections[request.reply.connection]?.authority.maySee(id) == false,
+            let decoy = shard.ledger.decoy(for: id)
+        {
+            check.isDecoy = true
+            check.open.append((0, .queryOrVoid(id)))
+            check.decisions[0].index = decoy.rawValue
+        }
+        engine.duplicateCheck.start(check, in: engine)
+    }
+
+    private func lookUp(
+        _ ids: [TransactionID], for kind: PendingCheck.Kind, _ shard: ClearingShard, _ request: PendingRequest
+    ) -> PendingCheck {
+        let check = PendingCheck(request, shard: shard, kind: kind)
         for (position, id) in ids.enumerated() {
             let hit = shard.ledger.lookup(id)
             if hit != nil { check.open.append((position, .queryOrVoid(id))) }
@@ -141,7 +151,7 @@ final class Queries {
                     window: shard.ledger.windowState.open, index: LogIndex(hit?.ordinal.rawValue ?? 0),
                     shard: shard.shard, ledgerTime: .zero))
         }
-        engine.duplicateCheck.start(check, in: engine)
+        return check
     }
 
     /// The read no longer counts towards the limits of its connection and of this node.

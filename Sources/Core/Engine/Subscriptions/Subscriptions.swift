@@ -270,6 +270,12 @@ extension FeedLine {
         default: payment.act?.isEnd == true ? [.instructed, .authorisations, .reservations] : .instructed
         }
     }
+
+    /// Whether a subscription of the creditor can get this line.
+    var isShownToCreditor: Bool {
+        recipients.contains(.credits)
+            || recipients.contains(.authorisations) && payment.flags == Instruction.creditorAuthorises
+    }
 }
 
 extension Decision {

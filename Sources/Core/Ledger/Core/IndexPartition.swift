@@ -98,6 +98,14 @@ package final class IndexPartition {
         return slot.pointee
     }
 
+    /// A slot near the place of a fingerprint, or in the first page. `nil` if that page is empty.
+    func neighbour(of fingerprint: UInt64) -> IndexSlot? {
+        guard let page = reader.page(fingerprint) ?? chunks.first?.base.assumingMemoryBound(to: IndexSlot.self) else {
+            return nil
+        }
+        return (0..<Self.slotsPerPage).lazy.map { page[(Self.line(fingerprint) + $0) & 255] }.first { $0.word != 0 }
+    }
+
     /// Inserts a slot. Returns `false` and changes nothing if the index already has a slot with this fingerprint.
     @discardableResult
     package func insert(_ slot: IndexSlot) -> Bool {

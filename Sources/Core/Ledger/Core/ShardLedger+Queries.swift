@@ -27,6 +27,11 @@ extension ShardLedger {
         return IndexHit(ordinal: slot.ordinal, outcome: outcome, bodyCheck: slot.bodyCheck)
     }
 
+    /// Some record of the id's day. Which one depends on the cluster's secret. `nil` if the shard keeps none.
+    package func decoy(for id: TransactionID) -> Ordinal? {
+        keptDay(id.day)?.partition.neighbour(of: fingerprint(id))?.ordinal
+    }
+
     /// Prepares `lookup` for these ids, which are usually of one day. Without this, each of them waits for main memory.
     package func lookAhead(count: Int, _ id: (Int) -> TransactionID) {
         guard count > 0, let partition = keptDay(id(0).day)?.partition else { return }

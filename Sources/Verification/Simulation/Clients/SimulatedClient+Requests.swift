@@ -26,20 +26,13 @@ extension SimulatedClient {
                     instruction, deadline: deadline, token: intent.token, now: monotonic(world), &out)
                 precondition(taken, "the core said it has room")
             case .query(let id):
-                var writer = WireWriter()
-                let shard = world.topology.slots.route(id)
-                Query.encode(request: 0, shard: shard, [id], into: &writer)
-                let body = Array(writer.bytes.dropFirst(FrameHeader.size))
-                call(.query, body, shard, token: intent.token, timeout: intent.timeout, in: world)
+                call(Query(id, in: world.topology.slots), token: intent.token, timeout: intent.timeout, in: world)
             case .position(let participant):
-                let shard = world.topology.slots.home(of: participant)
-                readsAfter[intent.token] = world.checker.observed(of: shard)
-                let request = PositionRequest(participant: participant)
-                call(request, shard, token: intent.token, timeout: intent.timeout, in: world)
+                readsAfter[intent.token] = world.checker.observed(of: world.topology.slots.home(of: participant))
+                call(PositionRequest(participant: participant), token: intent.token, timeout: intent.timeout, in: world)
             case .windows(let order):
-                call(WindowRequest(order), .directory, token: intent.token, timeout: intent.timeout, in: world)
-            case .report(let request):
-                call(request, request.shard, token: intent.token, timeout: intent.timeout, in: world)
+                call(WindowRequest(order), token: intent.token, timeout: intent.timeout, in: world)
+            case .report(let request): call(request, token: intent.token, timeout: intent.timeout, in: world)
             }
         }
     }
@@ -63,19 +56,11 @@ extension SimulatedClient {
         return workload.ended(token)
     }
 
-    /// Sends a request to the leader of a shard, and waits at most `timeout` microseconds for the reply.
-    func call<M: ClientMessage>(_ message: M, _ shard: ShardID, token: UInt64, timeout: UInt64, in world: World) {
-        var writer = WireWriter()
-        message.encode(into: &writer)
-        call(M.frameType, writer.bytes, shard, token: token, timeout: timeout, in: world)
-    }
-
-    private func call(
-        _ type: FrameType, _ body: [UInt8], _ shard: ShardID, token: UInt64, timeout: UInt64, in world: World
-    ) {
+    /// Sends a request, and waits at most `timeout` microseconds for the reply. It repeats an operator's command too,
+    /// because a person would.
+    func call(_ request: some Request, token: UInt64, timeout: UInt64, in world: World) {
         let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: timeout * 1_000)
-        let taken = core.call(
-            type, body: body, to: .leader(shard), deadline: deadline, token: token, now: monotonic(world), &out)
+        let taken = core.call(request, repeatable: true, deadline: deadline, token: token, now: monotonic(world), &out)
         precondition(taken, "the core said it has room")
         scheduleIteration(in: world)
     }
@@ -119,9 +104,9 @@ extension SimulatedClient {
         let after = readsAfter.removeValue(forKey: call.token)
         guard let intent = ended(call.token) else { return }
         switch (intent.kind, call.result) {
-        case (.query(let id), .reply(.queryReply, let body)): observed(id, body, intent, in: world)
-        case (.position(let participant), .reply(.positionReply, let body)):
-            guard let reply = body.withUnsafeBytes({ try? PositionReply.decode($0) }), let after else {
+        case (.query(let id), .reply): observed(id, call.result.reply(as: QueryReply.self), intent, in: world)
+        case (.position(let participant), .reply):
+            guard let reply = call.result.reply(as: PositionReply.self), let after else {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "position of \(participant)")
             }
             world.checker.positionRead(participant, reply, after: after)
@@ -131,12 +116,11 @@ extension SimulatedClient {
     }
 
     private func observed(
-        _ id: TransactionID, _ body: [UInt8], _ intent: SimulatedWorkload.PaymentRequest, in world: World
+        _ id: TransactionID, _ reply: QueryReply?, _ intent: SimulatedWorkload.PaymentRequest, in world: World
     ) {
-        let decision = body.withUnsafeBytes { raw in
-            (try? Decisions.decode(raw)).flatMap { $0.count == 1 ? $0[0] : nil }
+        guard let decision = reply?.decisions.first, reply?.decisions.count == 1 else {
+            return world.fail("ReplyIsWellFormed", "a reply can be read", "query of \(id)")
         }
-        guard let decision else { return world.fail("ReplyIsWellFormed", "a reply can be read", "query of \(id)") }
         let isFound = decision.status != .notFound
         world.received?(ObservedReply(answer: .query(id, isFound: isFound), sentAt: intent.at, at: world.now))
         world.checker.queried(id, decision, sentAt: MonotonicTime(rawValue: intent.at * 1_000))

@@ -71,7 +71,7 @@ extension World {
     /// Runs five times in a simulated second.
     func orderCutOff() {
         guard parameters.hasSettlement, let request = cutOffs.next(token: simulatedOperator.nextToken) else { return }
-        order(request, to: .directory)
+        order(request)
     }
 
     /// The settlement agent is the last client. `nil` if nobody settles in this world.

@@ -151,12 +151,12 @@ struct SimulatedOperator {
 }
 
 extension World {
-    /// Sends a request of the operator to the leader of a group. Returns its token.
+    /// Sends a request of the operator. Returns its token.
     @discardableResult
-    func order(_ message: some ClientMessage, to shard: ShardID) -> UInt64 {
+    func order(_ request: some Request) -> UInt64 {
         let token = simulatedOperator.nextToken
         simulatedOperator.nextToken += 1
-        clients[parameters.clients].call(message, shard, token: token, timeout: 2_000_000, in: self)
+        clients[parameters.clients].call(request, token: token, timeout: 2_000_000, in: self)
         return token
     }
 
@@ -166,7 +166,7 @@ extension World {
         orderCutOff()
         if simulatedOperator.changesUnderWay == nil, !simulatedOperator.changes.isEmpty {
             let changes = Array(simulatedOperator.changes.prefix(16))
-            let token = order(DirectoryChangeRequest(changes: changes), to: .directory)
+            let token = order(DirectoryChangeRequest(changes: changes))
             simulatedOperator.changesUnderWay = (token, changes.count)
         }
         if simulatedOperator.isChanging, simulatedOperator.changes.isEmpty, simulatedOperator.random.oneIn(10) {
@@ -186,7 +186,7 @@ extension World {
         for machine in machines where machine.rejoining { takeIn(machine) }
         // The operator knows the true date. So this helps after an outage of days, and not if the clocks are wrong.
         for shard in machines.flatMap({ $0.engine?.shardsAwaitingDate ?? [] }) {
-            order(OperateRequest(.confirmDate(shard: shard, today: day)), to: shard)
+            order(OperateRequest(.confirmDate(shard: shard, today: day)))
         }
     }
 
@@ -196,7 +196,7 @@ extension World {
         let other = (place + 1 + simulatedOperator.random.below(shards - 1)) % shards
         let (source, destination) = (ShardID(UInt16(place + 1)), ShardID(UInt16(other + 1)))
         checker.restartsCredits()
-        order(OperateRequest(.restartCredits(source: source, destination: destination)), to: source)
+        order(OperateRequest(.restartCredits(source: source, destination: destination)))
     }
 
     private func takeIn(_ machine: Machine) {
@@ -211,7 +211,7 @@ extension World {
         }
         for placement in missing {
             let request = OperateRequest(.replaceReplica(shard: placement.shard, with: machine.replica))
-            let token = order(request, to: placement.shard)
+            let token = order(request)
             simulatedOperator.replacements[token] = (machine.replica, placement.shard)
         }
     }
@@ -219,9 +219,7 @@ extension World {
     func operatorCallEnded(_ call: CallCompletion) {
         if call.token == cutOffs.token { return cutOffs.observed(windowReply(call.result)) }
         if let order = simulatedOperator.replacements.removeValue(forKey: call.token) {
-            if case .reply(.operateReply, let body) = call.result,
-                let reply = body.withUnsafeBytes({ try? OperateReply.decode($0) }), reply.result == .done
-            {
+            if call.result.reply(as: OperateReply.self)?.result == .done {
                 simulatedOperator.takenIn[order.replica, default: []].insert(order.shard)
             }
             return
@@ -229,9 +227,7 @@ extension World {
         guard let (token, count) = simulatedOperator.changesUnderWay, token == call.token else { return }
         // Changes without an acknowledgement are sent again. Each change contains the new state of a participant, so it
         // is idempotent.
-        if case .reply(.directoryChangeReply, let body) = call.result,
-            let reply = body.withUnsafeBytes({ try? DirectoryChangeReply.decode($0) })
-        {
+        if let reply = call.result.reply(as: DirectoryChangeReply.self) {
             if reply.failures.contains(where: { $0.error != .identifierTaken }) {
                 fail("DirectoryTakesChanges", "the directory accepts every valid change", "\(reply.failures)")
             }
@@ -250,14 +246,12 @@ extension World {
     }
 
     private func windowReply(_ result: CallResult) -> WindowReply? {
-        guard case .reply(.windowReply, let body) = result,
-            let reply = body.withUnsafeBytes({ try? WindowReply.decode($0) })
-        else { return nil }
+        guard let reply = result.reply(as: WindowReply.self) else { return nil }
         checker.observed(reply)
         return reply
     }
 
     func orderTransfer(_ shard: ShardID, to node: NodeID?) {
-        order(OperateRequest(.transferLeadership(shard: shard, to: node)), to: shard)
+        order(OperateRequest(.transferLeadership(shard: shard, to: node)))
     }
 }

@@ -1,0 +1,91 @@
+import ClearingModel
+import Wire
+
+/// Passes each frame of a client to the part of the engine that serves it.
+extension Engine {
+    func dispatchClient(
+        _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ connection: Connection
+    ) throws(WireError) {
+        let reply = ReplyAddress(connection: connection.id, request: header.request)
+        guard header.type == .submit else { return try serveRequest(header, body, reply, connection) }
+        submit(try Submit.decode(body), bytes: header.length, reply, connection)
+    }
+
+    @inline(never)
+    private func serveRequest(
+        _ header: FrameHeader, _ body: UnsafeRawBufferPointer, _ reply: ReplyAddress, _ connection: Connection
+    ) throws(WireError) {
+        func serve<R: Request>(_: R.Type, _ respond: (R) -> Void) throws(WireError) {
+            if R.hasLargeReply {
+                if connection.largeReplies.iteration != iteration { connection.largeReplies = (iteration, 0) }
+                guard connection.largeReplies.bytes < Limits.largeReplyBytes else {
+                    return refuse(reply, shard: .directory, .overloaded)
+                }
+            }
+            let (request, outputBefore) = (try R.decode(body), connection.output.byteCount)
+            if authorise(request, of: connection.authority, reply) { respond(request) }
+            if R.hasLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore }
+        }
+        let bytes = header.length
+        switch header.type {
+        case .query: try serve(Query.self) { queries.query($0, bytes: bytes, reply, connection, in: self) }
+        case .fetch: try serve(FetchRequest.self) { queries.fetch($0.id, bytes: bytes, reply, connection, in: self) }
+        case .position:
+            try serve(PositionRequest.self) { queries.position($0, bytes: bytes, reply, connection, in: self) }
+        case .cluster: try serve(ClusterRequest.self) { _ in describeCluster(to: reply) }
+        case .directoryChange: try serve(DirectoryChangeRequest.self) { changeDirectory($0, reply, connection) }
+        case .directoryList: try serve(DirectoryListRequest.self) { listDirectory($0, reply) }
+        case .window: try serve(WindowRequest.self) { respond($0, reply, connection) }
+        case .report: try serve(ReportRequest.self) { respond($0, reply, connection) }
+        case .operate: try serve(OperateRequest.self) { operate($0, reply, connection) }
+        case .subscribe: subscriptions.subscribe(try Subscribe.decode(body), reply, connection, in: self)
+        case .goodbye: effects.close.append(connection.id)
+        default:
+            refuseAndClose(connection, .malformed, "a client does not send \(header.type)", request: header.request)
+        }
+    }
+
+    /// Whether the certificate is one of the request's senders. If not, this refuses the request.
+    private func authorise<R: Request>(_ request: R, of sender: Authority, _ reply: ReplyAddress) -> Bool {
+        func deny(allowing senders: String, record: Int? = nil) -> Bool {
+            var shard = ShardID.directory
+            if case .leader(let target) = request.target(configuration.topology.slots) { shard = target }
+            let message = "only \(senders) may send this \(R.frameType) request; this is \(sender.summary)"
+            refuse(reply, shard: shard, .unauthorised, record: record, message: message)
+            return false
+        }
+        switch request.senders {
+        case .anybody: return true
+        case .operators: return sender.operatorName != nil || deny(allowing: "an operator")
+        case .operatorsAndSettlementAgents:
+            if sender.operatorName != nil { return true }
+            // Another replica may not know a new agent yet, or may still know one that is suspended.
+            guard let directory, directory.group.isReady else {
+                refuse(reply, shard: .directory, .notLeader)
+                return false
+            }
+            return sender.isSettlementAgent { directory.ledger.participant($0)?.record }
+                || deny(allowing: "an operator or a settlement agent")
+        case .overseers: return sender.isOverseer || deny(allowing: "an operator or a regulator")
+        case .overseersAndParticipant(let participant):
+            return sender.isOverseer || sender.mayInstruct(participant)
+                || deny(allowing: "participant \(participant), an operator or a regulator")
+        case .overseersAndPayers(let ids):
+            guard let record = ids.firstIndex(where: { !sender.maySee($0) }) else { return true }
+            return deny(allowing: "the debtor, the instructing participant, an operator or a regulator", record: record)
+        }
+    }
+}
+
+extension Authority {
+    var isOverseer: Bool { operatorName != nil || regulatorName != nil }
+
+    /// Whether this is the certificate of a settlement agent. It names no other participant, so that a node need not
+    /// look up thousands of them for a small request.
+    ///
+    /// - Parameter find: looks up a participant.
+    func isSettlementAgent(_ find: (ParticipantID) -> Participant?) -> Bool {
+        guard participants.count == 1, let participant = find(participants[0]) else { return false }
+        return participant.kind == .settlementAgent && participant.status == .active
+    }
+}
