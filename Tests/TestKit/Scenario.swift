@@ -71,6 +71,10 @@ package final class Scenario {
         }
     }
 
+    package func fetch(_ id: TransactionID, as holder: CertificateHolder) -> FetchReply? {
+        reply(to: FetchRequest(id), from: cluster.topology.slots.route(id), as: holder)
+    }
+
     private func sendRequest(_ shard: ShardID, atMost milliseconds: Int, _ send: () -> UInt64) -> Decision? {
         var waited = 0
         while waited < milliseconds {

@@ -2,6 +2,7 @@ import ClearingModel
 import Engine
 import TestKit
 import Testing
+import Wire
 
 @Suite("Old entries after a snapshot")
 struct BackfillTests {
@@ -51,6 +52,7 @@ struct BackfillTests {
                 let again = try #require(scenario.decide(payment))
                 #expect(again.status == .duplicate && again.index == decision.index && again.slot == decision.slot)
                 #expect(again.outcome == decision.outcome && again.ledgerTime == decision.ledgerTime)
+                #expect(scenario.fetch(payment.id, as: .participant(payment.creditor)) == FetchReply(decision, payment))
             }
         }
     }
