@@ -10,13 +10,18 @@ import Wire
 ///   requests ──▶ open entry ──▶ raft.propose ──▶ own log, followers ──▶ committed ──▶ apply ──▶ decisions ──▶ replies
 /// ```
 final class Group {
+    /// Both cases are classes, so a value is one word, and reading it copies no state.
+    enum StateMachine {
+        case clearing(ClearingShard)
+        case directory(DirectoryShard)
+    }
+
     let shard: ShardID
     let placement: Placement
     var raft: RaftReplica
-    /// The shard's payments; `nil` for the directory.
-    private(set) var clearing: ClearingShard?
-    /// The directory; `nil` for a shard that clears payments.
-    private(set) var directory: DirectoryShard?
+    /// It refers to this group, so `init` can make it only at its end. It never changes.
+    var machine: StateMachine { boundMachine }
+    private var boundMachine: StateMachine!
     /// The last applied entry, and the membership after it. The next checkpoint describes this position.
     private(set) var head: SnapshotHead
     var commit: LogIndex
@@ -78,17 +83,22 @@ final class Group {
         self.savedFence = savedFence
         commit = max(head.index, raft.commit)
         switch ledger {
-        case .clearing(let ledger): clearing = ClearingShard(of: self, ledger: ledger)
-        case .directory(let ledger): directory = DirectoryShard(of: self, ledger: ledger)
+        case .clearing(let ledger): boundMachine = .clearing(ClearingShard(of: self, ledger: ledger))
+        case .directory(let ledger): boundMachine = .directory(DirectoryShard(of: self, ledger: ledger))
         }
     }
 
     /// Every entry up to here has been applied.
     var applied: LogIndex { head.index }
 
+    /// The shard's payments; `nil` for the directory.
+    var clearing: ClearingShard? { if case .clearing(let shard) = machine { shard } else { nil } }
+
     var ledger: any ReplicatedLedger {
-        guard let clearing else { return directory!.ledger }
-        return clearing.ledger
+        switch machine {
+        case .clearing(let shard): shard.ledger
+        case .directory(let directory): directory.ledger
+        }
     }
 
     /// O(state).
@@ -121,8 +131,10 @@ final class Group {
         precondition(entry.index == applied.next, "apply out of order: \(entry.index) after \(applied) in \(shard)")
         switch entry.kind {
         case .data:
-            clearing?.apply(entry, in: engine)
-            directory?.apply(entry, in: engine)
+            switch machine {
+            case .clearing(let shard): shard.apply(entry, in: engine)
+            case .directory(let directory): directory.apply(entry, in: engine)
+            }
         case .configuration:
             guard let membership = try? Membership(decoding: entry.payload) else {
                 preconditionFailure("an unreadable membership was committed at \(entry.index) of \(shard)")
@@ -138,11 +150,21 @@ final class Group {
             readyTerm = raft.term
             failoverTime = raft.leaderHeardAt.map { engine.now - $0 }
             if let failoverTime { engine.failoverTimes.append(failoverTime) }
-            clearing?.becameReady(in: engine)
-            directory?.becameReady(in: engine)
+            switch machine {
+            case .clearing(let shard): shard.becameReady(in: engine)
+            case .directory(let directory): directory.becameReady(in: engine)
+            }
             engine.refusePostponed(self)
         }
-        if clearing?.ledger.checkpointDue ?? directory!.ledger.checkpointDue { engine.takeCheckpoint(self) }
+        if isCheckpointDue { engine.takeCheckpoint(self) }
+    }
+
+    /// Runs for every entry, so it does without the existential `ledger`.
+    private var isCheckpointDue: Bool {
+        switch machine {
+        case .clearing(let shard): shard.ledger.checkpointDue
+        case .directory(let directory): directory.ledger.checkpointDue
+        }
     }
 
     /// Lets `apply` read the next entry again, if it is still needed.
@@ -157,8 +179,10 @@ final class Group {
         readyTerm = nil
         // The operator must repeat the request at the next leader. The steps that are left may be different then.
         replacement = nil
-        clearing?.refuseAll(in: engine)
-        directory?.refuseAll(in: engine)
+        switch machine {
+        case .clearing(let shard): shard.refuseAll(in: engine)
+        case .directory(let directory): directory.refuseAll(in: engine)
+        }
     }
 
     // MARK: Checkpoints and snapshots
@@ -171,9 +195,10 @@ final class Group {
     func install(_ ledger: GroupLedger, _ snapshot: SnapshotHead) {
         precondition(!isLeader, "a leader takes no snapshot")
         precondition(snapshot.index > applied, "a snapshot behind what is applied")
-        switch ledger {
-        case .clearing(let ledger): clearing!.install(ledger)
-        case .directory(let ledger): directory!.install(ledger)
+        switch (machine, ledger) {
+        case (.clearing(let shard), .clearing(let ledger)): shard.install(ledger)
+        case (.directory(let directory), .directory(let ledger)): directory.install(ledger)
+        default: preconditionFailure("a snapshot of another kind of group")
         }
         head = snapshot
         commit = max(commit, applied)

@@ -243,8 +243,10 @@ extension Engine {
     /// The directory's replica on this node. `nil` if there is none, or if its state is lost: a lost directory must not
     /// look like an empty one.
     var directory: DirectoryShard? {
-        guard let group = groups[.directory], !group.lacksState else { return nil }
-        return group.directory
+        guard let group = groups[.directory], !group.lacksState, case .directory(let directory) = group.machine else {
+            return nil
+        }
+        return directory
     }
 
     /// The newest directory version that this node knows of, and the node that has it.
