@@ -1,6 +1,7 @@
+import Engine
 import Foundation
+import Node
 import Testing
-import Text
 
 extension RealProcesses {
     @Test func bytesThatAreNoTLS() throws {
@@ -50,7 +51,7 @@ extension RealProcesses {
         let port = try cluster.node(1).adminPort
         let page = try HTTP.get("/metrics", port: port)
         #expect(page.status == 200 && page.headers.contains("text/plain; version=0.0.4"))
-        let known = Metric.allCases.flatMap { metric in metric.samples.map { (name: $0, metric: metric) } }
+        let known = Metric.all.flatMap { metric in metric.samples.map { (name: $0, metric: metric) } }
         var types: [String: String] = [:]
         var seen: Set<String> = []
         for line in page.body.split(separator: "\n") {
@@ -66,11 +67,11 @@ extension RealProcesses {
                 seen.insert(name)
             }
         }
-        #expect(types == Dictionary(uniqueKeysWithValues: Metric.allCases.map { ($0.rawValue, $0.kind.rawValue) }))
+        #expect(types == Dictionary(uniqueKeysWithValues: Metric.all.map { ($0.name, $0.kind.rawValue) }))
         // Nothing is broken, and a node that leads no shard does not compare clocks.
-        let silent = Metric.allCases.filter { !seen.isSuperset(of: $0.samples) }
-        #expect(
-            silent.allSatisfy { [.activeFaults, .clockOffset, .shardBlocked].contains($0) }, "no values: \(silent)")
+        let silent = Metric.all.filter { !seen.isSuperset(of: $0.samples) }
+        let rare = ["suanpan_fault_active", "suanpan_clock_offset_seconds", "suanpan_shard_blocked"]
+        #expect(silent.allSatisfy { rare.contains($0.name) }, "no values: \(silent)")
 
         try eventually("the node is ready") { try HTTP.get("/healthz", port: port).status == 200 }
         #expect(try HTTP.get("/status", port: port).headers.contains("application/json"))

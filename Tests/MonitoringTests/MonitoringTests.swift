@@ -1,6 +1,8 @@
 import ClearingModel
+import Engine
 import Foundation
 import Monitoring
+import Node
 import Testing
 import Text
 
@@ -18,9 +20,9 @@ struct MonitoringTests {
     }
 
     @Test func queriesUseOnlyMetricsThatNodesExport() {
-        let metrics = Set(Metric.allCases.flatMap(\.samples))
+        let metrics = Set(Metric.all.flatMap(\.samples))
         // Prometheus adds the last three: see ClusterTopology.metricTargets.
-        let labels = Set(Metric.allCases.flatMap(\.labels) + ["cluster", "node", "alertname"])
+        let labels = Set(Metric.all.flatMap(\.labels) + ["cluster", "node", "alertname"])
         for file in [Self.alerts, Self.dashboard] {
             let queried = Set(file.matches(of: /suanpan_[a-z_]+/).map { String($0.0) })
             #expect(queried.count > 10 && queried.isSubset(of: metrics), "unknown: \(queried.subtracting(metrics))")

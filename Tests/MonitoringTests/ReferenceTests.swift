@@ -17,9 +17,9 @@ struct ReferenceTests {
             let time = alert.lasts == "0s" ? "" : ", for \(alert.lasts)"
             return "- \(name) (\(alert.severity.rawValue)): \(alert.meaning)\(time)"
         }
-        let metrics = Metric.allCases.map { metric in
+        let metrics = Metric.all.map { metric in
             let labels = metric.kind == .histogram ? [] : metric.labels
-            let name = metric.rawValue + (labels.isEmpty ? "" : "{\(labels.joined(separator: ","))}")
+            let name = metric.name + (labels.isEmpty ? "" : "{\(labels.joined(separator: ","))}")
             return "- `\(name)`\(metric.kind == .histogram ? " (histogram)" : ""): \(metric.help)"
         }
         let events = events.sorted { $0.key < $1.key }.map { "- `\($0.key)` (\($0.level)): \($0.message)" }

@@ -1,4 +1,5 @@
 import ClearingModel
+import Engine
 import Foundation
 import Glibc
 import Logging
@@ -194,14 +195,19 @@ struct MetricsTextTests {
     @Test func format() {
         var histogram = DurationHistogram(bounds: [1_000_000, 5_000_000])
         for micros in [500, 1_000, 2_000, 9_000] as [UInt64] { histogram.add(.init(nanoseconds: micros * 1_000)) }
+        let meters: [Meter<DurationHistogram>] = [
+            Meter("suanpan_log_syncs_total", "fdatasync and fsync calls.") { _ in 12 },
+            Meter(
+                "suanpan_shard_credits_in_flight_minor_units", "Money in open and unconfirmed credit batches.",
+                by: ["shard", "currency"]
+            ) { _, page in
+                page.add(3, "1", "156")
+                page.add(4, "a\"b\\c", "\n")
+            },
+            .histogram("suanpan_log_sync_seconds", "Latency of one sync.") { $0 },
+        ]
         var metrics = MetricsText()
-        metrics.begin(.logSyncs)
-        metrics.add(UInt64(12))
-        metrics.begin(.shardCreditsInFlight)
-        metrics.add(3, "1", "156")
-        metrics.add(4, "a\"b\\c", "\n")
-        metrics.begin(.syncTime)
-        metrics.add(histogram)
+        metrics.add(meters, of: histogram)
         #expect(
             metrics.text == #"""
                 # HELP suanpan_log_syncs_total fdatasync and fsync calls.

@@ -68,6 +68,26 @@ extension Engine {
         return nil
     }
 
+    /// The current state hashes of all groups, to compare replicas. O(state).
+    package func stateHashes() -> [StateHash] { groups.all.filter { !$0.lacksState }.map(\.stateHash) }
+
+    /// Number of records that this node's leaders have accepted and not applied yet.
+    package var queuedRecords: Int { groups.clearing.reduce(0) { $0 + $1.queuedRecords } }
+
+    /// For each shard, the number of entries that the retained days need and that this node's log lacks. Contains only
+    /// shards that lack entries.
+    package var missingEntries: [(shard: ShardID, entries: Int)] {
+        groups.clearing.filter { $0.missingEntries > 0 }.map { ($0.shard, $0.missingEntries) }
+    }
+
+    /// The damaged replicas: how many entries cannot be read, and whether the state is lost.
+    package var repairs: [(shard: ShardID, entries: Int, lacksState: Bool)] {
+        groups.all.map { (shard: $0.shard, entries: damagedEntries($0), lacksState: $0.lacksState) }
+            .filter { $0.entries > 0 || $0.lacksState }
+    }
+
+    func damagedEntries(_ group: Group) -> Int { log.holes(of: group.shard).reduce(0) { $0 + $1.count } }
+
     /// The failover time of a shard that this node has taken over: from the previous leader's last message, until this
     /// node was ready. `nil` = there was no previous leader, or this node does not lead.
     package func failoverTime(of shard: ShardID) -> MonotonicTime.Span? {

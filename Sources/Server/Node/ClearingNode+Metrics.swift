@@ -1,130 +1,107 @@
 import ClearingModel
 import Engine
-import Ledger
 import TLS
-import Text
 
-/// The page `/metrics`: a value for each `Metric`.
+/// The page `/metrics`: what only the process knows, and then the metrics of its engine.
 extension ClearingNode {
     func metrics() -> MetricsText {
-        var text = MetricsText()
-        let groups = engine.groupGauges()
-        for metric in Metric.allCases {
-            text.begin(metric)
-            write(metric, groups, to: &text)
-        }
-        return text
+        var page = MetricsText()
+        page.add(Self.meters, of: self)
+        page.add(Engine.meters, of: engine)
+        return page
     }
 
-    private func write(_ metric: Metric, _ groups: [GroupGauges], to text: inout MetricsText) {
-        let counts = engine.metrics
-        func each(_ value: (GroupGauges) -> Int) { for group in groups { text.add(value(group), "\(group.shard)") } }
-        switch metric {
-        case .build: text.add(1, configuration.version)
-        case .cpu: text.add(Double(ProcessClock.cpu) / 1e9)
-        case .residentBytes: text.add(ProcessClock.residentBytes)
-        case .certificateExpiry: if let seconds = tls?.certificateSecondsLeft { text.add(seconds) }
-        case .clockOffset: if let offset = engine.clockOffsetMicros { text.add(Double(offset) / 1e6) }
-        case .clockJump: text.add(engine.clockJumpSeconds)
-        case .activeFaults: for fault in faults.kinds { text.add(1, fault.kind, fault.peer) }
-        case .loopBusy: text.add(Double(iterationTime.sum) / 1e9)
-        case .loopIterations: text.add(iterationTime.count)
-        case .longestIteration: text.add(longestIteration.span.milliseconds / 1e3)
+    fileprivate static var meters: [Meter<ClearingNode>] {
+        [
+            // The process
+            Meter("suanpan_build_info", "The version of the program. The value is always 1.", by: ["version"]) {
+                node, page in page.add(1, node.configuration.version)
+            },
+            Meter("suanpan_cpu_seconds_total", "User and system CPU time of the process.") { _ in
+                Double(ProcessClock.cpu) / 1e9
+            },
+            Meter("suanpan_resident_bytes", "Resident memory of the process.") { _ in ProcessClock.residentBytes },
+            Meter(
+                "suanpan_certificate_expiry_seconds", "Time until the node's certificate expires; negative afterwards.",
+                \.tls?.certificateSecondsLeft),
+            Meter(
+                "suanpan_fault_active", "1 for each injected fault. peer is a node, or 'clients', or empty.",
+                by: ["kind", "peer"]
+            ) { node, page in
+                for fault in node.faults.kinds { page.add(1, fault.kind, fault.peer) }
+            },
+            Meter("suanpan_loop_busy_seconds_total", "Time the event loop spent on the work that ends its iterations.")
+            { Double($0.iterationTime.sum) / 1e9 },
+            Meter(
+                "suanpan_loop_iterations_total", "Iterations of the event loop that ended with work.",
+                \.iterationTime.count),
+            Meter(
+                "suanpan_loop_longest_iteration_seconds",
+                "CPU time of the longest loop iteration in the last one to two minutes."
+            ) { $0.longestIteration.span.milliseconds / 1e3 },
 
-        case .connections: text.add(connections.count)
-        case .connectionsOpened: text.add(counts.connectionsOpened)
-        case .connectionsClosed: text.add(counts.connectionsClosed)
-        case .connectionsRefused: text.add(refusedHandshakes)
-        case .receivedBytes: text.add(counts.bytesReceived)
-        case .sentBytes: text.add(counts.bytesSent)
-        case .malformedFrames: text.add(counts.malformedFrames)
-        case .truncatedFrames: text.add(counts.truncatedFrames)
-        case .clientMemory: text.add(memory.bytes)
-        case .limitFill:
-            for (name, fill) in engine.limitFills { text.add(fill, name) }
-            text.add(Double(engine.clientCount) / Double(connectionLimits.clients), "connections")
-            text.add(connectionLimits.handshakeFill, "handshakes")
-            text.add(Double(memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
-            text.add(pageServers.map(\.fill).max() ?? 0, "http_connections")
+            // Clients
+            Meter("suanpan_connections", "Open connections.", \.connections.count),
+            Meter(
+                "suanpan_connections_refused_total", "Connections refused before or at their first frame.",
+                \.refusedHandshakes),
+            Meter(
+                "suanpan_client_memory_bytes", "Memory held by incomplete requests and unread replies.", \.memory.bytes),
+            Meter(
+                "suanpan_limit_fill_ratio",
+                "Utilisation of a limit that clients share. At 1, the heaviest client gets no more.", by: ["limit"]
+            ) { node, page in
+                for (name, fill) in node.engine.limitFills { page.add(fill, name) }
+                page.add(Double(node.engine.clientCount) / Double(node.connectionLimits.clients), "connections")
+                page.add(node.connectionLimits.handshakeFill, "handshakes")
+                page.add(Double(node.memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
+                page.add(node.pageServers.map(\.fill).max() ?? 0, "http_connections")
+            },
+            .histogram(
+                "suanpan_commit_seconds", "Commit latency: from closing an entry to applying it, on its leader.",
+                \.commitTime),
+            .histogram(
+                "suanpan_failover_seconds",
+                "Failover time of a shard: from the old leader's last message until this node was ready to lead.",
+                \.failoverTime),
 
-        case .submittedRecords: text.add(counts.submittedRecords)
-        case .appliedRecords: text.add(counts.appliedRecords)
-        case .decisions:
-            for outcome in Outcome.allCases { text.add(counts.outcomes[Int(outcome.rawValue)], outcome.name) }
-        case .submitStatuses:
-            for status in SubmitStatus.allCases where status != .needsDuplicateCheck {
-                text.add(counts.statuses[Int(status.rawValue)], "\(status)")
+            // The disk
+            Meter(
+                "suanpan_log_written_bytes_total", "Bytes written to the data directory.", \.diskStatistics.bytesWritten
+            ),
+            Meter("suanpan_log_syncs_total", "fdatasync and fsync calls.", \.diskStatistics.syncs),
+            .histogram("suanpan_log_write_seconds", "Latency of one gather write.", \.diskStatistics.writeTime),
+            .histogram("suanpan_log_sync_seconds", "Latency of one sync.", \.diskStatistics.syncTime),
+            Meter("suanpan_log_thread_busy_seconds_total", "Busy time of the log thread.") {
+                Double($0.diskStatistics.writeLaneBusy) / 1e9
+            },
+            Meter("suanpan_read_thread_busy_seconds_total", "Busy time of the read thread.") {
+                Double($0.diskStatistics.readLaneBusy) / 1e9
+            },
+        ]
+    }
+}
+
+extension Metric {
+    /// Every metric that a node exports.
+    package static var all: [Metric] { ClearingNode.meters.map(\.metric) + Engine.meters.map(\.metric) }
+}
+
+extension Meter {
+    /// A histogram in seconds.
+    package static func histogram(_ name: String, _ help: String, _ value: @escaping (Source) -> DurationHistogram)
+        -> Self
+    {
+        Meter(name, help, by: ["le"]) { source, page in
+            let histogram = value(source)
+            var below: UInt64 = 0
+            for (bound, count) in zip(histogram.bounds, histogram.counts) {
+                below += count
+                page.add(below, "\(Double(bound) / 1e9)", ending: "_bucket")
             }
-        case .refusals: for code in RefusalCode.allCases { text.add(counts.refused[Int(code.rawValue)], code.name) }
-        case .duplicateChecks: text.add(counts.duplicateChecks)
-        case .recordsFetched: text.add(counts.recordsFetched)
-        case .commitTime: text.add(commitTime)
-        case .creditBatchesSent: text.add(counts.creditBatchesSent)
-        case .ledgerImbalance:
-            var sums: [UInt16: UInt128] = [:]
-            for imbalance in groups.flatMap(\.imbalances) { sums[imbalance.currency, default: 0] += imbalance.amount }
-            for currency in sums.keys.sorted() { text.add(sums[currency, default: 0], Money.letters(currency)) }
-
-        case .subscriptions: text.add(engine.subscriptionCount)
-        case .notifications: text.add(counts.notifications)
-        case .expiredFrames: text.add(counts.expiredFrames)
-
-        case .logWrittenBytes: text.add(diskStatistics.bytesWritten)
-        case .logSyncs: text.add(diskStatistics.syncs)
-        case .writeTime: text.add(diskStatistics.writeTime)
-        case .syncTime: text.add(diskStatistics.syncTime)
-        case .logThreadBusy: text.add(Double(diskStatistics.writeLaneBusy) / 1e9)
-        case .readThreadBusy: text.add(Double(diskStatistics.readLaneBusy) / 1e9)
-        case .unsyncedBytes: text.add(engine.unsyncedBytes)
-        case .freeBytes: if let free = engine.freeBytes { text.add(free) }
-
-        case .checkpoints: text.add(counts.checkpoints)
-        case .snapshotsSent: text.add(counts.snapshotsSent)
-        case .snapshotsInstalled: text.add(counts.snapshotsInstalled)
-        case .damagedRecords: text.add(counts.damagedRecords)
-        case .statesLost: text.add(counts.statesLost)
-        case .repairRequests: text.add(counts.repairRequests)
-        case .repairedEntries: text.add(counts.repairedEntries)
-        case .backfillRequests: text.add(counts.backfillRequests)
-        case .backfilledEntries: text.add(counts.backfilledEntries)
-        case .stateHashMismatches: text.add(counts.stateHashMismatches)
-
-        case .openWindow: text.add(engine.windows.open.rawValue)
-        case .settledWindow: text.add(engine.windows.settled.rawValue)
-
-        case .electionsWon: text.add(counts.elections)
-        case .failoverTime: text.add(failoverTime)
-        case .shardLeader: each { $0.isLeader ? 1 : 0 }
-        case .shardTerm: each { Int(clamping: $0.term.rawValue) }
-        case .shardCommitIndex: each { Int(clamping: $0.commit.rawValue) }
-        case .shardAppliedIndex: each { Int(clamping: $0.applied.rawValue) }
-        case .shardQueue: each { $0.queuedRecords }
-        case .shardFollowerLag: each { $0.lag }
-        case .shardUnconfirmedBatches: each { $0.unconfirmedBatches }
-        case .shardHaltedStreams: each { $0.haltedStreams }
-        case .shardClosedWindow: each { Int($0.closedWindow.rawValue) }
-        case .shardAwaitedShards: each { $0.awaitedShards }
-        case .shardMissingEntries: each { $0.missingEntries }
-        case .shardDamagedEntries: each { $0.damagedEntries }
-        case .shardNotVoting: each { $0.isNotVoting ? 1 : 0 }
-        case .shardBlocked:
-            for group in groups {
-                for blocker in group.blockers { text.add(1, "\(group.shard)", blocker.kind.rawValue) }
-            }
-        case .shardLedgerAhead:
-            for group in groups {
-                if let ahead = group.ledgerAheadMicros { text.add(Double(ahead) / 1e6, "\(group.shard)") }
-            }
-        case .shardTableFill:
-            for group in groups {
-                for fill in group.tableFills { text.add(fill.ratio, "\(group.shard)", fill.table.rawValue) }
-            }
-        case .shardCreditsInFlight:
-            for group in groups {
-                for balance in group.balances {
-                    text.add(balance.creditsInFlight, "\(group.shard)", Money.letters(balance.currency))
-                }
-            }
+            page.add(histogram.count, "+Inf", ending: "_bucket")
+            page.add(Double(histogram.sum) / 1e9, ending: "_sum")
+            page.add(histogram.count, ending: "_count")
         }
     }
 }

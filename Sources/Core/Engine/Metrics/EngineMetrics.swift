@@ -1,4 +1,6 @@
 import ClearingModel
+import Ledger
+import Wire
 
 /// Counters since the start of the engine. They only grow. Values that can also fall are read from the engine itself.
 package struct EngineMetrics: Sendable {
@@ -37,5 +39,195 @@ package struct EngineMetrics: Sendable {
             outcomes[Int(decision.outcomeCode)] += 1
             statuses[Int(decision.statusCode)] += 1
         }
+    }
+}
+
+extension Engine {
+    /// Reading all of them costs O(participants + shards²), so it is too slow for every loop iteration.
+    package static var meters: [Meter<Engine>] {
+        [
+            // Connections
+            Meter(
+                "suanpan_connections_opened_total", "Connections whose TLS handshake succeeded.",
+                \.metrics.connectionsOpened),
+            Meter("suanpan_connections_closed_total", "Connections closed.", \.metrics.connectionsClosed),
+            Meter("suanpan_received_bytes_total", "Plaintext bytes received.", \.metrics.bytesReceived),
+            Meter("suanpan_sent_bytes_total", "Plaintext bytes sent.", \.metrics.bytesSent),
+            Meter(
+                "suanpan_malformed_frames_total", "Frames that do not follow the protocol.", \.metrics.malformedFrames),
+            Meter(
+                "suanpan_truncated_frames_total", "Connections that ended inside a frame.", \.metrics.truncatedFrames),
+
+            // Payments
+            Meter("suanpan_submitted_records_total", "Records admitted to a log entry.", \.metrics.submittedRecords),
+            Meter("suanpan_applied_records_total", "Records applied, as leader or follower.", \.metrics.appliedRecords),
+            Meter("suanpan_decisions_total", "Decisions on submitted records, by outcome.", by: ["outcome"]) {
+                engine, page in
+                for outcome in Outcome.allCases {
+                    page.add(engine.metrics.outcomes[Int(outcome.rawValue)], outcome.name)
+                }
+            },
+            Meter("suanpan_submit_statuses_total", "Replies to submitted records, by status.", by: ["status"]) {
+                engine, page in
+                for status in SubmitStatus.allCases where status != .needsDuplicateCheck {
+                    page.add(engine.metrics.statuses[Int(status.rawValue)], "\(status)")
+                }
+            },
+            Meter("suanpan_refusals_total", "Requests and connections refused before the log.", by: ["reason"]) {
+                engine, page in
+                for code in RefusalCode.allCases { page.add(engine.metrics.refused[Int(code.rawValue)], code.name) }
+            },
+            Meter("suanpan_duplicate_checks_total", "Originals read for a duplicate check.", \.metrics.duplicateChecks),
+            Meter(
+                "suanpan_records_fetched_total",
+                "Records read from another node's log, for duplicate checks or notifications.", \.metrics.recordsFetched
+            ),
+            Meter(
+                "suanpan_credit_batches_sent_total", "Credit batches sent, retries included.",
+                \.metrics.creditBatchesSent),
+            Meter(
+                "suanpan_ledger_imbalance_minor_units",
+                "Difference between participants' available liquidity and their net debit caps, prefunding, "
+                    + "positions and reservations. Each shard checks only its own ledger. It must be 0.",
+                by: ["currency"]
+            ) { engine, page in
+                let all = engine.groups.clearing.flatMap { $0.ledger.imbalances() }
+                for currency in Set(all.map(\.currency)).sorted() {
+                    page.add(all.filter { $0.currency == currency }.reduce(0) { $0 + $1.amount }, letters(currency))
+                }
+            },
+            Meter("suanpan_open_window", "The open settlement window.", \.windows.open.rawValue),
+            Meter("suanpan_settled_window", "The last settled window; 0 = none.", \.windows.settled.rawValue),
+
+            // Subscribers
+            Meter("suanpan_subscriptions", "Open subscriptions, each to one shard.", \.subscriptionCount),
+            Meter(
+                "suanpan_notifications_total", "Payment notifications sent, one for each subscriber.",
+                \.metrics.notifications),
+            Meter(
+                "suanpan_expired_frames_total", "Frames that warn a subscriber that old payments may be missing.",
+                \.metrics.expiredFrames),
+
+            // Clocks
+            Meter(
+                "suanpan_clock_offset_seconds",
+                "How far the node's clock is ahead of the median of its voters' clocks. Only leaders compare clocks."
+            ) { $0.clockOffsetMicros.map { Double($0) / 1e6 } },
+            Meter(
+                "suanpan_clock_jump_seconds", "After a clock jump: the wall clock minus the time that the node uses.",
+                \.clockJumpSeconds),
+
+            // The disk, damage and repair
+            Meter("suanpan_log_unsynced_bytes", "Bytes handed to the log and not yet durable.", \.log.unsyncedBytes),
+            Meter("suanpan_disk_free_bytes", "Free space of the data directory.", \.freeBytes),
+            Meter("suanpan_checkpoints_total", "Checkpoints started.", \.metrics.checkpoints),
+            Meter("suanpan_snapshots_sent_total", "Snapshots sent to other nodes.", \.metrics.snapshotsSent),
+            Meter(
+                "suanpan_snapshots_installed_total", "Snapshots installed on this node.", \.metrics.snapshotsInstalled),
+            Meter(
+                "suanpan_damaged_records_total", "Log records or checkpoints found damaged.", \.metrics.damagedRecords),
+            Meter(
+                "suanpan_states_lost_total",
+                "Replicas that started without an intact checkpoint and fetched a snapshot.", \.metrics.statesLost),
+            Meter("suanpan_repair_requests_total", "Requests to a peer for damaged entries.", \.metrics.repairRequests),
+            Meter(
+                "suanpan_repaired_entries_total", "Damaged entries rewritten from a peer's log.",
+                \.metrics.repairedEntries),
+            Meter("suanpan_backfill_requests_total", "Requests to a peer for old entries.", \.metrics.backfillRequests),
+            Meter(
+                "suanpan_backfilled_entries_total", "Old entries fetched from a peer after a snapshot.",
+                \.metrics.backfilledEntries),
+            Meter(
+                "suanpan_state_hash_mismatches_total",
+                "Checkpoints whose state differed from another node's. It must be 0.", \.metrics.stateHashMismatches),
+
+            // Shards
+            Meter("suanpan_elections_won_total", "Times a replica of this node became leader.", \.metrics.elections),
+            .ofShard("suanpan_shard_leader", "1 where this node leads the shard.") { $1.isLeader ? 1 : 0 },
+            .ofShard("suanpan_shard_term", "Raft term.") { $1.raft.term.rawValue },
+            .ofShard("suanpan_shard_commit_index", "Commit index.") { $1.commit.rawValue },
+            .ofShard("suanpan_shard_applied_index", "Applied index.") { $1.applied.rawValue },
+            .ofShard("suanpan_shard_queue_records", "Records admitted and not yet applied.") {
+                $1.clearing?.queuedRecords ?? 0
+            },
+            .ofShard("suanpan_shard_follower_lag_entries", "Replication lag of the slowest follower.") {
+                $1.raft.followerStatus.map(\.lag).max() ?? 0
+            },
+            .ofShard("suanpan_shard_unconfirmed_credit_batches", "Closed credit batches without a confirmation.") {
+                $1.clearing?.unconfirmedBatchCount ?? 0
+            },
+            .ofShard("suanpan_shard_halted_streams", "Halted credit streams. It must be 0.") {
+                $1.clearing?.stoppedCredits.count ?? 0
+            },
+            .ofShard("suanpan_shard_closed_window", "The last settlement window that the shard has closed; 0 = none.") {
+                $1.clearing?.ledger.closedThrough.rawValue ?? 0
+            },
+            .ofShard(
+                "suanpan_shard_awaited_shards",
+                "Shards whose credits are missing, so that the next window cannot close."
+            ) { $1.clearing?.ledger.awaitedShards.count ?? 0 },
+            .ofShard(
+                "suanpan_shard_missing_entries",
+                "Entries of retained days that this node's log lacks: being backfilled."
+            ) { $1.clearing?.missingEntries ?? 0 },
+            .ofShard(
+                "suanpan_shard_damaged_entries", "Entries of this node's log that cannot be read back: being repaired."
+            ) { $0.damagedEntries($1) },
+            .ofShard("suanpan_shard_not_voting", "1 where this replica is not voting; /healthz says why.") {
+                $0.notVoting($1.shard) == nil ? 0 : 1
+            },
+            .ofShard(
+                "suanpan_shard_ledger_time_ahead_seconds",
+                "How far ledger time is ahead of the leader's clock, after clocks went back."
+            ) { $0.ledgerAheadMicros(of: $1).map { Double($0) / 1e6 } },
+            Meter(
+                "suanpan_shard_blocked",
+                "1 for each reason why money cannot move. Only leaders have it; /status says more.",
+                by: ["shard", "reason"]
+            ) { engine, page in
+                for shard in engine.groups.all.map(\.shard) {
+                    for blocker in engine.blockers(of: shard) { page.add(1, "\(shard)", blocker.kind.rawValue) }
+                }
+            },
+            Meter(
+                "suanpan_shard_table_fill_ratio",
+                "Utilisation of each bounded table of the ledger. At 1, it refuses more.", by: ["shard", "table"]
+            ) { engine, page in
+                for group in engine.groups.all {
+                    for fill in group.ledger.tableFills { page.add(fill.ratio, "\(group.shard)", fill.table.rawValue) }
+                }
+            },
+            Meter(
+                "suanpan_shard_credits_in_flight_minor_units", "Money in open and unconfirmed credit batches.",
+                by: ["shard", "currency"]
+            ) { engine, page in
+                for shard in engine.groups.clearing {
+                    for balance in shard.ledger.balances() {
+                        page.add(balance.creditsInFlight, "\(shard.shard)", letters(balance.currency))
+                    }
+                }
+            },
+        ]
+    }
+
+    private static func letters(_ currency: UInt16) -> String {
+        CurrencyCode(number: currency)?.letters ?? "\(currency)"
+    }
+}
+
+extension Meter<Engine> {
+    /// A metric with a sample for each group of this node whose value is not `nil`.
+    fileprivate static func ofShard(
+        _ name: String, _ help: String, _ value: @escaping (Engine, Group) -> (some MetricsText.Value)?
+    ) -> Self {
+        Meter(name, help, by: ["shard"]) { engine, page in
+            for group in engine.groups.all { if let value = value(engine, group) { page.add(value, "\(group.shard)") } }
+        }
+    }
+}
+
+extension ClearingShard {
+    fileprivate var unconfirmedBatchCount: Int {
+        (1..<outgoing.count).reduce(0) { $0 + ledger.unconfirmedBatches(to: ShardID(UInt16($1))).count }
     }
 }

@@ -1,7 +1,7 @@
-import Text
-
 /// Writes metrics in the text format of Prometheus (version 0.0.4).
 package struct MetricsText: Sendable {
+    package typealias Value = Numeric & CustomStringConvertible
+
     package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
     package private(set) var text = ""
@@ -10,31 +10,19 @@ package struct MetricsText: Sendable {
 
     package init() {}
 
-    /// Begins a metric. All its samples follow, because HELP and TYPE may appear only once for each name.
-    package mutating func begin(_ metric: Metric) {
-        name = metric.rawValue
-        labels = metric.labels
-        text += "# HELP \(name) \(metric.help)\n# TYPE \(name) \(metric.kind.rawValue)\n"
-    }
-
-    /// Adds a sample of the metric, with a value for each of its labels.
-    package mutating func add(_ value: some Numeric & CustomStringConvertible, _ labelled: String...) {
-        sample("", labelled, value)
-    }
-
-    /// Adds the samples of a histogram, in seconds.
-    package mutating func add(_ histogram: DurationHistogram) {
-        var below: UInt64 = 0
-        for (bound, count) in zip(histogram.bounds, histogram.counts) {
-            below += count
-            sample("_bucket", ["\(Double(bound) / 1e9)"], below)
+    /// Adds each metric with all its samples, because HELP and TYPE may appear only once for each name.
+    package mutating func add<Source>(_ meters: [Meter<Source>], of source: Source) {
+        for meter in meters {
+            (name, labels) = (meter.metric.name, meter.metric.labels)
+            text += "# HELP \(name) \(meter.metric.help)\n# TYPE \(name) \(meter.metric.kind.rawValue)\n"
+            meter.write(source, &self)
         }
-        sample("_bucket", ["+Inf"], histogram.count)
-        sample("_sum", [], Double(histogram.sum) / 1e9)
-        sample("_count", [], histogram.count)
     }
 
-    private mutating func sample(_ ending: String, _ labelled: [String], _ value: some CustomStringConvertible) {
+    /// Adds a sample of the metric that is being written, with a value for each of its labels.
+    ///
+    /// - Parameter ending: what follows the metric's name in a sample of a histogram.
+    package mutating func add(_ value: some Value, _ labelled: String..., ending: String = "") {
         let list = zip(labels, labelled).map { "\($0)=\"\(Self.escaped($1))\"" }.joined(separator: ",")
         text += name + ending + (list.isEmpty ? "" : "{\(list)}") + " \(value)\n"
     }

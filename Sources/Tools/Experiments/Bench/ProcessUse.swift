@@ -28,8 +28,8 @@ package struct ProcessUse: Codable, Hashable, Sendable {
         guard let reply = AdminClient.get("/metrics", port: admin, timeoutMilliseconds: 2_000), reply.status == 200,
             var use = of(process)
         else { return nil }
-        use.logBytes = number(after: "\(Metric.logWrittenBytes.rawValue) ", in: reply.body)
-        use.syncs = number(after: "\(Metric.logSyncs.rawValue) ", in: reply.body)
+        use.logBytes = number(after: "suanpan_log_written_bytes_total ", in: reply.body)
+        use.syncs = number(after: "suanpan_log_syncs_total ", in: reply.body)
         return use
     }
 
