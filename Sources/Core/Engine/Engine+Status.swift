@@ -71,6 +71,8 @@ extension Engine {
     /// The current state hashes of all groups, to compare replicas. O(state).
     package func stateHashes() -> [StateHash] { groups.all.filter { !$0.lacksState }.map(\.stateHash) }
 
+    var unsyncedBytes: Int { log.unsyncedBytes }
+
     /// Number of records that this node's leaders have accepted and not applied yet.
     package var queuedRecords: Int { groups.clearing.reduce(0) { $0 + $1.queuedRecords } }
 
@@ -147,7 +149,7 @@ extension Engine {
                 shard: placement.shard, part: group.part,
                 leader: group.raft.leader?.node ?? known?.node, term: group.raft.term, commit: group.commit,
                 applied: group.applied, lastIndex: group.raft.lastIndex, lastTerm: group.raft.lastTerm,
-                ledgerTime: group.ledger.lastLedgerTime, directoryVersion: group.ledger.directoryVersion,
+                ledgerTime: group.lastLedgerTime, directoryVersion: group.ledger.directoryVersion,
                 openDays: ledger.flatMap { $0.openDays.first }.map { $0...(ledger?.openDays.last ?? $0) },
                 replicas: membership.voters.map { ReplicaStatus(replica: $0, part: .voter, match: match($0)) }
                     + membership.learners.map { ReplicaStatus(replica: $0, part: .learner, match: match($0)) })

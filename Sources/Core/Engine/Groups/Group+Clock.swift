@@ -4,7 +4,12 @@ import Wire
 
 /// When a leader may use its clock (docs/internals/decisions/0019-timeouts-and-clocks.md).
 extension Group {
-    var lastLedgerTime: WallTime { clearing?.ledger.lastLedgerTime ?? directory!.ledger.lastLedgerTime }
+    var lastLedgerTime: WallTime {
+        switch machine {
+        case .clearing(let shard): shard.ledger.lastLedgerTime
+        case .directory(let directory): directory.ledger.lastLedgerTime
+        }
+    }
 
     /// Whether the clock is days ahead of the log, and no operator has confirmed its date. One entry with this time
     /// would close all business days for good. So the leader writes none.

@@ -216,7 +216,6 @@ enum GroupLedger {
 
 /// What the ledgers of payments and of the directory have in common.
 protocol ReplicatedLedger {
-    var lastLedgerTime: WallTime { get }
     /// The directory version that the ledger has applied completely.
     var directoryVersion: DirectoryVersion { get }
     var windowState: WindowState { get }

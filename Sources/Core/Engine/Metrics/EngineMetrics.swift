@@ -118,7 +118,7 @@ extension Engine {
                 \.clockJumpSeconds),
 
             // The disk, damage and repair
-            Meter("suanpan_log_unsynced_bytes", "Bytes handed to the log and not yet durable.", \.log.unsyncedBytes),
+            Meter("suanpan_log_unsynced_bytes", "Bytes handed to the log and not yet durable.", \.unsyncedBytes),
             Meter("suanpan_disk_free_bytes", "Free space of the data directory.", \.freeBytes),
             Meter("suanpan_checkpoints_total", "Checkpoints started.", \.metrics.checkpoints),
             Meter("suanpan_snapshots_sent_total", "Snapshots sent to other nodes.", \.metrics.snapshotsSent),
