@@ -18,7 +18,7 @@ extension WireValue {
     }
 
     public static func decode(_ bytes: [UInt8]) throws(WireError) -> Self {
-        try bytes.withUnsafeBytes { bytes throws(WireError) in try decode(bytes) }
+        try bytes.withUnsafeBufferPointer { bytes throws(WireError) in try decode(UnsafeRawBufferPointer(bytes)) }
     }
 }
 
