@@ -22,10 +22,12 @@ units=$work/$name/lib/systemd/system
 mkdir -p "$work/$name/bin" "$share/bash-completion/completions" "$share/zsh/site-functions" "$manual/licences" "$units"
 strip --strip-debug -o "$suanpan" "$build/release/suanpan"
 
-# Debian 12 always has these libraries, except libssl3.
-known='linux-vdso\.so\.1|/lib.*/ld-linux.*|lib(c|m)\.so\.6|libstdc\+\+\.so\.6|libgcc_s\.so\.1|lib(ssl|crypto)\.so\.3'
-others=$(ldd "$suanpan" | awk '{ print $1 }' | grep -vxE "$known" || true)
-[ -z "$others" ] || fail "Debian 12 does not have these libraries by default:" $others
+# Debian 12 always has the first libraries. INSTALL.md names the packages of the others. Only what the program itself
+# needs counts: the packages bring what they need.
+known='ld-linux.*|lib(c|m)\.so\.6|libstdc\+\+\.so\.6|libgcc_s\.so\.1'
+known+='|lib(ssl|crypto)\.so\.3|libxml2\.so\.2|libqrencode\.so\.4'
+others=$(readelf --dynamic "$suanpan" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p' | grep -vxE "$known" || true)
+[ -z "$others" ] || fail "the instructions do not install these libraries:" $others
 # A newer system has newer functions in the same libraries. The program must not need them.
 for newest in GLIBC_2.36 GLIBCXX_3.4.30; do
     used=$(readelf --version-info --wide "$suanpan" | grep -o "${newest%_*}_[0-9.]*" || true)
@@ -36,11 +38,7 @@ done
 "$suanpan" --generate-completion-script bash >"$share/bash-completion/completions/suanpan"
 "$suanpan" --generate-completion-script zsh >"$share/zsh/site-functions/_suanpan"
 
-# The unit file is the same for every cluster. This one does not belong in the list that `suanpan cluster list` shows.
-export XDG_STATE_HOME=$work/state
-"$suanpan" cluster create --nodes 1 --shards 1 --replicas 1 --participants 0 --dir "$work/cluster" >/dev/null
-"$suanpan" cluster generate systemd --topology "$work/cluster/topology.yaml" --output "$work/systemd"
-mv "$work/systemd/suanpan-node@.service" "$units"
+cp cluster/systemd/suanpan-node@.service "$units"
 
 # The program contains the packages and Swift's own libraries.
 toolchain=$(swift -print-target-info | sed -n 's|.*"runtimeResourcePath": "\(.*\)/lib/swift".*|\1|p')
@@ -54,7 +52,7 @@ cat >"$manual/INSTALL.md" <<END
 
 Install it as root, on Debian 12 or newer:
 
-    apt-get install libssl3
+    apt-get install libssl3 libxml2 libqrencode4
     tar -xzf $name.tar.gz -C /usr/local --strip-components=1
 
 \`suanpan cluster up\` starts a cluster on this machine. \`suanpan --help\` lists all commands.

@@ -61,7 +61,7 @@ struct TopologyFileTests {
         #expect(topology.nodes.map(\.hasName) == [false, false, true])
         let again = try TopologyFile.plan(text: TopologyFile.text(topology), file: "t.yaml")
         #expect(again.nodes[2].address == "3com.example.com")
-        #expect(topology.metricTargets(isHere: false)[2].json.contains("\"3com.example.com:7421\""))
+        #expect(topology.metricTargets(isHere: false)[2].targets == ["3com.example.com:7421"])
     }
 
     @Test func citiesThatAreFarApart() throws {
@@ -130,14 +130,14 @@ struct TopologyFileTests {
         func targets(isHere: Bool) throws -> [String] {
             let topology = try plan.complete(cluster: ClusterID(high: 1, low: 2), base: 7_400)
             #expect(topology.isOneMachine == isHere)
-            return topology.metricTargets(isHere: isHere).map { String($0.json.prefix { $0 != "]" }) }
+            return topology.metricTargets(isHere: isHere).flatMap(\.targets)
         }
-        #expect(try targets(isHere: true)[2] == #"{"targets": ["127.0.0.1:7413""#)
+        #expect(try targets(isHere: true)[2] == "127.0.0.1:7413")
         for (index, address) in ["10.77.0.1", "10.77.0.2", "2001:db8::3"].enumerated() {
             plan.nodes[index].address = address
         }
         let elsewhere = try targets(isHere: false)
-        #expect(elsewhere[0] == #"{"targets": ["10.77.0.1:7421""#)
+        #expect(elsewhere[0] == "10.77.0.1:7421")
         #expect(elsewhere[2].contains("[2001:db8::3"))
     }
 

@@ -1,17 +1,20 @@
-import ClearingModel
+import Embedded
 import Engine
 import Foundation
-import Monitoring
 import Node
 import Testing
 import Text
+import Yams
 
 /// The alerts and the dashboard fit the metrics of the nodes, the docs, and each other. `make monitoring-test` runs
 /// Prometheus itself.
 struct MonitoringTests {
-    private static let cluster = ClusterID(high: 1, low: 2)
-    private static let alerts = PrometheusFiles.alerts(cluster: cluster, version: "1.2.3") { $0 }
-    private static let dashboard = Dashboard.json(cluster: cluster)
+    private static let alerts = alerts(dir: "", isHere: true)
+    private static let dashboard = Embedded.render("monitoring/grafana.json", ["cluster": "12"])
+
+    private static func alerts(dir: String, isHere: Bool) -> String {
+        Embedded.render("monitoring/alerts.yml", ["cluster": "12", "version": "1.2.3", "dir": dir, "isHere": isHere])
+    }
 
     private static let names = alerts.matches(of: /alert: Suanpan([A-Za-z]+)/).map { String($0.1) }
 
@@ -65,16 +68,30 @@ struct MonitoringTests {
         #expect(Self.alerts.contains("suanpan_build_info{version!='1.2.3'}"))
     }
 
-    @Test func commandsFindTheCluster() {
-        let text = PrometheusFiles.alerts(cluster: Self.cluster, version: "1.2.3") { "\($0) --dir \"my cluster\"" }
-        #expect(text.contains(#"remedy: "Settle them: suanpan settle --dir \"my cluster\"""#))
+    @Test func commandsFindTheCluster() throws {
+        let dir = #" --dir "my <cluster> & \$1""#
+        let remedies = try AlertRule.all(in: Self.alerts(dir: dir, isHere: true)).compactMap {
+            $0.annotations["remedy"]
+        }
+        #expect(remedies.contains("Settle them: suanpan settle\(dir)"))
+        #expect(remedies.allSatisfy { $0.contains("suanpan ") == $0.hasSuffix(dir) })
+    }
+
+    /// So an operator can lint them.
+    @Test func templatesAreValidAsTheyAre() throws {
+        for file in ["monitoring", "kubernetes", "compose"].flatMap(Embedded.folder) {
+            var documents = try Yams.load_all(yaml: file.text)
+            while documents.next() != nil {}
+            #expect(documents.error == nil, "\(file.name)")
+        }
     }
 
     /// `suanpan cluster` cannot start them, and does not know their state.
     @Test func nodesOnOtherMachinesAreStartedThere() {
-        let text = PrometheusFiles.alerts(cluster: Self.cluster, version: "1.2.3", isElsewhere: true) { $0 }
+        let text = Self.alerts(dir: "", isHere: false)
         #expect(text.contains("systemctl restart suanpan-node@{{ $labels.node }}"))
         #expect(!text.contains("cluster restart") && !text.contains("cluster status"))
+        #expect(!Self.alerts.contains("systemctl"))
     }
 
     private struct File: Decodable {

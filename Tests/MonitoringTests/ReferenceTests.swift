@@ -1,9 +1,10 @@
+import Embedded
 import Engine
 import Foundation
-import Monitoring
 import Node
 import Testing
 import Text
+import Yams
 
 /// docs/reference/metrics.md is generated from the code. With SUANPAN_WRITE_DOCS set, the test rewrites it.
 struct ReferenceTests {
@@ -11,11 +12,17 @@ struct ReferenceTests {
         NodeEvent.allCases.map { ($0.rawValue, $0.definition.level.rawValue, $0.definition.message) }
         + EngineEvent.Kind.allCases.map { ($0.rawValue, $0.definition.severity.rawValue, $0.definition.message) }
 
-    private static var page: String {
-        let alerts = Alert.all(version: "").map { alert in
-            let name = alert.runbook.map { "[\(alert.name)](../\($0))" } ?? alert.name
-            let time = alert.lasts == "0s" ? "" : ", for \(alert.lasts)"
-            return "- \(name) (\(alert.severity.rawValue)): \(alert.meaning)\(time)"
+    private static func page() throws -> String {
+        let file = Embedded.text("monitoring/alerts.yml")
+        let meanings = file.matches(of: #/\# (.+)\n +- alert: /#).map(\.1)
+        let rules = try AlertRule.all(in: file)
+        try #require(meanings.count == rules.count, "each alert needs a comment above it")
+        let alerts = zip(rules, meanings).map { rule, meaning in
+            let name = rule.alert.trimmingPrefix("Suanpan")
+            let runbook = rule.annotations["runbook", default: ""].trimmingPrefix("docs/")
+            let link = runbook == "reference/metrics.md#alerts" ? "\(name)" : "[\(name)](../\(runbook))"
+            let time = rule.for == "0s" ? "" : ", for \(rule.for)"
+            return "- \(link) (\(rule.labels["severity", default: ""])): \(meaning)\(time)"
         }
         let metrics = Metric.all.map { metric in
             let labels = metric.kind == .histogram ? [] : metric.labels
@@ -67,9 +74,9 @@ struct ReferenceTests {
     @Test func theReferenceIsUpToDate() throws {
         let file = Repository.file("docs/reference/metrics.md")
         if ProcessInfo.processInfo.environment["SUANPAN_WRITE_DOCS"] != nil {
-            try Self.page.write(to: file, atomically: true, encoding: .utf8)
+            try Self.page().write(to: file, atomically: true, encoding: .utf8)
         }
-        let isCurrent = try String(contentsOf: file, encoding: .utf8) == Self.page
+        let isCurrent = try String(contentsOf: file, encoding: .utf8) == Self.page()
         #expect(isCurrent, "docs/reference/metrics.md is stale: run 'make docs'")
     }
 
@@ -78,6 +85,18 @@ struct ReferenceTests {
         for event in Self.events { #expect(event.key.wholeMatch(of: /[a-z]+(_[a-z]+){0,3}/) != nil, "\(event.key)") }
         #expect(Set(Self.events.map(\.key)).count == Self.events.count)
         #expect(Set(Self.events.map(\.message)).count == Self.events.count)
+    }
+}
+
+struct AlertRule: Decodable {
+    var alert: String
+    var `for`: String
+    var labels: [String: String]
+    var annotations: [String: String]
+
+    static func all(in file: String) throws -> [AlertRule] {
+        struct Group: Decodable { var rules: [AlertRule] }
+        return try YAMLDecoder().decode([String: [Group]].self, from: file).values.joined().flatMap(\.rules)
     }
 }
 

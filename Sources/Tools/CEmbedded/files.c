@@ -15,6 +15,18 @@ static const suanpan_file files[] = {
 #embed "console/console.html"
     NEXT("console/console.js")
 #embed "console/console.js"
+    NEXT("compose/compose.yaml")
+#embed "../../../cluster/compose/compose.yaml"
+    NEXT("kubernetes/configuration.yaml")
+#embed "../../../cluster/kubernetes/configuration.yaml"
+    NEXT("kubernetes/nodes.yaml")
+#embed "../../../cluster/kubernetes/nodes.yaml"
+    NEXT("monitoring/alerts.yml")
+#embed "../../../cluster/monitoring/alerts.yml"
+    NEXT("monitoring/grafana.json")
+#embed "../../../cluster/monitoring/grafana.json"
+    NEXT("monitoring/prometheus.yml")
+#embed "../../../cluster/monitoring/prometheus.yml"
     NEXT("scenarios/all-nodes-killed.yaml")
 #embed "../../../cluster/scenarios/all-nodes-killed.yaml"
     NEXT("scenarios/asymmetric-partition.yaml")
@@ -59,6 +71,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/ring-partition.yaml"
     NEXT("scenarios/rolling-restart-under-load.yaml")
 #embed "../../../cluster/scenarios/rolling-restart-under-load.yaml"
+    NEXT("systemd/suanpan-node@.service")
+#embed "../../../cluster/systemd/suanpan-node@.service"
     END};
 
 const suanpan_file *suanpan_files(long *count) {

@@ -1,23 +1,26 @@
 import ClearingModel
-import Text
+
+/// Where Prometheus finds the metrics of a node, and the labels that it gives them. This is the form of
+/// `static_configs` and of files for `file_sd_configs`.
+package struct MetricTarget: Encodable {
+    package let targets: [String]
+    package let labels: [String: String]
+}
 
 extension ClusterTopology {
     /// Whether no other machine reaches the nodes.
     package var isOneMachine: Bool { nodes.contains { $0.address.hasPrefix("127.") || $0.address == "::1" } }
 
-    /// Where Prometheus finds the metrics of the nodes, and the labels that it gives them. This is the form of
-    /// `static_configs` and of files for `file_sd_configs`.
-    ///
     /// - Parameter isHere: whether Prometheus runs on the machine of the nodes, and reaches their admin ports. On other
     ///   machines, each `node.yaml` needs its `metricsAddress`.
-    package func metricTargets(isHere: Bool) -> [JSONObject] {
-        nodes.map { node -> JSONObject in
+    package func metricTargets(isHere: Bool) -> [MetricTarget] {
+        nodes.map { node in
             let targets = [isHere ? "127.0.0.1:\(node.adminPort)" : "\(node.host):\(metricsPort(of: node))"]
-            let labels: JSONObject = [
+            let labels = [
                 "cluster": cluster.description, "node": node.id.description, "city": node.city,
                 "data_centre": node.dataCentre,
             ]
-            return ["targets": targets, "labels": labels]
+            return MetricTarget(targets: targets, labels: labels)
         }
     }
 

@@ -43,6 +43,6 @@ extension Launcher {
     /// Writes where the nodes serve their metrics, in the form that Prometheus reads with `file_sd_configs`.
     func writeTargets() throws(LaunchError) {
         let nodes = try workspace.topology().metricTargets(isHere: true)
-        try FileStore.replace(workspace.targetFile, with: nodes.json + "\n")
+        try FileStore.replace(workspace.targetFile, with: JSON.text(nodes) + "\n")
     }
 }

@@ -3,7 +3,6 @@ import ClearingModel
 import Configuration
 import Glibc
 import LocalCluster
-import Text
 
 struct GenerateCompose: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -25,47 +24,19 @@ struct GenerateCompose: ParsableCommand {
                 file: options.file, problem: "the directory of this file has no cluster",
                 remedy: "name the topology.yaml in the workspace that 'suanpan cluster create' has made")
         }
-        let network = try network(of: nodes)
-        let text = """
-            # Runs the cluster in \(workspace.root), each node in a container:
-            #   docker compose --file compose.yaml up --detach --wait
-            name: suanpan
-            services:
-            \(nodes.map { service($0, in: workspace) }.joined())\
-            networks:
-              nodes:
-                ipam:
-                  config:
-                    - \(network)
-
-            """
-        try options.write([GeneratedFile(name: "compose.yaml", text: text)], folder: "compose")
-    }
-
-    /// The container has the rights of the user who types this command, because the data belongs to that user.
-    private func service(_ node: TopologyNode, in workspace: Workspace) -> String {
-        """
-          node-\(node.id):
-            image: suanpan:\(Suanpan.configuration.version)
-            user: "\(geteuid()):\(getegid())"
-            command: [suanpan, node, --config, /cluster/node-\(node.id)/node.yaml]
-            restart: unless-stopped
-            stop_grace_period: 30s
-            volumes:
-              - {type: bind, source: \(workspace.root.json.replacing("$", with: "$$")), target: /cluster}
-            networks:
-              nodes: {ipv4_address: \(node.address)}
-            healthcheck:
-              test: [CMD, curl, -fsS, "http://127.0.0.1:\(node.adminPort)/healthz"]
-              interval: 2s
-              # A new cluster is healthy when all its nodes have found each other.
-              start_period: 60s
-
-        """
+        let file = GeneratedFile(
+            template: "compose/compose.yaml",
+            [
+                "nodes": nodes, "network": try network(of: nodes), "version": Suanpan.configuration.version,
+                "user": geteuid(), "group": getegid(), "workspace": workspace.root,
+                // Compose takes a single $ for the start of a variable.
+                "source": workspace.root.replacing("$", with: "$$"),
+            ])
+        try options.write([file], folder: "compose")
     }
 
     /// The network with the addresses of all nodes. The machine itself has the highest free address.
-    private func network(of nodes: [TopologyNode]) throws(ConfigurationError) -> String {
+    private func network(of nodes: [TopologyNode]) throws(ConfigurationError) -> [String: String] {
         let addresses = nodes.map { $0.address.split(separator: ".") }
         let block = addresses[0].dropLast().joined(separator: ".")
         guard addresses.allSatisfy({ $0.count == 4 && $0.dropLast().joined(separator: ".") == block }),
@@ -79,6 +50,6 @@ struct GenerateCompose: ParsableCommand {
         }
         let taken = Set(addresses.map { $0[3] })
         let free = (1...254).last { !taken.contains("\($0)") }!
-        return "{subnet: \(block).0/24, gateway: \(block).\(free)}"
+        return ["subnet": "\(block).0/24", "gateway": "\(block).\(free)"]
     }
 }

@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClearingModel
 import LocalCluster
-import Monitoring
 
 // The files for monitoring belong together, so they have one folder.
 
@@ -17,9 +16,8 @@ struct GeneratePrometheus: ParsableCommand {
     func run() throws {
         let topology = try options.read()
         let targets = topology.metricTargets(isHere: topology.isOneMachine)
-        try options.write(
-            [GeneratedFile(name: "prometheus.yml", text: PrometheusFiles.configuration(targets: targets))],
-            folder: "monitoring")
+        let file = GeneratedFile(template: "monitoring/prometheus.yml", ["nodes": targets])
+        try options.write([file], folder: "monitoring")
     }
 }
 
@@ -34,13 +32,13 @@ struct GenerateAlerts: ParsableCommand {
 
     func run() throws {
         let (topology, workspace) = (try options.read(), options.workspace)
-        let text = PrometheusFiles.alerts(
-            cluster: topology.cluster, version: Suanpan.configuration.version, isElsewhere: !topology.isOneMachine
-        ) { remedy in
-            workspace.hasCluster
-                ? workspace.words(remedy, flag: workspace.flagForOthers).joined(separator: " ") : remedy
-        }
-        try options.write([GeneratedFile(name: "alerts.yml", text: text)], folder: "monitoring")
+        let file = GeneratedFile(
+            template: "monitoring/alerts.yml",
+            [
+                "cluster": topology.cluster, "version": Suanpan.configuration.version,
+                "isHere": topology.isOneMachine, "dir": workspace.hasCluster ? workspace.flagForOthers : "",
+            ])
+        try options.write([file], folder: "monitoring")
     }
 }
 
@@ -54,7 +52,7 @@ struct GenerateGrafana: ParsableCommand {
     @OptionGroup var options: GenerateOptions
 
     func run() throws {
-        let text = Dashboard.json(cluster: try options.read().cluster)
-        try options.write([GeneratedFile(name: "grafana.json", text: text)], folder: "monitoring")
+        let file = GeneratedFile(template: "monitoring/grafana.json", ["cluster": try options.read().cluster])
+        try options.write([file], folder: "monitoring")
     }
 }

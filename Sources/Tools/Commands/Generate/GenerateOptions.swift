@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import Embedded
 import Glibc
 import LocalCluster
 
@@ -9,6 +10,13 @@ struct GeneratedFile {
     /// The path inside the folder of the user's choice.
     let name: String
     let text: String
+}
+
+extension GeneratedFile {
+    /// A file of `cluster/`, with these values in its tags. It keeps its name.
+    init(template path: String, _ values: [String: Any]) {
+        self.init(name: String(path.drop { $0 != "/" }.dropFirst()), text: Embedded.render(path, values))
+    }
 }
 
 /// Which cluster the generated files are for, and where they go.
@@ -52,7 +60,7 @@ struct GenerateOptions: ParsableArguments {
         for file in files {
             let path = "\(folder)/\(file.name)"
             try FileStore.makeDirectory(String(path[..<path.lastIndex(of: "/")!]))
-            try LoadSetup.write(file.text, to: path)
+            try FileStore.replace(path, with: file.text)
             Terminal.note("written: \(path)")
         }
     }

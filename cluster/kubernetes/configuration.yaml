@@ -1,0 +1,11 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: suanpan
+data:
+  # <%#files%>
+  <%name%>: |
+    # <%#lines%>
+    <%&.%>
+    # <%/lines%>
+  # <%/files%>

@@ -1,0 +1,249 @@
+# Made by 'suanpan cluster generate alerts' for Suanpan <%version%> and cluster <%cluster%>.
+# <%! The comment above each alert goes into docs/reference/metrics.md. %>
+groups:
+  - name: suanpan
+    rules:
+      # a ledger's sums do not match: a bug
+      - alert: SuanpanLedgerImbalance
+        expr: "suanpan_ledger_imbalance_minor_units != 0"
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "On node {{ $labels.node }}, available {{ $labels.currency }} liquidity contradicts the ledger."
+          remedy: "Keep the data of all nodes, report a bug, and recompute all payments: suanpan audit<%dir%>"
+          runbook: "docs/reference/metrics.md#alerts"
+      # two replicas have different ledgers
+      - alert: SuanpanReplicaStateMismatch
+        expr: "increase(suanpan_state_hash_mismatches_total[1h]) > 0"
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} and another node have different ledgers of the same shard."
+          remedy: "Keep the data of all nodes, and find out which one is wrong: suanpan audit<%dir%>"
+          runbook: "docs/reference/metrics.md#alerts"
+      # a credit stream has halted
+      - alert: SuanpanCreditsHalted
+        expr: "max by (cluster, shard) (suanpan_shard_halted_streams) > 0"
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "A credit stream of shard {{ $labels.shard }} has halted. Some creditors are not credited."
+          remedy: "See which streams have halted: suanpan cluster recover --credits<%dir%>"
+          runbook: "docs/operating/runbook.md#credits-between-shards-have-stopped"
+      # more than 8 windows are unsettled
+      - alert: SuanpanSettlementBacklog
+        expr: "max by (cluster) (suanpan_open_window) - max by (cluster) (suanpan_settled_window) - 1 > 8"
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} settlement windows are unsettled."
+          remedy: "Settle them: suanpan settle<%dir%>"
+          runbook: "docs/operating/runbook.md#a-window-does-not-settle"
+      # a window waits, and none is settled
+      - alert: SuanpanSettlementStalled
+        expr: "max by (cluster) (suanpan_open_window) - max by (cluster) (suanpan_settled_window) > 1 unless max by
+          (cluster) (suanpan_settled_window) > max by (cluster) (suanpan_settled_window offset 5m)"
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A window has waited for its settlement for an hour, and none was settled."
+          remedy: "Settle it, or see why that fails: suanpan settle<%dir%>"
+          runbook: "docs/operating/runbook.md#a-window-does-not-settle"
+      # a window lacks credits
+      - alert: SuanpanWindowNotClosing
+        expr: "group by (cluster, shard) (suanpan_shard_blocked{reason='windowNotClosing'})"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shard {{ $labels.shard }} cannot close a settlement window, because credits are missing."
+          remedy: "See whose credits are missing: suanpan window<%dir%>"
+          runbook: "docs/operating/runbook.md#a-window-does-not-settle"
+      # credits are not confirmed
+      - alert: SuanpanCreditsDelayed
+        expr: "group by (cluster, shard) (suanpan_shard_blocked{reason='creditsDelayed'})"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Other shards do not confirm the credits of shard {{ $labels.shard }}. Some creditors wait."
+          remedy: "Check that all shards have leaders, and that these reach each other."
+          runbook: "docs/operating/runbook.md#money-cannot-move"
+      # reservations do not time out
+      - alert: SuanpanTimeoutsStopped
+        expr: "group by (cluster, shard) (suanpan_shard_blocked{reason='timeoutsStopped'})"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Payments of shard {{ $labels.shard }} do not time out. Their money stays reserved."
+          remedy: "Check the free space and the log of its leader."
+          runbook: "docs/operating/runbook.md#money-cannot-move"
+      # the clock is days ahead of the log
+      - alert: SuanpanClockAheadOfLog
+        expr: "group by (cluster, shard) (suanpan_shard_blocked{reason='clockAheadOfLog'})"
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock is days ahead of the log of shard {{ $labels.shard }}. Its payments wait."
+          remedy: "If the date is wrong, set the clocks. If it is right: suanpan calendar confirm --date
+            YYYYMMDD<%dir%>"
+          runbook: "docs/operating/runbook.md#a-clock-is-wrong"
+      # ledger time is over 2 s ahead of the clock
+      - alert: SuanpanLedgerTimeAhead
+        expr: "max by (cluster) (suanpan_shard_ledger_time_ahead_seconds) > 2"
+        for: 10s
+        labels: {severity: warning}
+        annotations:
+          summary: "Ledger time is {{ $value | humanizeDuration }} ahead of the clock. Payments with acceptBy may fail."
+          remedy: "Check the clocks. If they are right, wait that long."
+          runbook: "docs/operating/runbook.md#a-clock-is-wrong"
+      # a ledger table is 90% full
+      - alert: SuanpanTableFull
+        expr: "max by (cluster, shard, table) (suanpan_shard_table_fill_ratio) >= 0.9"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "In shard {{ $labels.shard }}, the table of {{ $labels.table }} is nearly or completely full."
+          remedy: "<%#isHere%>See what it refuses, and what to do: suanpan cluster status<%dir%><%/isHere%>\
+            <%^isHere%>See what to do, on the leader's machine: curl 127.0.0.1:ADMIN/status<%/isHere%>"
+          runbook: "docs/operating/runbook.md#money-cannot-move"
+      # a shard has no leader
+      - alert: SuanpanNoLeader
+        # Also a shard whose nodes are all down. Prometheus looks back for an hour. After that, the alert itself
+        # remembers such a shard, until a node leads it, or until Prometheus no longer scrapes the cluster.
+        expr: "group by (cluster, shard) (last_over_time(suanpan_shard_leader[1h]) or
+          ALERTS{alertname='SuanpanNoLeader'} and on (cluster) up) unless on (cluster, shard) (suanpan_shard_leader ==
+          1)"
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Shard {{ $labels.shard }} has no leader. Its payments wait."
+          remedy: "<%#isHere%>Start the stopped nodes. This command names them: suanpan cluster
+            status<%dir%><%/isHere%>\
+            <%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and the command for
+            each.<%/isHere%>"
+          runbook: "docs/operating/runbook.md#a-shard-has-no-leader"
+      # the cluster sheds load
+      - alert: SuanpanOverloaded
+        expr: "sum by (cluster) (rate(suanpan_refusals_total{reason=~'overloaded|tooManyConnections'}[1m])) > 0"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster is overloaded, and refuses {{ $value | humanize }} requests per second."
+          remedy: "Reduce the load, or measure the cluster's capacity: suanpan plan<%dir%>"
+          runbook: "docs/operating/runbook.md#payments-are-refused"
+      # a shared limit is over 80% used
+      - alert: SuanpanLimitFull
+        expr: "suanpan_limit_fill_ratio > 0.8"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients use over 80% of the limit {{ $labels.limit }} of node {{ $labels.node }}."
+          remedy: "Look the limit up in docs/reference/files.md#client-limits"
+          runbook: "docs/reference/files.md#client-limits"
+      # scraping a node fails
+      - alert: SuanpanNodeDown
+        # The id of a cluster has 32 digits. It finds the nodes in a job of any name.
+        expr: "up{cluster=~'[0-9a-f]{32}'} == 0"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} is down."
+          remedy: "<%#isHere%>Start it: suanpan cluster restart {{ $labels.node }}<%dir%><%/isHere%>\
+            <%^isHere%>Start it, on its machine: systemctl restart suanpan-node@{{ $labels.node }}<%/isHere%>"
+          runbook: "docs/operating/runbook.md#a-node-is-stopped"
+      # a replica is not voting
+      - alert: SuanpanReplicaNotVoting
+        expr: "count by (cluster, node) (suanpan_shard_not_voting == 1)"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} is not voting in {{ $value }} shards. They tolerate fewer failures."
+          remedy: "<%#isHere%>See why, and what to do: suanpan cluster status<%dir%><%/isHere%>\
+            <%^isHere%>See why, on its machine: curl 127.0.0.1:ADMIN/status (ADMIN is its adminPort)<%/isHere%>"
+          runbook: "docs/reference/metrics.md#alerts"
+      # a clock is off by over 0.25 s, or jumped
+      - alert: SuanpanClockSkew
+        expr: "abs(suanpan_clock_offset_seconds) > 0.25 or suanpan_clock_jump_seconds != 0"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of node {{ $labels.node }} is off by {{ $value | humanizeDuration }}."
+          remedy: "Set the clock of its machine."
+          runbook: "docs/operating/runbook.md#a-clock-is-wrong"
+      # a certificate expires within 30 days
+      - alert: SuanpanCertificateExpiring
+        expr: "suanpan_certificate_expiry_seconds < 30 * 86400"
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of node {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
+          remedy: "Rotate its CA, which expires too: suanpan cluster certificates --new-authority<%dir%>"
+          runbook: "docs/operating/runbook.md#certificates"
+      # a loop iteration took over 0.1 s: a bug
+      - alert: SuanpanEventLoopStall
+        expr: "suanpan_loop_longest_iteration_seconds > 0.1"
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "A loop iteration of node {{ $labels.node }} took {{ $value | humanizeDuration }}."
+          remedy: "Report a bug."
+          runbook: "docs/reference/metrics.md#alerts"
+      # an injected fault is active
+      - alert: SuanpanFaultActive
+        expr: "count by (cluster, node) (suanpan_fault_active)"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} still has an injected fault."
+          remedy: "End all faults: suanpan cluster heal<%dir%>"
+          runbook: "docs/reference/metrics.md#alerts"
+      # less than 2 GiB are free
+      - alert: SuanpanDiskFull
+        expr: "suanpan_disk_free_bytes < 2 * 2^30"
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of node {{ $labels.node }} has only {{ $value | humanize1024 }}B left."
+          remedy: "Free space on it. Below 1 GiB, the node accepts no payments."
+          runbook: "docs/reference/metrics.md#alerts"
+      # a disk will be full within 3 days
+      - alert: SuanpanDiskFillingUp
+        expr: "predict_linear(suanpan_disk_free_bytes[1d], 3 * 86400) < 2^30"
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of node {{ $labels.node }} will be full within three days."
+          remedy: "Free space on it, or give the node a larger disk."
+          runbook: "docs/reference/metrics.md#alerts"
+      # p99 sync latency is over 0.1 s
+      - alert: SuanpanDiskSlow
+        expr: "histogram_quantile(0.99, sum by (cluster, node, le) (rate(suanpan_log_sync_seconds_bucket[1m]))) > 0.1"
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 sync latency of node {{ $labels.node }} is {{ $value | humanizeDuration }}."
+          remedy: "Stop other programs that use this disk, or replace it."
+          runbook: "docs/reference/metrics.md#alerts"
+      # a backfill makes no progress
+      - alert: SuanpanEntriesMissing
+        expr: "sum by (cluster, node) (suanpan_shard_missing_entries) > 0 and sum by (cluster, node)
+          (delta(suanpan_shard_missing_entries[10m])) >= 0"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} lacks old payments, and no other node backfills them."
+          remedy: "<%#isHere%>Start the stopped nodes. This command names them: suanpan cluster
+            status<%dir%><%/isHere%>\
+            <%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and the command for
+            each.<%/isHere%>"
+          runbook: "docs/operating/runbook.md#a-node-is-stopped"
+      # the alerts are for another version
+      - alert: SuanpanVersionMismatch
+        # Nodes of another version may have other metrics. Then some alerts would never fire, and nobody would know.
+        # During an upgrade, the nodes have two versions for some minutes, so this alert waits for ten.
+        expr: "group by (cluster, version) (suanpan_build_info{version!='<%version%>'})"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some nodes run Suanpan {{ $labels.version }}. These alerts are for <%version%>."
+          remedy: "Bring all nodes to one version, delete alerts.yml, and run: suanpan cluster generate alerts<%dir%>"
+          runbook: "docs/reference/metrics.md#alerts"
