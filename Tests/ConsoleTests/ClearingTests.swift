@@ -88,13 +88,4 @@ struct TraceTests {
         #expect(html.contains("<span class='bad'>✕ insufficientFunds (AM04)</span>"))
         #expect(html.contains("Pay less, or later.") && html.contains("&lt;17&gt;"))
     }
-
-    @Test func eachRunHasAButton() {
-        let runs = [MeasuredRun(name: "city's-power", verdict: "failed", started: 1_797_624_311_177)]
-        let html = runs.markup.html
-        #expect(PageTags(html).problems == [])
-        #expect(html.contains("data-run='city&#39;s-power'") && html.contains("✕ failed"))
-        #expect(html.contains("2026-12-18 20:05 UTC"))
-        #expect([MeasuredRun]().markup.html.contains("suanpan chaos run"))
-    }
 }

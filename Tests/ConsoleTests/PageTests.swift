@@ -103,7 +103,6 @@ struct PageTests {
         let name = "<script>'&"
         var state = ConsoleState()
         state.update(try snapshot(cities: [name, "Beijing"]))
-        state.update([MeasuredRun(name: name, verdict: name, started: 0)])
         state.note(name)
         var all = sections(state)
         #expect(all["map"]?.contains("data-target='site:&lt;script&gt;&#39;&amp;'") == true)

@@ -3,6 +3,7 @@ import Console
 import Faults
 import Foundation
 import Glibc
+import HTTP
 import LocalCluster
 import NIOCore
 import Reports
@@ -93,11 +94,9 @@ final class ScriptedCluster: ConsoleSource {
         try call("payment") { _ in PaymentTrace(headline: "trace of \(id)", mark: .good, advice: nil, facts: []) }
     }
 
-    func runs() -> [MeasuredRun] { [] }
-    func report(of name: String) throws -> String { try call("report") { _ in "report of \(name)" } }
     func preview(_ fault: Fault) throws -> [String] { try call("preview") { _ in ["\(fault.kind) breaks shard 1"] } }
 
-    func begin(_ fault: Fault) throws -> ActiveFault {
+    func inject(_ fault: Fault) throws -> ActiveFault {
         try call("command") { state in
             state.begun.append(fault)
             let active = try Self.fault(state.begun.count, "\(fault.kind) of node 1")
@@ -117,27 +116,30 @@ final class ScriptedCluster: ConsoleSource {
 }
 
 /// A console on a free port. It polls its cluster hundreds of times a second.
+///
+/// Tests block while they wait for it. So they run on the main actor, and leave the other threads to the console.
+@MainActor
 final class OpenConsole {
     let cluster: ScriptedCluster
-    let server: ConsoleServer
+    let server: Task<Void, Never>
     let port: Int
     let token: String
 
-    init(isReadOnly: Bool = false, _ change: (inout ConsoleLimits) -> Void = { _ in }) throws {
+    init(isReadOnly: Bool = false, _ change: (inout ConsoleLimits) -> Void = { _ in }) async throws {
         var limits = ConsoleLimits()
         limits.pollInterval = .milliseconds(2)
         limits.clearingInterval = .milliseconds(2)
         limits.elections = .milliseconds(20)
         change(&limits)
         cluster = try ScriptedCluster()
-        server = ConsoleServer(source: cluster, port: 0, isReadOnly: isReadOnly, limits: limits)
-        try server.start()
-        let parts = server.address.split(separator: "/#")
+        let console = try await ConsoleServer(source: cluster, port: 0, isReadOnly: isReadOnly, limits: limits)
+        server = Task.detached { await console.run() }
+        let parts = console.address.split(separator: "/#")
         port = parts[0].split(separator: ":").last.flatMap { Int($0) } ?? 0
         token = String(parts[1])
     }
 
-    deinit { server.stop() }
+    deinit { server.cancel() }
 
     /// The text of a request as the page sends it.
     ///

@@ -1,20 +1,21 @@
 import ClearingModel
 import Console
 import Faults
+import HTTP
 import LocalCluster
 import NIOCore
 import Testing
 
 /// What the console serves, and to whom. Serialised: real ports.
-@Suite(.serialized)
+@MainActor @Suite(.serialized)
 struct ServerTests {
-    private static let payment = "GET /payment/104-7-20261123-42"
-    private static let kill = #"{"kill": "3"}"#
+    private nonisolated static let payment = "GET /payment/104-7-20261123-42"
+    private nonisolated static let kill = #"{"kill": "3"}"#
 
     // MARK: - Responses
 
-    @Test func thePageNeedsNoToken() throws {
-        let console = try OpenConsole()
+    @Test func thePageNeedsNoToken() async throws {
+        let console = try await OpenConsole()
         for (path, type) in [("/", "text/html"), ("/console.css", "text/css"), ("/console.js", "text/javascript")] {
             let response = console.fetch("GET \(path)", ["X-Suanpan-Token": ""])
             #expect(response.hasPrefix("HTTP/1.1 200 OK\r\n"))
@@ -23,36 +24,31 @@ struct ServerTests {
         }
     }
 
-    @Test func responsesOfTheSource() throws {
-        let console = try OpenConsole()
+    @Test func responsesOfTheSource() async throws {
+        let console = try await OpenConsole()
         #expect(console.fetch(Self.payment).contains("trace of 104-7-20261123-42"))
-        #expect(console.fetch("GET /runs/leader-killed").hasSuffix("report of leader-killed"))
-        #expect(console.fetch("GET /runs/%C3%BCbung?x=1").hasSuffix("report of übung"))
     }
 
-    @Test func commands() throws {
-        let console = try OpenConsole()
+    @Test func commands() async throws {
+        let console = try await OpenConsole()
         let plan = console.fetch("POST /faults/plan", body: Self.kill)
-        #expect(plan.hasSuffix(#"{"effects": ["kill breaks shard 1"]}"#))
+        #expect(plan.hasSuffix(#"{"effects":["kill breaks shard 1"]}"#))
         #expect(console.cluster.wait { $0.begun.isEmpty })
-        #expect(console.fetch("POST /faults", body: Self.kill).hasSuffix(#"{"number": 1, "text": "kill of node 1"}"#))
+        #expect(console.fetch("POST /faults", body: Self.kill).hasSuffix(#"{"number":1,"text":"kill of node 1"}"#))
         #expect(console.cluster.wait { $0.begun == [.kill(.node(NodeID(3)))] })
         for _ in 0..<2 { _ = console.fetch("POST /faults", body: #"{"partition": {"from": "1", "to": "2"}}"#) }
-        #expect(console.fetch("DELETE /faults/1").hasSuffix(#"{"ended": ["kill of node 1"]}"#))
+        #expect(console.fetch("DELETE /faults/1").hasSuffix(#"{"ended":["kill of node 1"]}"#))
         #expect(
-            console.fetch("DELETE /faults").hasSuffix(#"{"ended": ["partition of node 1", "partition of node 1"]}"#))
+            console.fetch("DELETE /faults").hasSuffix(#"{"ended":["partition of node 1","partition of node 1"]}"#))
     }
 
-    @Test(arguments: ["GET /", "GET /nothing", payment, "GET /runs/a", "POST /faults/plan", "GET /events"])
-    func everyResponseProtectsTheUser(line: String) throws {
-        let console = try OpenConsole()
+    @Test(arguments: ["GET /", "GET /nothing", payment, "POST /faults/plan", "GET /events"])
+    func everyResponseProtectsTheUser(line: String) async throws {
+        let console = try await OpenConsole()
         let caller = Caller(console.port)
         caller.send(console.request(line, body: Self.kill))
         let head = caller.receive(until: "\r\n\r\n")
-        // The style of a report stands in the page itself.
-        let sources =
-            line == "GET /runs/a"
-            ? "default-src 'none'; style-src 'unsafe-inline'" : "default-src 'self'; img-src 'self' data:"
+        let sources = "default-src 'self'; img-src 'self' data:"
         for header in [
             "Content-Security-Policy: \(sources); frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
             "X-Content-Type-Options: nosniff", "Cache-Control: no-store", "Referrer-Policy: no-referrer",
@@ -62,14 +58,14 @@ struct ServerTests {
         }
     }
 
-    @Test func errorsOfTheSourceReachTheUser() throws {
-        let console = try OpenConsole()
+    @Test func errorsOfTheSourceReachTheUser() async throws {
+        let console = try await OpenConsole()
         console.cluster.change { $0.problem = "no \"node\" runs" }
         for response in [
-            console.fetch(Self.payment), console.fetch("GET /runs/a"), console.fetch("POST /faults", body: Self.kill),
+            console.fetch(Self.payment), console.fetch("POST /faults", body: Self.kill),
             console.fetch("DELETE /faults"),
         ] {
-            #expect(response.hasPrefix("HTTP/1.1 409") && response.hasSuffix(#"{"error": "no \"node\" runs"}"#))
+            #expect(response.hasPrefix("HTTP/1.1 409") && response.hasSuffix(#"{"error":"no \"node\" runs"}"#))
         }
     }
 
@@ -81,29 +77,29 @@ struct ServerTests {
         ("Host", ""), ("Host", "127.0.0.1:PORT\r\nHost: evil.example"), ("Origin", "http://evil.example"),
         ("Origin", "null"), ("Origin", "https://127.0.0.1:PORT"), ("Origin", "http://127.0.0.1:1"),
     ])
-    func otherPagesAreRefused(header: String, value: String) throws {
-        let console = try OpenConsole()
+    func otherPagesAreRefused(header: String, value: String) async throws {
+        let console = try await OpenConsole()
         let changes = [header: value.replacing("PORT", with: "\(console.port)")]
         for response in [console.fetch("GET /", changes), console.fetch("POST /faults", changes, body: Self.kill)] {
-            #expect(response.hasPrefix("HTTP/1.1 403") && response.contains(#"{"error": "#))
+            #expect(response.hasPrefix("HTTP/1.1 403") && response.contains(#"{"error":"#))
         }
         #expect(console.cluster.wait { $0.begun.isEmpty })
     }
 
-    @Test func theOwnPageIsAdmitted() throws {
-        let console = try OpenConsole()
+    @Test func theOwnPageIsAdmitted() async throws {
+        let console = try await OpenConsole()
         for host in ["127.0.0.1:\(console.port)", "localhost:\(console.port)"] {
             let response = console.fetch("POST /faults", ["Host": host, "Origin": "http://\(host)"], body: Self.kill)
             #expect(response.hasPrefix("HTTP/1.1 200"))
         }
     }
 
-    @Test func onlyTheTokenOpens() throws {
-        let console = try OpenConsole()
+    @Test func onlyTheTokenOpens() async throws {
+        let console = try await OpenConsole()
         #expect(console.token.wholeMatch(of: #/[0-9a-f]{32}/#) != nil)
-        let other = try OpenConsole()
+        let other = try await OpenConsole()
         #expect(other.token != console.token)
-        let lines = ["GET /events", Self.payment, "GET /runs/a", "POST /faults/plan", "POST /faults", "DELETE /faults"]
+        let lines = ["GET /events", Self.payment, "POST /faults/plan", "POST /faults", "DELETE /faults"]
         for token in ["", String(console.token.dropLast()), console.token + "0", other.token] {
             for line in lines {
                 let response = console.fetch(line, ["X-Suanpan-Token": token], body: Self.kill)
@@ -114,18 +110,19 @@ struct ServerTests {
     }
 
     @Test(arguments: [
-        "GET /nothing", "GET /faults", "PUT /faults", "POST /events", "HEAD /", "OPTIONS /faults", "GET //",
-        "GET /../etc/passwd", "GET /runs/", "GET /runs/..", "GET /runs/a/b", "GET /runs/..%2F..%2Fetc%2Fpasswd",
-        "GET /runs/%ZZ", "DELETE /faults/plan", "DELETE /runs/a", "GET /console.css/",
+        ("GET /nothing", 404), ("GET /faults", 405), ("PUT /faults", 405), ("POST /events", 405), ("HEAD /", 405),
+        ("OPTIONS /faults", 405), ("GET //", 404), ("GET /../etc/passwd", 404), ("GET /payment/", 404),
+        ("GET /payment/%ZZ", 400), ("DELETE /faults/plan", 405), ("DELETE /faults/x", 404), ("DELETE /faults/", 404),
+        ("GET /console.css/", 404),
     ])
-    func thereIsNothingElse(line: String) throws {
-        let console = try OpenConsole()
-        #expect(console.fetch(line).hasPrefix("HTTP/1.1 404"))
-        #expect(console.cluster.wait { $0.calls["report"] == nil })
+    func thereIsNothingElse(line: String, status: Int) async throws {
+        let console = try await OpenConsole()
+        #expect(console.fetch(line).hasPrefix("HTTP/1.1 \(status)"))
+        #expect(console.cluster.wait { $0.calls["command"] == nil })
     }
 
-    @Test func invalidCommands() throws {
-        let console = try OpenConsole()
+    @Test func invalidCommands() async throws {
+        let console = try await OpenConsole()
         let form = ["Content-Type": "application/x-www-form-urlencoded"]
         #expect(console.fetch("POST /faults", form, body: Self.kill).hasPrefix("HTTP/1.1 415"))
         #expect(console.fetch("POST /faults", ["Content-Type": ""], body: Self.kill).hasPrefix("HTTP/1.1 415"))
@@ -137,14 +134,14 @@ struct ServerTests {
         let long = String(repeating: " ", count: 4 << 20)
         #expect(console.fetch("POST /faults", body: Self.kill + long).hasPrefix("HTTP/1.1 413"))
         let wrong = console.fetch("POST /faults", body: #"{"kill": "everybody"}"#)
-        #expect(wrong.hasPrefix("HTTP/1.1 400") && wrong.contains(#"{"error": "'everybody' is no target; give node "#))
+        #expect(wrong.hasPrefix("HTTP/1.1 400") && wrong.contains(#"{"error":"'everybody' is no target; give node "#))
         let id = console.fetch("GET /payment/42")
         #expect(id.hasPrefix("HTTP/1.1 400") && id.contains("'42' is no transaction id"))
         #expect(console.cluster.wait { $0.begun.isEmpty })
     }
 
-    @Test func aConsoleThatOnlyShows() throws {
-        let console = try OpenConsole(isReadOnly: true)
+    @Test func aConsoleThatOnlyShows() async throws {
+        let console = try await OpenConsole(isReadOnly: true)
         for line in ["POST /faults/plan", "POST /faults", "DELETE /faults", "DELETE /faults/1"] {
             let response = console.fetch(line, body: Self.kill)
             #expect(response.hasPrefix("HTTP/1.1 403") && response.contains("without --read-only"))
@@ -155,8 +152,8 @@ struct ServerTests {
 
     // MARK: - Connections
 
-    @Test func whatIsNoRequestGetsAResponse() throws {
-        let console = try OpenConsole()
+    @Test func whatIsNoRequestGetsAResponse() async throws {
+        let console = try await OpenConsole()
         // The second text has the first bytes of TLS.
         for text in ["garbage\r\n\r\n", "\u{16}\u{3}\u{1}"] {
             let caller = Caller(console.port)
@@ -166,23 +163,23 @@ struct ServerTests {
         }
     }
 
-    @Test func aConnectionTakesOneRequest() throws {
-        let console = try OpenConsole()
+    @Test func aConnectionTakesOneRequest() async throws {
+        let console = try await OpenConsole()
         let caller = Caller(console.port)
         caller.send(String(repeating: console.request("POST /faults", body: Self.kill), count: 10))
-        #expect(caller.receive().contains(#""number": 1,"#))
-        #expect(console.fetch("POST /faults", body: Self.kill).contains(#""number": 2,"#))
+        #expect(caller.receive().contains(#""number":1,"#))
+        #expect(console.fetch("POST /faults", body: Self.kill).contains(#""number":2,"#))
     }
 
-    @Test func aRequestMustArriveInTime() throws {
-        let console = try OpenConsole { $0.timeout = .milliseconds(100) }
+    @Test func aRequestMustArriveInTime() async throws {
+        let console = try await OpenConsole { $0.http.timeout = .milliseconds(100) }
         let caller = Caller(console.port)
         caller.send("GET / HTTP/1.1\r\nHost:")
         #expect(caller.receive().isEmpty)
     }
 
-    @Test func idleCallersKeepNobodyOut() throws {
-        let console = try OpenConsole { $0.connections = 4 }
+    @Test func idleCallersKeepNobodyOut() async throws {
+        let console = try await OpenConsole { $0.http.connections = 4 }
         let watcher = console.watch()
         _ = watcher.receive(until: "data:")
         let silent = (0..<8).map { _ in Caller(console.port) }
@@ -193,10 +190,22 @@ struct ServerTests {
         #expect(watcher.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 
-    @Test func aPortThatIsInUse() throws {
-        let console = try OpenConsole()
-        let second = ConsoleServer(source: console.cluster, port: console.port, isReadOnly: false)
-        let error = #expect(throws: LaunchError.self) { try second.start() }
+    @Test func aBrowserThatHasLeftTakesNoRoom() async throws {
+        let console = try await OpenConsole { limits in
+            limits.http.connections = 1
+            // Otherwise the next event would show that it has left.
+            limits.pollInterval = .seconds(3_600)
+        }
+        #expect(console.cluster.wait { $0.calls["snapshot"] == 1 })
+        _ = console.watch().receive(until: "}\n\n")
+        #expect(console.cluster.wait { _ in console.fetch("GET /").hasPrefix("HTTP/1.1 200") })
+    }
+
+    @Test func aPortThatIsInUse() async throws {
+        let console = try await OpenConsole()
+        let error = await #expect(throws: LaunchError.self) {
+            try await ConsoleServer(source: console.cluster, port: console.port, isReadOnly: false)
+        }
         #expect(error?.description.contains("port \(console.port) is in use") == true)
         #expect(error?.description.contains("--port") == true)
     }

@@ -1,19 +1,20 @@
 import Console
+import HTTP
 import LocalCluster
 import Testing
 
 /// The events of the console: what browsers receive from the cluster. Serialised: real ports.
-@Suite(.serialized)
+@MainActor @Suite(.serialized)
 struct WatchTests {
-    private static let kill = #"{"kill": "1"}"#
+    private nonisolated static let kill = #"{"kill": "1"}"#
 
     /// The parts of the page that an event has.
-    private static func sections(_ event: Substring) -> [String] {
-        ["health", "map", "shards", "charts", "clearing", "faults", "runs"].filter { event.contains("\"\($0)\": \"") }
+    private nonisolated static func sections(_ event: Substring) -> [String] {
+        ["health", "map", "shards", "charts", "clearing", "faults"].filter { event.contains("\"\($0)\":\"") }
     }
 
-    @Test func firstEverythingThenWhatHasChanged() throws {
-        let console = try OpenConsole()
+    @Test func firstEverythingThenWhatHasChanged() async throws {
+        let console = try await OpenConsole()
         #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 2 })
         let browsers = [console.watch(), console.watch()]
         for browser in browsers { _ = browser.receive(until: "data: ") }
@@ -23,13 +24,13 @@ struct WatchTests {
             let text = browser.receive(until: "no shard lost its leader")
             #expect(text.contains("Content-Type: text/event-stream"))
             let events = text.split(separator: "data: ").dropFirst().map(Self.sections)
-            #expect(events.first?.count == 7)
-            #expect(events.dropFirst().contains { $0.contains("faults") && !$0.contains("runs") })
+            #expect(events.first?.count == 6)
+            #expect(events.dropFirst().contains { $0.contains("faults") && !$0.contains("clearing") })
         }
     }
 
-    @Test func theConsolePollsOnceAtATime() throws {
-        let console = try OpenConsole()
+    @Test func theConsolePollsOnceAtATime() async throws {
+        let console = try await OpenConsole()
         #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 20 })
         // Nobody reads them yet.
         #expect(console.cluster.wait { $0.calls["clearing"] == nil })
@@ -40,8 +41,8 @@ struct WatchTests {
         #expect(!browser.receive(until: "data:").isEmpty)
     }
 
-    @Test func anErrorIsShownUntilItIsOver() throws {
-        let console = try OpenConsole()
+    @Test func anErrorIsShownUntilItIsOver() async throws {
+        let console = try await OpenConsole()
         let browser = console.watch()
         console.cluster.change { $0.problem = "node 2 returns garbage" }
         #expect(browser.receive(until: "node 2 returns garbage").contains("node 2 returns garbage"))
@@ -50,8 +51,8 @@ struct WatchTests {
         #expect(browser.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 
-    @Test func aBrowserThatDoesNotReadIsDropped() throws {
-        let console = try OpenConsole { $0.unsentBytes = 128 << 10 }
+    @Test func aBrowserThatDoesNotReadIsDropped() async throws {
+        let console = try await OpenConsole { $0.http.unsentBytes = 128 << 10 }
         console.cluster.change { $0.isRestless = true }
         let reader = console.watch()
         let idler = console.watch()
@@ -66,16 +67,8 @@ struct WatchTests {
         #expect(reader.receive(until: "kill of node 1").contains("kill of node 1"))
     }
 
-    @Test func commandsWaitForEachOther() throws {
-        let console = try OpenConsole()
-        let callers = (0..<8).map { _ in Caller(console.port) }
-        for caller in callers { caller.send(console.request("POST /faults", body: Self.kill)) }
-        for caller in callers { #expect(caller.receive().hasPrefix("HTTP/1.1 200")) }
-        #expect(console.cluster.wait { $0.begun.count == 8 && $0.atOnce["command"] == 1 })
-    }
-
-    @Test func thePageSaysWhatAFaultAffected() throws {
-        let console = try OpenConsole()
+    @Test func thePageSaysWhatAFaultAffected() async throws {
+        let console = try await OpenConsole()
         #expect(console.cluster.wait { $0.calls["snapshot"] ?? 0 > 2 })
         let browser = console.watch()
         _ = console.fetch("POST /faults", body: Self.kill)
@@ -95,11 +88,12 @@ struct WatchTests {
         #expect(browser.receive(until: "healed: kill of node 1").contains("healed: kill of node 1"))
     }
 
-    @Test func theEndOfTheConsoleEndsTheEvents() throws {
-        let console = try OpenConsole()
+    @Test func theEndOfTheConsoleEndsTheEvents() async throws {
+        let console = try await OpenConsole()
         let browser = console.watch()
         _ = browser.receive(until: "data:")
-        console.server.stop()
+        console.server.cancel()
+        await console.server.value
         #expect(browser.receive().contains("data:"))
         #expect(console.fetch("GET /").isEmpty)
     }

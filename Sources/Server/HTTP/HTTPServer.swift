@@ -89,8 +89,6 @@ package struct HTTPConnection: Sendable {
     let headers: HTTPHeaders
 
     package var isOpen: Bool { channel.isActive }
-    /// The port on which the request has arrived.
-    package var port: Int? { channel.localAddress?.port }
 
     /// Sends the response, and then closes.
     package func send(_ response: HTTPResponse) {
@@ -101,7 +99,11 @@ package struct HTTPConnection: Sendable {
     }
 
     /// Responds with server-sent events. They last as long as the connection.
-    package func beginEvents() { writeHead(.ok, ["Content-Type": "text/event-stream; charset=utf-8"]) }
+    package func beginEvents() {
+        // A browser that closes its side has left.
+        _ = channel.setOption(.allowRemoteHalfClosure, value: false)
+        writeHead(.ok, ["Content-Type": "text/event-stream; charset=utf-8"])
+    }
 
     /// Sends one event. Closes instead if the caller has left too much of the earlier ones unread.
     ///

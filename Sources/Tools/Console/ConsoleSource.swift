@@ -3,29 +3,22 @@ import Faults
 import LocalCluster
 import Reports
 
-/// The cluster behind a console: what the console shows, and what its buttons do. `suanpan console` has the real one.
+/// The cluster behind a console: what the console shows, and what its buttons do. `ClusterSource` is the real one.
 ///
-/// Each call may take seconds, so the console makes it on a thread that may wait. An error's description is shown to
-/// the user: it says what is wrong and what to do.
+/// An error's description is shown to the user: it says what is wrong and what to do.
 package protocol ConsoleSource: Sendable {
     /// The status of the cluster. Called twice a second.
-    func snapshot() throws -> ClusterSnapshot
+    func snapshot() async throws -> ClusterSnapshot
     /// The settlement windows. Called every two seconds while somebody watches.
-    func clearing() throws -> ClearingSnapshot
+    func clearing() async throws -> ClearingSnapshot
     /// What became of a payment. An id that does not exist has a trace too, and no error.
-    func payment(_ id: TransactionID) throws -> PaymentTrace
-    /// Earlier measurements, the newest first.
-    func runs() -> [MeasuredRun]
-    /// The report of a run: a whole page of HTML.
-    ///
-    /// - Parameter name: as in `MeasuredRun.name`. It comes from outside.
-    func report(of name: String) throws -> String
+    func payment(_ id: TransactionID) async throws -> PaymentTrace
     /// The expected effects of a fault: `shards 3, 7 and 9 get another leader`. Injects nothing.
-    func preview(_ fault: Fault) throws -> [String]
+    func preview(_ fault: Fault) async throws -> [String]
     /// Injects a fault. It lasts until `heal`.
-    func begin(_ fault: Fault) throws -> ActiveFault
+    func inject(_ fault: Fault) async throws -> ActiveFault
     /// Ends the faults with these numbers, or all of them, and returns them.
-    func heal(_ numbers: [Int]) throws -> [ActiveFault]
+    func heal(_ numbers: [Int]) async throws -> [ActiveFault]
 }
 
 /// The cluster at one moment.
@@ -75,19 +68,5 @@ package struct PaymentTrace: Sendable, Equatable {
         self.mark = mark
         self.advice = advice
         self.facts = facts
-    }
-}
-
-/// An earlier run of `suanpan chaos`, `bench` or the like.
-package struct MeasuredRun: Sendable, Equatable {
-    package var name: String
-    /// `valid`, `failed` …
-    package var verdict: String
-    /// Milliseconds since 1970.
-    package var started: UInt64
-    package init(name: String, verdict: String, started: UInt64) {
-        self.name = name
-        self.verdict = verdict
-        self.started = started
     }
 }

@@ -206,31 +206,17 @@ part('dialog').addEventListener('click', event => {
 
 // Clicks on what the server has drawn
 
-/** Opens the report of a run in a new tab. */
-async function openReport(name) {
-  const response = await request(`/runs/${encodeURIComponent(name)}`);
-  const report = new DOMParser().parseFromString(await response.text(), 'text/html');
-  // The new tab inherits the policy of this page, which allows no style inside a page. The console's style has the same
-  // rules.
-  for (const own of report.querySelectorAll('style, meta[http-equiv]')) own.remove();
-  report.head.insertAdjacentHTML('beforeend', `<link rel="stylesheet" href="${location.origin}/console.css">`);
-  const page = new Blob(['<!doctype html>', report.documentElement.outerHTML], {type: 'text/html'});
-  open(URL.createObjectURL(page));
-}
-
 async function press(element) {
-  const {heal, run} = element.dataset;
+  const {heal} = element.dataset;
   if (heal) {
     await request(heal === 'all' ? '/faults' : `/faults/${heal}`, 'DELETE');
-  } else if (run) {
-    await openReport(run);
   } else {
     openDialog(element);
   }
 }
 
 document.addEventListener('click', async event => {
-  const element = event.target.closest('[data-target], [data-link], [data-heal], [data-run]');
+  const element = event.target.closest('[data-target], [data-link], [data-heal]');
   if (!element) return;
   part('refused').textContent = '';
   element.disabled = 'heal' in element.dataset;

@@ -15,7 +15,6 @@ final class ClusterSource: ConsoleSource {
     let workspace: Workspace
     let regulator: CachedClient
     private let windows = WindowFigures()
-    private let measured = MeasuredRuns()
     /// The last topology, and the text of its file.
     private let known = Mutex<(text: String, topology: ClusterTopology)?>(nil)
 
@@ -41,10 +40,6 @@ final class ClusterSource: ConsoleSource {
 
     func clearing() throws -> ClearingSnapshot { try regulator.run { try windows.snapshot($0) } }
 
-    func runs() -> [MeasuredRun] { measured.all }
-
-    func report(of name: String) throws -> String { try measured.report(of: name) }
-
     // MARK: - Faults
 
     func preview(_ fault: Fault) throws -> [String] {
@@ -55,7 +50,7 @@ final class ClusterSource: ConsoleSource {
     }
 
     /// The fault outlives the console: whoever types 'suanpan cluster heal' ends it too.
-    func begin(_ fault: Fault) throws -> ActiveFault { try Launcher.local(workspace).begin(fault, isOurs: false) }
+    func inject(_ fault: Fault) throws -> ActiveFault { try Launcher.local(workspace).begin(fault, isOurs: false) }
 
     func heal(_ numbers: [Int]) throws -> [ActiveFault] { try Launcher.local(workspace).heal(numbers) }
 }

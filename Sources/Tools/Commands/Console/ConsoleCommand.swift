@@ -4,8 +4,9 @@ import CommandSupport
 import Console
 import Glibc
 import LocalCluster
+import ServiceLifecycle
 
-struct ConsoleCommand: ParsableCommand {
+struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "console", abstract: "Watch the cluster in a browser, and inject faults.",
         discussion: """
@@ -24,20 +25,18 @@ struct ConsoleCommand: ParsableCommand {
     /// The process id of the command that has started this one. The console ends together with it.
     @Option(help: .hidden) var parent: Int32?
 
-    func run() throws {
+    func run() async throws {
         if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
         try Self.check(port, "--port")
         let workspace = location.workspace
         try workspace.requireNodesHere()
-        Interrupts.install()
-        // A browser that closes its connection must not end the console.
-        signal(SIGPIPE, SIG_IGN)
-        let server = ConsoleServer(source: ClusterSource(workspace), port: port, isReadOnly: readOnly)
-        try server.start()
-        Terminal.out(server.address)
-        Terminal.note("the console of the cluster in \(workspace.root). Ctrl-C ends it, and the cluster keeps running")
-        while Interrupts.count == 0 { Deadline.pause(milliseconds: 50) }
-        server.stop()
+        let source = ClusterSource(workspace)
+        try await interruptible { [port, readOnly] in
+            let server = try await ConsoleServer(source: source, port: port, isReadOnly: readOnly)
+            Terminal.out(server.address)
+            Terminal.note("the console of the cluster in \(workspace.root). Ctrl-C ends it; the cluster keeps running")
+            await cancelWhenGracefulShutdown { await server.run() }
+        }
         let faults = (try? workspace.activeFaults()) ?? []
         if !faults.isEmpty {
             let texts = faults.map(\.text).joined(separator: "; ")

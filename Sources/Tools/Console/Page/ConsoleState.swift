@@ -14,7 +14,6 @@ package struct ConsoleState: Sendable {
     private var clearing: ClearingSnapshot?
     /// Why the last poll of the settlement windows failed; `nil` = it did not.
     private var clearingError: String?
-    private var runs: [MeasuredRun] = []
     /// What happened lately, and how many polls ago.
     private var notes: [(text: String, polls: Int)] = []
 
@@ -37,8 +36,6 @@ package struct ConsoleState: Sendable {
         }
     }
 
-    package mutating func update(_ runs: [MeasuredRun]) { self.runs = runs }
-
     /// The console could not poll the cluster. What it saw before stays on the page, in grey.
     package mutating func fail(_ error: String) { self.error = error }
 
@@ -56,7 +53,6 @@ package struct ConsoleState: Sendable {
             (name: "shards", markup: draw { ShardTable($0.status).markup }),
             (name: "charts", markup: draw { _ in history.markup }),
             (name: "clearing", markup: windows),
-            (name: "runs", markup: runs.markup),
         ]
     }
 

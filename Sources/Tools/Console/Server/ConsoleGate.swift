@@ -1,51 +1,47 @@
+import HTTP
+import NIOHTTP1
+
 /// Lets only the user in.
 ///
 /// The address 127.0.0.1 alone protects nobody. Every web page that the user opens can send requests to it. Such a page
 /// may even read the responses, if its own name leads to 127.0.0.1 (DNS rebinding). But it cannot hide its name, and it
 /// does not know the token.
 struct ConsoleGate {
-    static let maximumBodyBytes = 16 << 10
-
+    let port: Int
     let token: String
     let isReadOnly: Bool
 
-    /// - Parameter port: the one on which the request has arrived.
-    func admit(_ request: HTTPRequest, port: Int) throws(ConsoleRefusal) -> ConsoleRequest {
+    func admit(_ request: HTTPRequest) throws(HTTPError) -> (route: ConsoleRoute, parameter: String) {
+        let headers = request.head.headers
         // Browsers leave out the port of every http address: 80.
         let end = port == 80 ? "" : ":\(port)"
         let hosts = ["127.0.0.1\(end)", "localhost\(end)"]
-        let named = request.values(of: "Host")
+        let named = headers["Host"]
         guard named.count == 1, hosts.contains(named[0]) else {
-            throw ConsoleRefusal(.forbidden, "this is not the console's address: open http://\(hosts[0])")
+            throw HTTPError(.forbidden, "this is not the console's address: open http://\(hosts[0])")
         }
         let origins = hosts.map { "http://\($0)" }
-        guard request.values(of: "Origin").allSatisfy({ origins.contains($0) }) else {
-            throw ConsoleRefusal(.forbidden, "another web page has sent this request, and the console does not take it")
+        guard headers["Origin"].allSatisfy({ origins.contains($0) }) else {
+            throw HTTPError(.forbidden, "another web page has sent this request, and the console does not take it")
         }
-        let route = try ConsoleRequest(request.method, request.target)
-        switch route {
-        case .page, .style, .script: return route
-        case .events, .payment, .report, .preview, .begin, .heal: break
-        }
-        guard isToken(request.values(of: "X-Suanpan-Token").first ?? "") else {
-            throw ConsoleRefusal(
+        let match = try ConsoleRoute.all.match(request)
+        if case .file = match.route { return match }
+        guard isToken(headers["X-Suanpan-Token"].first ?? "") else {
+            throw HTTPError(
                 .forbidden, "the token is missing or wrong: open the whole address that 'suanpan console' has printed")
         }
-        if request.method != "GET" { try checkCommand(request) }
-        return route
+        if request.head.method != .GET { try checkCommand(request.head) }
+        return match
     }
 
-    private func checkCommand(_ request: HTTPRequest) throws(ConsoleRefusal) {
+    private func checkCommand(_ head: HTTPRequestHead) throws(HTTPError) {
         guard !isReadOnly else {
-            throw ConsoleRefusal(
+            throw HTTPError(
                 .forbidden, "this console only shows the cluster: start it without --read-only to inject faults")
         }
-        guard request.length <= Self.maximumBodyBytes else {
-            throw ConsoleRefusal(.payloadTooLarge, "a command has at most \(Self.maximumBodyBytes) bytes")
-        }
-        let type = request.values(of: "Content-Type").first?.prefix { $0 != ";" }
-        guard request.method == "DELETE" || type == "application/json" else {
-            throw ConsoleRefusal(.unsupportedMediaType, "a command must have the content type application/json")
+        let type = head.headers["Content-Type"].first?.prefix { $0 != ";" }
+        guard head.method == .DELETE || type == "application/json" else {
+            throw HTTPError(.unsupportedMediaType, "a command must have the content type application/json")
         }
     }
 

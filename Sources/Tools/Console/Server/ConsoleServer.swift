@@ -1,20 +1,18 @@
 import Glibc
+import HTTP
 import LocalCluster
 import NIOCore
+import NIOHTTP1
 import NIOPosix
 import Text
 
-/// The limits and timeouts of the console's server.
+/// The limits and intervals of the console's server.
 package struct ConsoleLimits: Sendable {
-    /// How long a whole request may take, and how long the browser may take to read its response.
-    package var timeout = TimeAmount.seconds(10)
-    package var connections = 64
-    /// How many bytes of events a browser may leave unread.
-    package var unsentBytes = 4 << 20
-    package var pollInterval = TimeAmount.milliseconds(500)
-    package var clearingInterval = TimeAmount.seconds(2)
+    package var http = HTTPLimits()
+    package var pollInterval = Duration.milliseconds(500)
+    package var clearingInterval = Duration.seconds(2)
     /// After this time, all shards have elected new leaders that can.
-    package var elections = TimeAmount.seconds(3)
+    package var elections = Duration.seconds(3)
 
     package init() {}
 }
@@ -23,68 +21,70 @@ package struct ConsoleLimits: Sendable {
 /// requests.
 ///
 /// ```
-///  browser ──▶ ConsoleConnection ──▶ ConsoleService ──queries, commands──▶ ConsoleSource
-///     ▲                                                                         │
-///     └──events── ConsoleConnection ◀── ConsoleWatch ◀──────────polls───────────┘
+///  browser ──▶ HTTPServer ──▶ ConsoleGate ──▶ ConsoleService ──queries, commands──▶ ConsoleSource
+///     ▲                                                                                  │
+///     └────────────────────events──────────── ConsoleWatch ◀──────────polls──────────────┘
 /// ```
-/// One event loop does everything except for the calls of the source. Those have threads of their own, because they may
-/// take seconds.
-package final class ConsoleServer {
-    private let source: any ConsoleSource
-    private let port: Int
-    private let limits: ConsoleLimits
-    private let gate: ConsoleGate
-    private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    private let threads = ConsoleThreads()
-    private var service: NIOLoopBound<ConsoleService>?
-    private var listener: (any Channel)?
+package struct ConsoleServer: Sendable {
+    /// They protect the user: the page loads nothing from elsewhere, and no other page can use a response.
+    private static let headers: HTTPHeaders = [
+        "Content-Security-Policy":
+            "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'none'",
+        "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
+        "Cross-Origin-Resource-Policy": "same-origin",
+    ]
 
+    /// What the user opens. Browsers keep the part behind the `#` to themselves.
+    package let address: String
+    private let service: ConsoleService
+    private let http: NIOLoopBound<HTTPServer>
+    private let listener: any Channel
+    private let requests: AsyncStream<(Result<HTTPRequest, HTTPError>, HTTPConnection)>
+
+    /// Begins to listen. Requests wait for `run`.
+    ///
     /// - Parameters:
     ///   - port: with 0, the system chooses one.
     ///   - isReadOnly: whether the page only shows the cluster.
-    package init(source: any ConsoleSource, port: Int, isReadOnly: Bool, limits: ConsoleLimits = ConsoleLimits()) {
-        self.source = source
-        self.port = port
-        self.limits = limits
-        let token = UInt128.random(in: 0...UInt128.max).zeroPadded(32, radix: 16)
-        gate = ConsoleGate(token: token, isReadOnly: isReadOnly)
-    }
-
-    /// What the user opens. Browsers keep the part behind the `#` to themselves.
-    package var address: String { "http://127.0.0.1:\(listener?.localAddress?.port ?? port)/#\(gate.token)" }
-
-    /// Begins to listen, and to poll the cluster. Returns at once.
-    package func start() throws(LaunchError) {
-        threads.start()
-        let loop = group.next()
+    package init(
+        source: any ConsoleSource, port: Int, isReadOnly: Bool, limits: ConsoleLimits = ConsoleLimits()
+    ) async throws {
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        let (requests, arrived) = AsyncStream.makeStream(of: (Result<HTTPRequest, HTTPError>, HTTPConnection).self)
+        let http = try await loop.submit {
+            let server = HTTPServer(limits: limits.http, headers: Self.headers) { arrived.yield(($0, $1)) }
+            return NIOLoopBound(server, eventLoop: loop)
+        }.get()
         do {
-            let service = try loop.submit { [source, gate, limits, threads] in
-                NIOLoopBound(ConsoleService(source, gate, limits, loop: loop, threads: threads), eventLoop: loop)
-            }.wait()
-            self.service = service
-            listener = try ServerBootstrap(group: loop)
+            listener = try await ServerBootstrap(group: loop)
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-                .childChannelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture { try service.value.accept(channel) }
-                }
-                .bind(host: "127.0.0.1", port: port).wait()
-        } catch {
-            stop()
-            guard (error as? IOError)?.errnoCode == EADDRINUSE else {
-                throw .failed("cannot listen on port \(port) of 127.0.0.1: \(error)")
-            }
-            throw .failed(
+                .childChannelInitializer { channel in loop.makeCompletedFuture { try http.value.accept(channel) } }
+                .bind(host: "127.0.0.1", port: port).get()
+        } catch let error as IOError where error.errnoCode == EADDRINUSE {
+            throw LaunchError.failed(
                 "port \(port) is in use: another process listens there. 'suanpan console --port 0' takes any free port")
+        } catch {
+            throw LaunchError.failed("cannot listen on port \(port) of 127.0.0.1: \(error)")
         }
+        let gate = ConsoleGate(
+            port: listener.localAddress?.port ?? port,
+            token: UInt128.random(in: 0...UInt128.max).zeroPadded(32, radix: 16), isReadOnly: isReadOnly)
+        let watch = ConsoleWatch(source, isReadOnly: isReadOnly, limits: limits)
+        service = ConsoleService(source: source, gate: gate, watch: watch)
+        address = "http://127.0.0.1:\(gate.port)/#\(gate.token)"
+        self.http = http
+        self.requests = requests
     }
 
-    /// Closes all connections, and waits for commands in progress.
-    package func stop() {
-        if let service {
-            try? service.eventLoop.submit { service.value.close() }.wait()
-            self.service = nil
+    /// Polls the cluster and serves requests until the task is cancelled. Then it closes all connections.
+    package func run() async {
+        await withDiscardingTaskGroup { tasks in
+            tasks.addTask { await service.watch.run() }
+            for await (request, connection) in requests {
+                tasks.addTask { await service.respond(to: request, on: connection) }
+            }
         }
-        threads.stop()
-        try? group.syncShutdownGracefully()
+        try? await listener.close()
+        try? await http.eventLoop.submit { http.value.close() }.get()
     }
 }

@@ -1,140 +1,97 @@
+import ClearingModel
 import Configuration
+import Embedded
 import Faults
+import HTTP
 import LocalCluster
 import NIOCore
-import NIOPosix
+import NIOHTTP1
 import Reports
 import Text
 
-/// The threads on which calls of the source may wait.
-struct ConsoleThreads: Sendable {
-    /// The watch needs two of them at most.
-    let queries = NIOThreadPool(numberOfThreads: 4)
-    /// One thread, so that commands run one after the other.
-    let commands = NIOThreadPool(numberOfThreads: 1)
+/// What a request wants. docs/internals/decisions/0016-console.md explains the list.
+enum ConsoleRoute: Sendable {
+    /// A file of the page. It holds no data, so everybody may have it.
+    case file(HTTPResponse)
+    case events
+    case payment
+    case preview
+    case inject
+    case heal
 
-    func start() {
-        queries.start()
-        commands.start()
+    static let all = HTTPRoutes<ConsoleRoute>([
+        "GET /": .file(.init(Embedded.text("console/console.html"), as: "text/html")),
+        "GET /console.js": .file(.init(Embedded.text("console/console.js"), as: "text/javascript")),
+        // The console has the colours and charts of the reports.
+        "GET /console.css": .file(.init("\(Page.style.html)\n\(Embedded.text("console/console.css"))", as: "text/css")),
+        "GET /events": .events, "GET /payment/*": .payment,
+        "POST /faults/plan": .preview, "POST /faults": .inject, "DELETE /faults": .heal, "DELETE /faults/*": .heal,
+    ])
+}
+
+/// Responds to the requests of browsers.
+struct ConsoleService: Sendable {
+    private struct Injected: Encodable {
+        let number: Int
+        let text: String
     }
 
-    /// Waits for calls that are under way.
-    func stop() {
-        try? queries.syncShutdownGracefully()
-        try? commands.syncShutdownGracefully()
+    let source: any ConsoleSource
+    let gate: ConsoleGate
+    let watch: ConsoleWatch
+
+    func respond(to request: Result<HTTPRequest, HTTPError>, on connection: HTTPConnection) async {
+        do {
+            try await serve(request.get(), on: connection)
+        } catch {
+            let refusal = error as? HTTPError ?? HTTPError(.conflict, "\(error)")
+            let text = JSON.text(["error": refusal.description])
+            connection.send(HTTPResponse(refusal, text: text, type: "application/json; charset=utf-8"))
+        }
+    }
+
+    private func serve(_ request: HTTPRequest, on connection: HTTPConnection) async throws {
+        let (route, parameter) = try gate.admit(request)
+        switch route {
+        case .file(let file): connection.send(file)
+        case .events: await watch.add(connection)
+        case .payment:
+            guard let id = TransactionID(parameter) else {
+                throw HTTPError(
+                    .badRequest,
+                    "'\(parameter)' is no transaction id: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in 104-7-20261123-42"
+                )
+            }
+            connection.send(HTTPResponse(try await source.payment(id).markup.html, as: "text/html"))
+        case .preview: connection.send(.json(["effects": try await source.preview(fault(of: request))]))
+        case .inject:
+            let before = await watch.status
+            let injected = try await source.inject(fault(of: request))
+            await watch.injected(injected, before: before)
+            connection.send(.json(Injected(number: injected.number, text: injected.text)))
+        case .heal:
+            let numbers = Int(parameter).map { [$0] } ?? []
+            guard numbers.isEmpty == parameter.isEmpty else { throw HTTPError(.notFound, "no fault '\(parameter)'") }
+            let ended = try await source.heal(numbers)
+            await watch.ended(ended)
+            connection.send(.json(["ended": ended.map(\.text)]))
+        }
+    }
+
+    private func fault(of request: HTTPRequest) throws(HTTPError) -> Fault {
+        do throws(ConfigurationError) {
+            return try Fault(json: String(buffer: request.body))
+        } catch {
+            // The user has pressed a button. The position in the text would not help.
+            throw HTTPError(.badRequest, "\(error.problem); \(error.remedy)")
+        }
     }
 }
 
-/// Serves the requests of all connections. Belongs to the event loop.
-final class ConsoleService {
-    private let source: any ConsoleSource
-    private let gate: ConsoleGate
-    private let limits: ConsoleLimits
-    private let watch: ConsoleWatch
-    private let loop: any EventLoop
-    private let threads: ConsoleThreads
-    /// The oldest comes first.
-    private var connections: [ConsoleConnection] = []
+extension HTTPResponse {
+    fileprivate init(_ text: String, as type: String) { self.init(text, type: "\(type); charset=utf-8") }
 
-    init(
-        _ source: any ConsoleSource, _ gate: ConsoleGate, _ limits: ConsoleLimits, loop: any EventLoop,
-        threads: ConsoleThreads
-    ) {
-        self.source = source
-        self.gate = gate
-        self.limits = limits
-        self.loop = loop
-        self.threads = threads
-        watch = ConsoleWatch(
-            source, isReadOnly: gate.isReadOnly, limits: limits, loop: loop, threads: threads.queries)
-        watch.run()
-    }
-
-    // MARK: - Connections
-
-    func accept(_ channel: any Channel) throws {
-        let unsent = limits.unsentBytes
-        try channel.syncOptions?.setOption(.writeBufferWaterMark, value: .init(low: unsent, high: unsent))
-        // Otherwise the system keeps megabytes more for a browser that does not read.
-        try channel.syncOptions?.setOption(.socketOption(.so_sndbuf), value: unsent)
-        try channel.pipeline.syncOperations.addHandler(ConsoleConnection(self, timeout: limits.timeout))
-    }
-
-    /// If there are too many connections, the oldest one without a request is closed. So idle callers cannot keep the
-    /// user out.
-    func opened(_ connection: ConsoleConnection) {
-        connections.append(connection)
-        if connections.count > limits.connections { connections.first { $0.isIdle }?.close() }
-    }
-
-    func closed(_ connection: ConsoleConnection) {
-        connections.removeAll { $0 === connection }
-        watch.remove(connection)
-    }
-
-    func close() { for connection in connections { connection.close() } }
-
-    // MARK: - Responses
-
-    func respond(to request: HTTPRequest, port: Int, to connection: ConsoleConnection) {
-        do throws(ConsoleRefusal) {
-            switch try gate.admit(request, port: port) {
-            case .page: connection.send(ConsoleResponse("text/html", ConsolePage.html))
-            case .style: connection.send(ConsoleResponse("text/css", ConsolePage.css))
-            case .script: connection.send(ConsoleResponse("text/javascript", ConsolePage.script))
-            case .events: watch.add(connection)
-            case .payment(let id):
-                runQuery(for: connection) { ConsoleResponse("text/html", try $0.payment(id).markup.html.utf8) }
-            case .report(let run): runQuery(for: connection) { ConsoleResponse(report: try $0.report(of: run)) }
-            case .preview:
-                let fault = try fault(request.body)
-                runQuery(for: connection) { ConsoleResponse(["effects": try $0.preview(fault)]) }
-            case .begin:
-                let fault = try fault(request.body)
-                let before = watch.status
-                command(for: connection) {
-                    try $0.begin(fault)
-                } response: { [watch] begun in
-                    watch.began(begun, before: before)
-                    return ConsoleResponse(["number": begun.number, "text": begun.text])
-                }
-            case .heal(let numbers):
-                command(for: connection) {
-                    try $0.heal(numbers)
-                } response: { [watch] ended in
-                    watch.ended(ended)
-                    return ConsoleResponse(["ended": ended.map(\.text)])
-                }
-            }
-        } catch {
-            connection.send(ConsoleResponse(error))
-        }
-    }
-
-    private func fault(_ body: ByteBuffer) throws(ConsoleRefusal) -> Fault {
-        do throws(ConfigurationError) {
-            return try Fault(json: String(buffer: body))
-        } catch {
-            // The user has pressed a button. The position in the text would not help.
-            throw ConsoleRefusal(.badRequest, "\(error.problem); \(error.remedy)")
-        }
-    }
-
-    private func runQuery(
-        for connection: ConsoleConnection, _ query: @escaping @Sendable (any ConsoleSource) throws -> ConsoleResponse
-    ) {
-        threads.queries.runIfActive(eventLoop: loop) { [source] in try query(source) }
-            .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0)) }
-    }
-
-    /// Runs a command after all earlier ones.
-    ///
-    /// - Parameter response: runs on the event loop if the command has succeeded.
-    private func command<Done: Sendable>(
-        for connection: ConsoleConnection, _ command: @escaping @Sendable (any ConsoleSource) throws -> Done,
-        response: @escaping (Done) -> ConsoleResponse
-    ) {
-        threads.commands.runIfActive(eventLoop: loop) { [source] in try command(source) }
-            .assumeIsolated().whenComplete { connection.send(ConsoleResponse($0.map(response))) }
+    fileprivate static func json(_ value: some Encodable) -> HTTPResponse {
+        HTTPResponse(JSON.text(value), as: "application/json")
     }
 }
