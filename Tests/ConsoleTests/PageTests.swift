@@ -1,8 +1,10 @@
 import ClearingModel
 import Console
+import Embedded
 import Faults
 import Foundation
 import LocalCluster
+import Reports
 import TestKit
 import Testing
 import Wire
@@ -202,11 +204,10 @@ struct PageTests {
     }
 
     @Test func theFilesFitTheSections() {
-        let html = String(decoding: ConsolePage.html, as: UTF8.self)
+        let html = Embedded.text("console/console.html")
         for section in ConsoleState().sections(isReadOnly: false) {
             #expect(html.contains("id=\"\(section.name)\""), "\(section.name)")
         }
-        #expect(String(decoding: ConsolePage.css, as: UTF8.self).contains("--blue: #"))
-        #expect(ConsolePage.html.count + ConsolePage.css.count + ConsolePage.script.count < 150_000)
+        #expect(Embedded.folder("console").map(\.text.utf8.count).reduce(0, +) + Page.style.html.utf8.count < 150_000)
     }
 }

@@ -22,6 +22,7 @@ struct ServerTests {
             #expect(response.contains("Content-Type: \(type); charset=utf-8\r\n"))
             #expect(!response.hasSuffix("\r\n\r\n") && !response.contains(console.token))
         }
+        #expect(console.fetch("GET /console.css").contains("--blue: #"), "the colours of the reports")
     }
 
     @Test func responsesOfTheSource() async throws {

@@ -25,7 +25,7 @@ struct WatchTests {
             #expect(text.contains("Content-Type: text/event-stream"))
             let events = text.split(separator: "data: ").dropFirst().map(Self.sections)
             #expect(events.first?.count == 6)
-            #expect(events.dropFirst().contains { $0.contains("faults") && !$0.contains("clearing") })
+            #expect(events.dropFirst().contains { $0.contains("faults") && !$0.contains("shards") })
         }
     }
 

@@ -102,8 +102,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "In shard {{ $labels.shard }}, the table of {{ $labels.table }} is nearly or completely full."
-          remedy: "<%#isHere%>See what it refuses, and what to do: suanpan cluster status<%dir%><%/isHere%>\
-            <%^isHere%>See what to do, on the leader's machine: curl 127.0.0.1:ADMIN/status<%/isHere%>"
+          remedy: "<%#isHere%>See what it refuses, and what to do: suanpan cluster
+            status<%dir%><%/isHere%><%^isHere%>See what to do, on the leader's machine: curl
+            127.0.0.1:ADMIN/status<%/isHere%>"
           runbook: "docs/operating/runbook.md#money-cannot-move"
       # a shard has no leader
       - alert: SuanpanNoLeader
@@ -117,9 +118,8 @@ groups:
         annotations:
           summary: "Shard {{ $labels.shard }} has no leader. Its payments wait."
           remedy: "<%#isHere%>Start the stopped nodes. This command names them: suanpan cluster
-            status<%dir%><%/isHere%>\
-            <%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and the command for
-            each.<%/isHere%>"
+            status<%dir%><%/isHere%><%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and
+            the command for each.<%/isHere%>"
           runbook: "docs/operating/runbook.md#a-shard-has-no-leader"
       # the cluster sheds load
       - alert: SuanpanOverloaded
@@ -147,8 +147,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} is down."
-          remedy: "<%#isHere%>Start it: suanpan cluster restart {{ $labels.node }}<%dir%><%/isHere%>\
-            <%^isHere%>Start it, on its machine: systemctl restart suanpan-node@{{ $labels.node }}<%/isHere%>"
+          remedy: "<%#isHere%>Start it: suanpan cluster restart {{ $labels.node }}<%dir%><%/isHere%><%^isHere%>Start it,
+            on its machine: systemctl restart suanpan-node@{{ $labels.node }}<%/isHere%>"
           runbook: "docs/operating/runbook.md#a-node-is-stopped"
       # a replica is not voting
       - alert: SuanpanReplicaNotVoting
@@ -157,8 +157,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} is not voting in {{ $value }} shards. They tolerate fewer failures."
-          remedy: "<%#isHere%>See why, and what to do: suanpan cluster status<%dir%><%/isHere%>\
-            <%^isHere%>See why, on its machine: curl 127.0.0.1:ADMIN/status (ADMIN is its adminPort)<%/isHere%>"
+          remedy: "<%#isHere%>See why, and what to do: suanpan cluster status<%dir%><%/isHere%><%^isHere%>See why, on
+            its machine: curl 127.0.0.1:ADMIN/status (ADMIN is its adminPort)<%/isHere%>"
           runbook: "docs/reference/metrics.md#alerts"
       # a clock is off by over 0.25 s, or jumped
       - alert: SuanpanClockSkew
@@ -232,9 +232,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} lacks old payments, and no other node backfills them."
           remedy: "<%#isHere%>Start the stopped nodes. This command names them: suanpan cluster
-            status<%dir%><%/isHere%>\
-            <%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and the command for
-            each.<%/isHere%>"
+            status<%dir%><%/isHere%><%^isHere%>Start the nodes that are down. The alert SuanpanNodeDown names them, and
+            the command for each.<%/isHere%>"
           runbook: "docs/operating/runbook.md#a-node-is-stopped"
       # the alerts are for another version
       - alert: SuanpanVersionMismatch
