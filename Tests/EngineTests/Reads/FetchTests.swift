@@ -9,10 +9,10 @@ struct FetchTests {
     private let scenario: Scenario
     private let cluster: EngineCluster
     private let shard = ShardID(1)
-    private let (debtor, creditor, instructing, stranger) = (
-        CertificateHolder.participant(ParticipantID(1)), CertificateHolder.participant(ParticipantID(2)),
-        CertificateHolder.participant(ParticipantID(3)), CertificateHolder.participant(ParticipantID(4))
-    )
+    private let debtor = CertificateHolder.participant(ParticipantID(1))
+    private let creditor = CertificateHolder.participant(ParticipantID(2))
+    private let instructing = CertificateHolder.participant(ParticipantID(3))
+    private let stranger = CertificateHolder.participant(ParticipantID(4))
 
     init() throws {
         scenario = try Scenario(shards: 1)
@@ -173,23 +173,16 @@ struct FetchTests {
         #expect(leader.has(.damagedRecords) && leader.engine?.metrics.recordsFetched == 1)
     }
 
-    @Test("is refused if no replica can read the record, and a stranger's also for an unknown id")
-    func unreadable() throws {
+    @Test(
+        "is refused if no replica can read the record, and a stranger's also for an unknown id",
+        arguments: [(true, 1), (false, 1), (false, 2)] as [(Bool, UInt64)])
+    func unreadable(isCreditor: Bool, number: UInt64) throws {
         _ = try decide(debit(1), as: .accepted)
         try cluster.require(cluster.isLevel)
         for machine in cluster.machines { try #require(machine.disk.flip(debit(1).id)) }
-        let node = try leader.node
-        let clients = [stranger, stranger, creditor].map { TestClient([$0]) }
-        // All arrive before the leader finds the damage.
-        for client in clients { cluster.connect(client, to: node) }
-        for (client, number) in zip(clients, [UInt64(1), 2, 1]) {
-            var writer = WireWriter()
-            FetchRequest(debit(number).id).encode(request: 1, into: &writer)
-            cluster.send(writer.bytes, from: client)
-        }
-        cluster.run(milliseconds: 3_000)
-        #expect(clients[0].refusals[1]?.code == .unavailable && clients[0].refusals[1]?.inDoubt == false)
-        for client in clients { #expect(client.refusals[1] == clients[0].refusals[1]) }
+        let client = send([debit(number).id], as: isCreditor ? creditor : stranger, to: try leader.node)
+        try cluster.require(client.refusals[1] != nil)
+        #expect(client.refusals[1]?.code == .unavailable && client.refusals[1]?.inDoubt == false)
     }
 
     @Test("counts towards the limits of reads")
