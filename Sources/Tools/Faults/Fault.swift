@@ -66,7 +66,7 @@ package enum Fault: Codable, Hashable, Sendable {
     }
 
     /// The name in scenarios, commands and reports.
-    package enum Kind: String, CaseIterable, Codable, Sendable {
+    package enum Kind: String, CaseIterable, Codable, CodingKeyRepresentable, Sendable {
         case kill, pause, powerOff, partition, slow, reset, disk, clock, restart, wipe, bank, centralBank
 
         /// What the fault breaks. Two faults of the same part and the same nodes contradict each other.

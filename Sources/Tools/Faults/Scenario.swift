@@ -4,9 +4,9 @@
 ///     warm-up ──▶ baseline (`Load.steady`) ──▶ faults, each with its beginning and end ──▶ everything heals ──▶ audit
 ///
 /// All times are in seconds from the end of the warm-up.
-package struct Scenario: Hashable, Sendable {
+package struct Scenario: Codable, Hashable, Sendable {
     /// The cluster that is made for the run.
-    package struct Cluster: Hashable, Sendable {
+    package struct Cluster: Codable, Hashable, Sendable {
         package var nodes = 6
         /// Cities x data centres, as in `3x2`; `nil` = by the number of nodes.
         package var sites: String?
@@ -17,7 +17,7 @@ package struct Scenario: Hashable, Sendable {
 
     /// The texts are the raw values of `LoadMix`, `LoadCredits` and `LoadAuthorisations`. `LoadConfiguration` explains
     /// the limits on requests.
-    package struct Load: Hashable, Sendable {
+    package struct Load: Codable, Hashable, Sendable {
         /// Payments per second. `nil` = as many as the cluster takes.
         package var rate: Int? = 20_000
         /// Another rate for the warm-up and the baseline, so that the load takes a step.
@@ -43,7 +43,7 @@ package struct Scenario: Hashable, Sendable {
     }
 
     /// How the simulated banks respond.
-    package enum Banks: String, CaseIterable, Sendable {
+    package enum Banks: String, CaseIterable, Codable, Sendable {
         /// As real banks do: after 20 to 200 ms, and with some declines.
         case usual
         /// They approve at once, and subscribe to their bookings.
@@ -51,7 +51,7 @@ package struct Scenario: Hashable, Sendable {
     }
 
     /// Who is notified of the payments while they are made.
-    package enum Subscribers: Hashable, Sendable {
+    package enum Subscribers: Codable, Hashable, Sendable {
         /// So many service bureaus. Together they are notified of the payments of all participants.
         case bureaus(Int)
         /// So many subscribers to all payments. They never read what the nodes send.
@@ -65,8 +65,8 @@ package struct Scenario: Hashable, Sendable {
         package var areReading: Bool { self == .bureaus(count) }
     }
 
-    package struct Step: Hashable, Sendable {
-        package enum Beginning: Hashable, Sendable {
+    package struct Step: Codable, Hashable, Sendable {
+        package enum Beginning: Codable, Hashable, Sendable {
             case at(Double)
             /// After the end of this step, when its nodes have caught up. The first step has the number 1.
             case after(Int)

@@ -47,7 +47,7 @@ struct EvaluationRowTests {
             EvaluationSample.disturb(&$0, 50..<53)
             EvaluationSample.disturb(&$0, 70..<72, late: 4)
             // Before the fault, and in steady seconds.
-            for position in [49, 53, 69, 72] { $0.tenths[position].late = 1_000 }
+            for position in [49, 53, 69, 72] { $0.tenths[position].slow = 1_000 }
         }
         #expect(row.recoveryTime == 0.3 && row.recoveryTimeAfterHealing == 0.2)
         #expect(row.late == 38)

@@ -1,23 +1,25 @@
 import Experiments
 import Faults
+import Workload
 
 /// Runs to evaluate. In each tenth of a second 2,000 payments are due, and all are quick. Tests change the rest.
 enum EvaluationSample {
     /// A run of 15 seconds without faults. The baseline ends after 5 seconds, and a payment is late after 20 ms.
     static func run(_ faults: [RunRecord.Fault] = []) -> RunRecord {
         var run = RunRecord(
-            name: "leader-lost", about: "", seed: nil, command: "suanpan chaos run leader-lost.yaml", started: 0,
-            machine: "test",
+            Scenario(name: "leader-lost"),
             nodes: [UInt32](1...6).map { id in
                 RunRecord.Node(id: id, city: ["Beijing", "Shanghai", "Shenzhen"][Int(id) % 3], dataCentre: "1")
             },
-            shards: 12, rate: 20_000, mix: "transfers", steady: 5, lateLimitMs: 20, mayStop: false)
+            shards: 12)
+        run.command = "suanpan chaos run leader-lost.yaml"
         run.tenths = (1...150).map { position in
-            var tenth = RunRecord.Tenth(end: Double(position) / 10)
-            (tenth.due, tenth.accepted, tenth.p50Ms, tenth.p99Ms) = (2_000, 2_000, 3, 8)
+            var tenth = LoadInterval()
+            tenth.end = Double(position) / 10
+            (tenth.offered, tenth.accepted, tenth.p50Ms, tenth.p99Ms) = (2_000, 2_000, 3, 8)
             return tenth
         }
-        (run.sent, run.accepted, run.faults) = (300_000, 300_000, faults)
+        (run.load.sent, run.accepted, run.faults) = (300_000, 300_000, faults)
         run.audit = RunRecord.Audit(
             verdict: "valid", acknowledged: 300_000, lost: 0, duplicated: 0, balances: true, problems: [])
         return run
@@ -49,6 +51,6 @@ enum EvaluationSample {
 
     /// Makes payments slow in some tenths, and some of them late.
     static func disturb(_ run: inout RunRecord, _ tenths: Range<Int>, late: UInt64 = 10) {
-        for position in tenths { (run.tenths[position].p99Ms, run.tenths[position].late) = (90, late) }
+        for position in tenths { (run.tenths[position].p99Ms, run.tenths[position].slow) = (90, late) }
     }
 }

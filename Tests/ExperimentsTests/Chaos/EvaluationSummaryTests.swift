@@ -66,7 +66,7 @@ struct EvaluationSummaryTests {
         #expect(ChaosSummary().verdict == .unknown)
         var runs = summary([EvaluationSample.fault()]) { $0.seed = 41 }
         #expect(runs.verdict == .valid && runs.text.hasPrefix("1 run: 1 valid\n"))
-        runs.add(EvaluationSample.evaluated { $0.generatorLimited = true }, in: "runs/2")
+        runs.add(EvaluationSample.evaluated { $0.load.generatorLimited = true }, in: "runs/2")
         #expect(runs.verdict == .inconclusive)
         let lost = EvaluationSample.evaluated {
             $0.seed = 42

@@ -14,7 +14,7 @@ struct EvaluationTextTests {
         run.faults[1].text = "clock of node 2 by +3 s"
         run.accepted = 299_990
         run.rejected = 10
-        run.unknownFirst = 12
+        run.load.unknown = 12
         EvaluationSample.disturb(&run, 50..<53, late: 970)
         return run
     }
@@ -50,7 +50,7 @@ struct EvaluationTextTests {
         let again = "rerun suanpan chaos run \"my run/scenario.yaml\""
         #expect(command { _ in } == nil)
         #expect(command { $0.audit = nil } == "\(again) --dir /x")
-        #expect(command { $0.generatorLimited = true } == "\(again) --rate 10000 --dir /x")
+        #expect(command { $0.load.generatorLimited = true } == "\(again) --rate 10000 --dir /x")
         // Without its only fault, the run would test nothing.
         #expect(command { $0.faults[0].shards = [] } == "\(again) --dir /x")
     }
@@ -81,7 +81,7 @@ struct EvaluationTextTests {
                     if position % 13 == 2 { fault.shards = [] }
                     return fault
                 })
-            run.name = long
+            run.scenario.name = long
             run.shards = shards
             run.lastingOutage = "shard 7 has no leader, and " + String(repeating: "more ", count: 30)
             EvaluationSample.disturb(&run, 50..<150, late: 123_456)
@@ -93,11 +93,11 @@ struct EvaluationTextTests {
 
     @Test func junit() {
         var run = Self.run
-        run.name = "a<b & \"c\""
+        run.scenario.name = "a<b & \"c\""
         run.audit?.lost = 3
         run.faults[0].text = "kill"
         run.faults[1].text = "a\u{1}\nb"
-        run.limits["kill"] = Scenario.Limit(outage: 0.05)
+        run.scenario.limits[.kill] = Scenario.Limit(outage: 0.05)
         let name = "a&lt;b &amp; &quot;c&quot;"
         let missed = "stopped a shard for 0.066 s; the limit is 0.050 s"
         let ineffective = "affected no payments: no shard was exposed to it"

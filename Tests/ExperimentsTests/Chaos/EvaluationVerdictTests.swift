@@ -12,17 +12,30 @@ struct EvaluationVerdictTests {
 
     @Test func everythingWentWell() {
         let evaluation = evaluated { _ in }
-        #expect(evaluation.verdict == .valid && evaluation.exitCode == 0 && evaluation.reasons.isEmpty)
+        #expect(evaluation.verdict == .valid && evaluation.verdict.exitCode == 0 && evaluation.reasons.isEmpty)
         #expect(Evaluation(EvaluationSample.run()).verdict == .valid, "a run without faults")
     }
 
     @Test func wrongBooksFail() {
         let lost = evaluated { $0.audit?.lost = 1_200 }
-        #expect(lost.verdict == .failed && lost.exitCode == 1 && lost.reasons == ["payments lost: 1,200"])
+        #expect(lost.verdict == .failed && lost.verdict.exitCode == 1 && lost.reasons == ["payments lost: 1,200"])
         #expect(evaluated { $0.audit?.duplicated = 1 }.reasons == ["payments duplicated: 1"])
         #expect(evaluated { $0.audit?.balances = false }.reasons == ["the ledger does not balance"])
         let other = evaluated { $0.audit = audit("invalid", ["shard 3\nis wrong", "more"]) }
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])
+    }
+
+    @Test func whatFailsAroundThePayments() {
+        #expect(evaluated { $0.failures = ["node 2 had to be killed"] }.verdict == .failed)
+        #expect(evaluated { ($0.faults, $0.accepted) = ([], 0) }.reasons == ["no payment was accepted"])
+        func notified(_ lines: UInt64) -> Verdict {
+            evaluated { ($0.load.acceptedInTime, $0.feeds) = (100, .init(lines: lines, p50Ms: 1, p99Ms: 1)) }.verdict
+        }
+        #expect(notified(100) == .valid && notified(99) == .failed)
+        func settled(_ count: UInt32) -> Verdict {
+            evaluated { ($0.scenario.windows, $0.windows) = (2, .init(seconds: 20, settled: count, open: 11)) }.verdict
+        }
+        #expect(settled(8) == .valid && settled(7) == .failed)
     }
 
     @Test func aShardThatDoesNotGoOnFails() {
@@ -32,15 +45,15 @@ struct EvaluationVerdictTests {
     }
 
     @Test func missedLimitsFail() {
-        func evaluated(_ limit: Scenario.Limit, kind: String = "kill") -> Evaluation {
+        func evaluated(_ limit: Scenario.Limit, kind: Fault.Kind = .kill) -> Evaluation {
             self.evaluated {
                 EvaluationSample.disturb(&$0, 50..<53)
-                $0.limits[kind] = limit
+                $0.scenario.limits[kind] = limit
             }
         }
         // The outage takes 40 ms, and the recovery takes 0.3 s.
         #expect(evaluated(Scenario.Limit(outage: 0.04, recovery: 0.3)).verdict == .valid)
-        #expect(evaluated(Scenario.Limit(outage: 0.01), kind: "pause").verdict == .valid)
+        #expect(evaluated(Scenario.Limit(outage: 0.01), kind: .pause).verdict == .valid)
         let missed = evaluated(Scenario.Limit(outage: 0.039, recovery: 0.2))
         #expect(missed.verdict == .failed)
         #expect(
@@ -50,13 +63,13 @@ struct EvaluationVerdictTests {
             ])
         let silent = self.evaluated {
             $0.faults = [EvaluationSample.fault(outages: [nil])]
-            $0.limits["kill"] = Scenario.Limit(outage: 60)
+            $0.scenario.limits[.kill] = Scenario.Limit(outage: 60)
         }
         #expect(silent.reasons == ["fault 1 stopped a shard until the load ended; the limit is 60.000 s"])
         // After Ctrl-C, no shard had the time to recover.
         let interrupted = self.evaluated {
             $0.faults = [EvaluationSample.fault(outages: [nil])]
-            $0.limits["kill"] = Scenario.Limit(outage: 60, recovery: 60)
+            $0.scenario.limits[.kill] = Scenario.Limit(outage: 60, recovery: 60)
             $0.interrupted = true
         }
         #expect(interrupted.reasons == ["the run was interrupted"])
@@ -65,11 +78,11 @@ struct EvaluationVerdictTests {
     @Test("a shard that may stop needs nothing but a correct ledger")
     func mayStop() {
         let stopped = { (run: inout RunRecord) in
-            run.mayStop = true
+            run.scenario.mayStop = true
             run.lastingOutage = "shard 3 has no leader"
             run.unknown = 40
             run.faults = [EvaluationSample.fault(outages: [nil])]
-            run.limits["kill"] = Scenario.Limit(outage: 1, recovery: 1)
+            run.scenario.limits[.kill] = Scenario.Limit(outage: 1, recovery: 1)
         }
         #expect(evaluated(stopped).verdict == .valid)
         let wrong = evaluated {
@@ -81,7 +94,7 @@ struct EvaluationVerdictTests {
 
     @Test func whatWasNotCheckedIsUnknown() {
         let unchecked = evaluated { $0.audit = nil }
-        #expect(unchecked.verdict == .unknown && unchecked.exitCode == 2)
+        #expect(unchecked.verdict == .unknown && unchecked.verdict.exitCode == 2)
         #expect(unchecked.reasons == ["the ledger was not audited"])
         let incomplete = evaluated { $0.audit = audit("unknown", ["node 2 has no log"]) }
         #expect(incomplete.reasons == ["the audit could not check everything: node 2 has no log"])
@@ -105,8 +118,8 @@ struct EvaluationVerdictTests {
     }
 
     @Test func aLoadThatMeasuresNothingIsInconclusive() {
-        let limited = evaluated { $0.generatorLimited = true }
-        #expect(limited.verdict == .inconclusive && limited.exitCode == 3 && limited.reasons.count == 1)
+        let limited = evaluated { $0.load.generatorLimited = true }
+        #expect(limited.verdict == .inconclusive && limited.verdict.exitCode == 3 && limited.reasons.count == 1)
         let silent = evaluated { run in
             for position in 0..<50 { run.tenths[position].accepted = 0 }
         }
@@ -120,7 +133,7 @@ struct EvaluationVerdictTests {
     func severalFindings() {
         func evaluated(lost: UInt64, unknown: UInt64) -> Evaluation {
             self.evaluated {
-                $0.generatorLimited = true
+                $0.load.generatorLimited = true
                 $0.audit?.lost = lost
                 $0.unknown = unknown
             }

@@ -1,5 +1,6 @@
 import Experiments
 import Faults
+import Workload
 
 /// The record of a run that never happened. Its numbers look like those of a real one.
 struct ReportSample {
@@ -23,15 +24,16 @@ struct ReportSample {
 
     var record: RunRecord {
         var record = RunRecord(
-            name: "city-lost-at-peak\(outside)", about: "A city loses its power at the busiest hour.\(outside)",
-            seed: 7, command: "suanpan chaos run .suanpan/chaos/7/scenario.yaml\(outside)",
-            started: 1_797_624_311_177, machine: "AMD EPYC, 2 cores\(outside)",
+            Scenario(name: "city-lost-at-peak\(outside)", about: "A city loses its power at the peak.\(outside)"),
             nodes: (0..<nodes).map { node in
                 let city = ["Beijing", "Shanghai", "Shenzhen"][node % 3]
                 return RunRecord.Node(id: UInt32(node + 1), city: city + outside, dataCentre: "\(city)-A\(outside)")
             },
-            shards: shards, rate: rate, mix: "transfers", steady: 5, lateLimitMs: 20, mayStop: false)
-        record.limits = ["kill": Scenario.Limit(outage: 0.8)]
+            shards: shards)
+        (record.seed, record.started, record.scenario.load.rate) = (7, 1_797_624_311_177, rate)
+        record.command = "suanpan chaos run .suanpan/chaos/7/scenario.yaml\(outside)"
+        record.conditions["machine"] = "AMD EPYC, 2 cores\(outside)"
+        record.scenario.limits = [.kill: Scenario.Limit(outage: 0.8)]
         let usual = max(rate / shards / 100, 1)
         var cluster = Cluster(
             leaders: (0..<shards).map { UInt32($0 % nodes + 1) }, ledSince: Array(repeating: 0, count: shards),
@@ -111,19 +113,20 @@ struct ReportSample {
             record.series.append(RunRecord.Series(shard: UInt16(shard + 1), counts: cluster.accepted[shard]))
         }
         for position in 0..<seconds * 10 {
-            var tenth = RunRecord.Tenth(end: Double(position + 1) / 10)
-            tenth.due = UInt64(rate / 10)
+            var tenth = LoadInterval()
+            tenth.end = Double(position + 1) / 10
+            tenth.offered = UInt64(rate / 10)
             for counts in cluster.accepted {
                 tenth.accepted += UInt64(counts[position * 10..<position * 10 + 10].reduce(0, +))
             }
-            let isLate = tenth.accepted < tenth.due
-            tenth.late = isLate ? tenth.due - tenth.accepted : 0
+            let isLate = tenth.accepted < tenth.offered
+            tenth.slow = isLate ? tenth.offered - tenth.accepted : 0
             tenth.p50Ms = tenth.accepted == 0 ? 0 : 1.2 + Double(position % 7) / 10
             tenth.p99Ms = tenth.accepted == 0 ? 0 : isLate ? 480 : 4 + Double(position % 11) / 5
-            record.sent += tenth.due
+            record.load.sent += tenth.offered
             record.tenths.append(tenth)
         }
-        record.accepted = record.sent
+        record.accepted = record.load.sent
         record.audit = RunRecord.Audit(
             verdict: "valid", acknowledged: record.accepted, lost: 0, duplicated: 0, balances: true,
             problems: outside.isEmpty ? [] : [outside])

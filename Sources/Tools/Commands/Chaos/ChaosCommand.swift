@@ -96,9 +96,9 @@ struct ChaosCheck: ParsableCommand {
     func run() throws {
         try output.check()
         let folder = RunFolder(path: directory)
-        let record = try folder.read()
+        let record = try RunFile(path: directory).runs[0]
         let evaluation = Evaluation(record)
         try output.write(record, evaluation, folder)
-        if evaluation.exitCode != ExitStatus.ok { throw ExitCode(evaluation.exitCode) }
+        if evaluation.verdict.exitCode != ExitStatus.ok { throw ExitCode(evaluation.verdict.exitCode) }
     }
 }

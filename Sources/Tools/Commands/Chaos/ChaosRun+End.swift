@@ -110,16 +110,13 @@ extension ChaosRun {
         try cluster.stop()
 
         var run = RunRecord(
-            name: scenario.name, about: scenario.about, seed: nil, command: "", started: clock.wall.milliseconds,
-            machine: "\(Host.processorName), \(Host.description)",
+            scenario,
             nodes: cluster.topology.nodes.map {
                 RunRecord.Node(id: $0.id.rawValue, city: $0.city, dataCentre: $0.dataCentre)
             },
-            shards: cluster.topology.shardCount, rate: scenario.load.rate ?? 0, mix: scenario.load.mix,
-            steady: baselineEnd,
-            lateLimitMs: lateLimit ?? 20, mayStop: scenario.mayStop)
-        run.limits = Dictionary(uniqueKeysWithValues: scenario.limits.map { ($0.key.rawValue, $0.value) })
-        run.tenths = load.tenths.map { RunRecord.Tenth($0) }
+            shards: cluster.topology.shardCount)
+        (run.started, run.steady, run.lateLimitMs) = (clock.wall.milliseconds, baselineEnd, lateLimit ?? 20)
+        run.tenths = load.tenths
         let recorded = load.recorded()
         for position in faults.indices { faults[position].evaluate(recorded, clock, baselineEnd: moment(baselineEnd)) }
         let known = faults.map(\.record) + missing
@@ -133,14 +130,12 @@ extension ChaosRun {
         }
         run.logs = logLines(near: run.faults)
 
-        run.sent = result.sent
+        run.load = result
         run.accepted = result.accepted + resolved.accepted
         run.rejected = result.rejectedCount + resolved.rejected
         run.refused = result.refusedCount + resolved.undecided
-        run.unknownFirst = result.unknown
         run.unknown = result.unknown - resolved.accepted - resolved.rejected - resolved.undecided
         run.lastingOutage = lastingOutage
-        run.generatorLimited = result.generatorLimited
         run.interrupted = isInterrupted
         return run
     }
@@ -157,21 +152,6 @@ extension ChaosRun {
         }
         // Nobody reads more, and the report would become slow.
         return Array(lines.sorted { $0.time < $1.time }.prefix(2_000))
-    }
-}
-
-extension RunRecord.Tenth {
-    init(_ interval: LoadInterval) {
-        self.init(end: interval.end)
-        due = interval.offered
-        accepted = interval.accepted
-        rejected = interval.rejected
-        refused = interval.refused
-        unknown = interval.unknown
-        // A payment without a decision has waited until its time was over.
-        late = interval.slow + interval.refused + interval.unknown
-        p50Ms = interval.p50Ms
-        p99Ms = interval.p99Ms
     }
 }
 

@@ -51,7 +51,7 @@ struct ChaosRunCommand: ParsableCommand {
         let flag = scenario.cluster == nil ? location.workspace.flag : ""
         try output.write(end.record, end.evaluation, end.folder, flag: flag)
         if end.record.interrupted { throw ExitCode(ExitStatus.interrupted) }
-        if end.evaluation.exitCode != ExitStatus.ok { throw ExitCode(end.evaluation.exitCode) }
+        if end.evaluation.verdict.exitCode != ExitStatus.ok { throw ExitCode(end.evaluation.verdict.exitCode) }
     }
 
     private func runSeries(of count: Int, from first: UInt64) throws {

@@ -38,7 +38,7 @@ struct EvaluationOutput: ParsableArguments {
         }
         return [
             "verdict": evaluation.verdict.rawValue, "reasons": evaluation.reasons, "directory": folder.path,
-            "seed": run.seed, "sent": run.sent, "accepted": run.accepted, "rejected": run.rejected,
+            "seed": run.seed, "sent": run.load.sent, "accepted": run.accepted, "rejected": run.rejected,
             "refused": run.refused, "unknown": run.unknown, "lost": run.audit?.lost,
             "duplicated": run.audit?.duplicated,
             "faults": faults,

@@ -43,15 +43,7 @@ struct RunFolder {
         }
     }
 
-    func write(_ run: RunRecord) throws { try LoadSetup.write(ResultFile.json(run), to: record) }
-
-    func read() throws(LaunchError) -> RunRecord {
-        guard let text = FileStore.read(record) else {
-            throw .configuration("there is no run in \(path): name a directory that 'suanpan chaos run' has made")
-        }
-        return try ResultFile.decode(
-            text, path: record, version: RunRecord.currentVersion, command: "suanpan chaos run")
-    }
+    func write(_ run: RunRecord) throws { try LoadSetup.write(JSON.text(RunFile(runs: [run])), to: record) }
 
     /// Removes what only helps to find out what went wrong.
     func removeTraces() { unlink(journal) }

@@ -1,7 +1,6 @@
 import ArgumentParser
 import CommandSupport
 import Experiments
-import Glibc
 import LocalCluster
 
 /// Renders earlier measurements again, without a cluster.
@@ -16,7 +15,7 @@ struct ReportCommand: ParsableCommand {
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
               suanpan report run-19 --output report.html
             """)
-    @Argument(help: "One run, or two of the same kind: first the old one, then the new one.", completion: .file())
+    @Argument(help: "One run, or two: first the old one, then the new one.", completion: .file())
     var runs: [String]
     @Option(
         name: .shortAndLong, help: "The HTML file to write; '-' = standard output.",
@@ -33,28 +32,12 @@ struct ReportCommand: ParsableCommand {
     }
 
     private func page() throws -> String {
-        let directories = runs.filter { FileStore.names($0) != nil }
-        if directories.isEmpty {
-            let files = try runs.map { try Self.file($0) }
-            return files.count == 1 ? BenchPage.html(files[0]) : BenchPage.html(old: files[0], new: files[1])
+        let files = try runs.map { try RunFile(path: $0) }
+        if files.count == 2 {
+            let comparison = RunComparison(old: files[0], new: files[1])
+            if output != "-" { Terminal.out(comparison.text) }
+            return comparison.html
         }
-        guard directories.count == runs.count else {
-            throw FlagError(
-                "\(directories[0]) is a directory, and the other run is a file: compare two directories of "
-                    + "'suanpan chaos run', or two results of 'suanpan bench --json'")
-        }
-        let records = try runs.map { try RunFolder(path: $0).read() }
-        let evaluations = records.map { Evaluation($0) }
-        return records.count == 1
-            ? ReportPage.html(records[0], evaluations[0]) : ComparisonPage.html(evaluations[0], evaluations[1])
-    }
-
-    private static func file(_ path: String) throws -> BenchFile {
-        guard let text = FileStore.read(path) else {
-            throw FlagError(
-                "\(path) cannot be read: \(String(cString: strerror(errno))). Name a directory of 'suanpan chaos run', "
-                    + "or a result of 'suanpan bench --json'")
-        }
-        return try BenchFile(text, path: path)
+        return ReportPage.html(files[0].runs[0], Evaluation(files[0].runs[0]))
     }
 }

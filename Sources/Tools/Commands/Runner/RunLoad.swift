@@ -127,6 +127,6 @@ final class RunLoad {
     func isSteady(since time: Double, limit: Double) -> Bool {
         let second = tenths.suffix(10)
         guard let first = second.first, first.end - first.seconds >= time else { return false }
-        return second.map { RunRecord.Tenth($0) }.isSteadySecond(limit: limit)
+        return second.isSteadySecond(limit: limit)
     }
 }

@@ -6,10 +6,12 @@ import Text
 /// A schedule that was drawn from a seed may have ineffective faults. They are named, but no run is unknown because of
 /// them.
 package struct ChaosSummary: Sendable {
-    package struct Run: Sendable {
+    package struct Run: Encodable, Sendable {
+        private enum CodingKeys: CodingKey { case seed, verdict, reasons, directory }
+
         /// `nil` = the schedule was not drawn.
         package let seed: UInt64?
-        package let verdict: Evaluation.Verdict
+        package let verdict: Verdict
         /// Why the run is not valid.
         package let reasons: [String]
         /// The directory of the run.
@@ -34,9 +36,7 @@ package struct ChaosSummary: Sendable {
     }
 
     /// The worst of all runs. `unknown` if there was none.
-    package var verdict: Evaluation.Verdict {
-        Evaluation.Verdict.allCases.first { verdict in runs.contains { $0.verdict == verdict } } ?? .unknown
-    }
+    package var verdict: Verdict { .worst(of: runs.map(\.verdict)) }
 
     /// The summary for people. A line has fewer than 80 columns, unless a path alone is longer.
     package var text: String {
@@ -46,7 +46,7 @@ package struct ChaosSummary: Sendable {
 
     /// `100 runs: 98 valid, 1 unknown, 1 failed`
     private var counts: String {
-        let verdicts = Evaluation.Verdict.allCases.reversed().compactMap { verdict -> String? in
+        let verdicts = Verdict.allCases.reversed().compactMap { verdict -> String? in
             let count = runs.count { $0.verdict == verdict }
             return count == 0 ? nil : "\(count.grouped) \(verdict.rawValue)"
         }
@@ -117,7 +117,7 @@ package struct ChaosSummary: Sendable {
 
     /// The runs that are not valid, the worst first.
     private var problems: String {
-        Evaluation.Verdict.allCases.filter { $0 != .valid }.flatMap { verdict in
+        Verdict.allCases.filter { $0 != .valid }.flatMap { verdict in
             runs.filter { $0.verdict == verdict }.map { run -> String in
                 let report = "\(run.directory)/report.html".shellWord
                 let lines = ["\(run.name): \(verdict.rawValue)"] + (run.reasons + [report]).map { "  \($0)" }

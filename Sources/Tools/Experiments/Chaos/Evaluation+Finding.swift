@@ -28,7 +28,8 @@ extension Evaluation {
 
         /// All findings of a run, the worst first. Faults with the same problem share one.
         static func all(_ run: RunRecord, _ rows: [Row], _ steady: SteadyState) -> [Finding] {
-            let findings = ledgerErrors(run) + missedExpectations(run, rows) + gaps(run, rows) + flaws(run, steady)
+            let failed = ledgerErrors(run) + missedExpectations(run, rows) + failures(run)
+            let findings = failed + gaps(run, rows) + flaws(run, steady)
             return findings.reduce(into: [Finding]()) { all, finding in
                 if let same = all.firstIndex(where: { $0.verdict == finding.verdict && $0.text == finding.text }) {
                     all[same].faults += finding.faults
@@ -52,10 +53,10 @@ extension Evaluation {
 
         /// Shards and nodes that did not recover, and missed limits. Where shards may stop, neither is required.
         private static func missedExpectations(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
-            guard !run.mayStop else { return [] }
+            guard !run.scenario.mayStop else { return [] }
             // An interrupted run has had no time to recover.
             let missed = (run.interrupted ? [] : rows).flatMap { row in
-                missedLimits(row, run.limits[row.kind.rawValue]).map { Finding(.failed, $0, fault: row.number) }
+                missedLimits(row, run.scenario.limits[row.kind]).map { Finding(.failed, $0, fault: row.number) }
             }
             guard let lastingOutage = run.lastingOutage else { return missed }
             return [Finding(.failed, "the cluster did not recover after the last fault: \(lastingOutage)")] + missed
@@ -76,6 +77,25 @@ extension Evaluation {
             }
         }
 
+        /// What has failed around the payments.
+        private static func failures(_ run: RunRecord) -> [Finding] {
+            var texts = run.failures
+            guard !run.interrupted else { return texts.map { Finding(.failed, $0) } }
+            if run.faults.isEmpty, run.accepted == 0 { texts.append("no payment was accepted") }
+            if let feeds = run.feeds, feeds.lines < run.load.acceptedInTime {
+                texts.append(
+                    "the subscribers received only \(feeds.lines) notifications: each payment needs at least one")
+            }
+            if let windows = run.windows, let length = run.scenario.windows, !run.scenario.mayStop,
+                Double(windows.settled) < (0.8 * windows.seconds / Double(length)).rounded(.down)
+            {
+                texts.append(
+                    "only \(windows.settled) windows were settled in \(Int(windows.seconds)) s, and window "
+                        + "\(windows.open) is open")
+            }
+            return texts.map { Finding(.failed, $0) }
+        }
+
         /// What was not tested, or not checked.
         private static func gaps(_ run: RunRecord, _ rows: [Row]) -> [Finding] {
             var findings: [Finding] = []
@@ -89,7 +109,7 @@ extension Evaluation {
                 findings.append(Finding(.unknown, "the ledger was not audited"))
             }
             // A shard that has stopped cannot be queried.
-            let mayBeUnknown = run.mayStop && run.lastingOutage != nil
+            let mayBeUnknown = run.scenario.mayStop && run.lastingOutage != nil
             if run.unknown > 0, !mayBeUnknown {
                 findings.append(
                     Finding(.unknown, "payments without an outcome, even after a query: \(run.unknown.grouped)"))
@@ -110,7 +130,9 @@ extension Evaluation {
         /// Why the load was not fit to measure anything.
         private static func flaws(_ run: RunRecord, _ steady: SteadyState) -> [Finding] {
             var texts: [String] = []
-            if run.generatorLimited { texts.append("the load generator was the bottleneck: choose a lower rate") }
+            if run.load.generatorLimited { texts.append("the load generator was the bottleneck: choose a lower rate") }
+            // Only faults need a baseline.
+            guard !run.faults.isEmpty else { return texts.map { Finding(.inconclusive, $0) } }
             if !steady.hasAccepted(before: run.steady) {
                 texts.append("no payment was accepted before the first fault")
             } else if !steady.isSteady(before: run.steady) {

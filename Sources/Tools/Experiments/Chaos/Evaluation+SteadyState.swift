@@ -1,7 +1,8 @@
 import Text
+import Workload
 
 extension Evaluation {
-    /// Finds the seconds in which payments are as fast as in the baseline the first fault. Such a second may begin with
+    /// Finds the seconds in which payments are as fast as in the baseline. Such a second may begin with
     /// any tenth.
     struct SteadyState {
         /// The time from a fault, or from its end, to the next steady second.
@@ -12,7 +13,7 @@ extension Evaluation {
             let seconds: Double?
         }
 
-        private let tenths: [RunRecord.Tenth]
+        private let tenths: [LoadInterval]
         /// The indices of the tenths with which a steady second begins.
         private let begins: [Int]
 
@@ -35,7 +36,7 @@ extension Evaluation {
                 })
         }
 
-        func late(in tenth: Int) -> UInt64 { tenths[tenth].late }
+        func late(in tenth: Int) -> UInt64 { tenths[tenth].overdue }
 
         func hasAccepted(before moment: Double) -> Bool {
             tenths.contains { $0.end <= moment + 0.05 && $0.accepted > 0 }
@@ -46,11 +47,11 @@ extension Evaluation {
     }
 }
 
-extension Collection where Element == RunRecord.Tenth {
+extension Collection where Element == LoadInterval {
     /// Whether these tenths are a steady second: each has a p99 within the limit, in milliseconds, and at least 95% of
     /// what was due in the second was decided.
     package func isSteadySecond(limit: Double) -> Bool {
-        let due = reduce(0) { $0 + $1.due }
+        let due = reduce(0) { $0 + $1.offered }
         let decided = reduce(0) { $0 + $1.accepted + $1.rejected }
         return count == 10 && due > 0 && decided * 100 >= due * 95 && allSatisfy { $0.p99Ms <= limit }
     }

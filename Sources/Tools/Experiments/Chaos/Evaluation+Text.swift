@@ -8,11 +8,11 @@ extension Evaluation {
     ///   - flag: what `chaos run` needs to find the cluster (`Workspace.flag`). Empty if the run made its own.
     package func text(in directory: String, flag: String = "") -> String {
         var facts = [["payments", payments]]
-        if run.unknownFirst > 0 {
-            facts.append(["", "\(run.unknownFirst.grouped) of them were in doubt at first, and were queried again"])
+        if run.load.unknown > 0 {
+            facts.append(["", "\(run.load.unknown.grouped) of them were in doubt at first, and were queried again"])
         }
         facts += [["audit", checked], ["verdict", verdict.rawValue]] + reasons.map { ["", $0] }
-        if let lastingOutage = run.lastingOutage, run.mayStop {
+        if let lastingOutage = run.lastingOutage, run.scenario.mayStop {
             facts.append(["", "the cluster did not recover, which the scenario allows: \(lastingOutage)"])
         }
         if verdict != .valid { facts.append(["rerun", repetition(of: directory) + flag]) }
@@ -42,7 +42,7 @@ extension Evaluation {
         var parts = ["\(run.accepted.grouped) accepted", "\(run.rejected.grouped) rejected"]
         if run.refused > 0 { parts.append("\(run.refused.grouped) refused") }
         parts.append("\(run.unknown.grouped) unknown")
-        return "\(run.sent.grouped) sent: \(parts.joined(separator: ", "))"
+        return "\(run.load.sent.grouped) sent: \(parts.joined(separator: ", "))"
     }
 
     /// What the audit has compared.
@@ -72,7 +72,7 @@ extension Evaluation {
         let isSome = !useless.isEmpty && useless.count < rows.count
         return "suanpan chaos run \("\(directory)/scenario.yaml".shellWord)"
             + (isSome ? " --without \(useless.joined(separator: ","))" : "")
-            + (run.generatorLimited ? " --rate \(max(1, run.rate / 2))" : "")
+            + (run.load.generatorLimited ? " --rate \(max(1, run.rate / 2))" : "")
     }
 
     /// Breaks a text into lines with at most so many columns. Words that are longer than a line are cut.

@@ -63,12 +63,12 @@ extension ReportPage {
         checks.append(
             Check(
                 what: "A query resolves every payment in doubt.",
-                howOften: "\(run.unknownFirst.grouped) payments",
+                howOften: "\(run.load.unknown.grouped) payments",
                 result: "\(run.unknown.grouped) unknown", isGood: run.unknown == 0))
         var liveness = Check(
             what: "Liveness: every shard accepts payments after the last fault.", howOften: run.shards.counted("shard"),
             result: run.lastingOutage ?? "yes", isGood: run.lastingOutage == nil)
-        if run.lastingOutage != nil, run.mayStop { liveness.isGood = nil }
+        if run.lastingOutage != nil, run.scenario.mayStop { liveness.isGood = nil }
         checks.append(liveness)
         return checks
     }
@@ -81,7 +81,7 @@ extension ReportPage {
                 result: "\(affected) did", isGood: affected == run.faults.count)
         ]
         for kind in Fault.Kind.allCases {
-            guard let limit = run.limits[kind.rawValue] else { continue }
+            guard let limit = run.scenario.limits[kind] else { continue }
             let rows = evaluation.rows.filter { $0.kind == kind && $0.isEffective }
             if let seconds = limit.outage {
                 let outages = rows.flatMap(\.figures.values)
@@ -127,8 +127,10 @@ extension ReportPage {
         if !missing.isEmpty {
             gaps.append("Faults of these kinds: \(missing.map(\.rawValue).joined(separator: ", ")).")
         }
-        if run.mix == "transfers" { gaps.append("Payments with authorisation. The mix 'clearing' has them.") }
-        if run.generatorLimited { gaps.append("The planned load. The load generator could not keep up.") }
+        if run.scenario.load.mix == "transfers" {
+            gaps.append("Payments with authorisation. The mix 'clearing' has them.")
+        }
+        if run.load.generatorLimited { gaps.append("The planned load. The load generator could not keep up.") }
         if run.interrupted { gaps.append("The rest of the scenario. Somebody interrupted the run.") }
         return gaps
     }

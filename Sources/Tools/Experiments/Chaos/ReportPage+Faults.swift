@@ -66,7 +66,7 @@ extension ReportPage {
                 let name = runs.count == 1 ? kind.rawValue : "\(kind.rawValue), \(run.name)"
                 var row = DotChart.Row(name, outages.values, median: median)
                 row.interval = outages.medianInterval.map { $0.lower...$0.upper }
-                row.limit = run.evaluation.run.limits[kind.rawValue]?.outage.map { $0 * 1_000 }
+                row.limit = run.evaluation.run.scenario.limits[kind]?.outage.map { $0 * 1_000 }
                 return row
             }
         }

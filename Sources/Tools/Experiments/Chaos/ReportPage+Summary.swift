@@ -7,7 +7,7 @@ extension ReportPage {
     static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
         let conclusions = evaluation.verdict == .valid ? [conclusion(run)] : evaluation.reasons.map(sentence)
         let lead: [Markup] = conclusions.map { "<p class='lead'>\($0)</p>\n" }
-        let about: Markup = run.about.isEmpty ? "" : "<p class='soft'>\(run.about)</p>\n"
+        let about: Markup = run.scenario.about.isEmpty ? "" : "<p class='soft'>\(run.scenario.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
         return """
             <h1>\(Mark.verdict(evaluation.verdict.rawValue)) \(run.name)</h1>
@@ -34,21 +34,21 @@ extension ReportPage {
         let place = cities == 1 ? "in one city" : "in \(cities) cities"
         var facts = [
             "\(run.nodes.count.counted("node")) \(place)", run.shards.counted("shard"),
-            "\(run.rate.grouped) TPS (\(run.mix)) for \(Readable.seconds(length(of: run)))",
+            "\(run.rate.grouped) TPS (\(run.scenario.load.mix)) for \(Readable.seconds(length(of: run)))",
         ]
         if let seed = run.seed { facts.append("seed \(seed)") }
-        facts += [WallTime(milliseconds: run.started).minute, run.machine]
+        facts += [WallTime(milliseconds: run.started).minute, run.conditions["machine"]].compactMap { $0 }
         return facts.joined(separator: " · ")
     }
 
     private static func figures(_ run: RunRecord, _ evaluation: Evaluation) -> [(value: String, name: String)] {
         let lost = run.audit?.lost.grouped ?? "?"
         let duplicated = run.audit?.duplicated.grouped ?? "?"
-        let late = run.tenths.reduce(0) { $0 + $1.late }
+        let late = run.tenths.reduce(0) { $0 + $1.overdue }
         let longest = evaluation.rows.compactMap(\.figures.longest).max()
         let affected = evaluation.rows.filter(\.isEffective).count
         return [
-            (value: run.accepted.grouped, name: "accepted of \(run.sent.grouped) payments"),
+            (value: run.accepted.grouped, name: "accepted of \(run.load.sent.grouped) payments"),
             (value: lost, name: "lost"), (value: duplicated, name: "duplicated"),
             (value: run.unknown.grouped, name: "outcome unknown"),
             (value: late.grouped, name: "slower than \(Readable.milliseconds(run.lateLimitMs))"),

@@ -1,4 +1,5 @@
 import Reports
+import Workload
 
 extension ReportPage {
     /// The ends of the axes. The charts of runs with the same frame can be compared.
@@ -10,7 +11,7 @@ extension ReportPage {
 
         init(_ runs: [RunRecord]) {
             let tenths = runs.flatMap(\.tenths)
-            let due = Double(tenths.map(\.due).max() ?? 0) * 10
+            let due = Double(tenths.map(\.offered).max() ?? 0) * 10
             let accepted = Double(tenths.map(\.accepted).max() ?? 0) * 10
             length = runs.map { ReportPage.length(of: $0) }.max() ?? 0
             // After an outage, many payments are accepted at once. The chart cuts such a peak, or the rest would be
@@ -52,7 +53,7 @@ extension ReportPage {
     }
 
     static func payments(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> TimeChart {
-        let due = points(run) { Double($0.due) * 10 }
+        let due = points(run) { Double($0.offered) * 10 }
         let accepted = points(run) { Double($0.accepted) * 10 }
         return TimeChart(
             "Throughput, TPS", [.init("accepted", .area, accepted), .init("offered", .thin, due)], on: axis,
@@ -69,7 +70,7 @@ extension ReportPage {
     }
 
     /// One value for each tenth of a second, in the middle of it.
-    private static func points(_ run: RunRecord, _ value: (RunRecord.Tenth) -> Double?) -> [TimeChart.Point] {
+    private static func points(_ run: RunRecord, _ value: (LoadInterval) -> Double?) -> [TimeChart.Point] {
         run.tenths.map { TimeChart.Point($0.end - 0.05, value($0)) }
     }
 

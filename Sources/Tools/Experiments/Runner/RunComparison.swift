@@ -1,67 +1,100 @@
 import ClearingModel
+import Faults
 import Reports
 import Text
 
-/// Two runs on one page: one HTML file, for people. Its parts, in the order of the page:
-///
-///     figures     the conditions, the main figures, and whether the second run is better
-///     timelines   payments, latency and nodes of both runs. All axes have the same ends
-///     outages     a dot for each outage, by kind of fault and by run
-package enum ComparisonPage {
-    package static func html(_ first: Evaluation, _ second: Evaluation) -> String {
-        let (one, other) = (first.run.name, second.run.name)
-        let title = one == other ? "Two runs of \(one)" : "\(one) and \(other)"
-        let frame = ReportPage.Frame([first.run, second.run])
-        let outages = ReportPage.outages([(name: "first", evaluation: first), (name: "second", evaluation: second)])
-        let body: Markup = """
+/// Compares the runs of two files, figure by figure. If a file has several runs, those with the same name are compared.
+package struct RunComparison: Sendable {
+    private struct Pair {
+        let old: RunRecord
+        let new: RunRecord
+
+        var name: String { old.name == new.name ? old.name : "\(old.name) and \(new.name)" }
+
+        /// The figures that both runs have.
+        var figures: [(old: Double, new: RunFigure)] {
+            let earlier = old.figures
+            return new.figures.compactMap { one in earlier.first { $0.name == one.name }.map { ($0.value, one) } }
+        }
+
+        var conditions: [(name: String, old: String, new: String)] {
+            let (one, other) = (old.allConditions, new.allConditions)
+            return Set(one.keys).union(other.keys).sorted().map { ($0, one[$0] ?? "unknown", other[$0] ?? "unknown") }
+        }
+    }
+
+    private let pairs: [Pair]
+    /// Why the figures may say little. Each is one line.
+    package private(set) var warnings: [String] = []
+
+    package init(old: RunFile, new: RunFile) {
+        let isSingle = old.runs.count == 1 && new.runs.count == 1
+        pairs = new.runs.compactMap { run in
+            old.runs.first { isSingle || $0.name == run.name }.map { Pair(old: $0, new: run) }
+        }
+        for (file, other, age) in [(old, new, "old"), (new, old, "new")] {
+            for run in file.runs {
+                let verdict = Evaluation(run).verdict
+                if !isSingle, !other.runs.contains(where: { $0.name == run.name }) {
+                    warnings.append("\(run.name) is only in the \(age) result")
+                } else if verdict != .valid {
+                    warnings.append("\(run.name) is \(verdict.rawValue) in the \(age) result")
+                }
+            }
+        }
+        // Two commits are what a comparison is usually about.
+        for (name, old, new) in pairs.flatMap(\.conditions) where old != new && name != "commit" {
+            let warning = "not under the same conditions: \(name): \(old) then, \(new) now"
+            if !warnings.contains(warning) { warnings.append(warning) }
+        }
+    }
+
+    /// A table for each pair of runs.
+    package var text: String {
+        let tables = pairs.map { pair in
+            let rows = pair.figures.map { old, new in
+                let ratio = new.value / old
+                return [new.name, new.text(old), new.text(new.value), ratio.isFinite ? "\(Fixed(ratio, 2))" : "-"]
+            }
+            return Table([pair.name, "old", "new", "new/old"], rows: rows, right: [1, 2, 3]).text
+        }
+        return warnings.map { "\($0)\n" }.joined() + tables.joined(separator: "\n")
+    }
+
+    /// One page, for people. A single pair of runs also gets its timelines, on axes with the same ends, and its
+    /// outages.
+    package var html: String {
+        let title = pairs.count == 1 ? "Comparison of \(pairs[0].name)" : "Comparison of \(pairs.count) runs"
+        let figures = pairs.flatMap(\.figures)
+        let changed = figures.count { Change(from: $0.old, to: $0.new.value, aim: $0.new.aim).effect != .same }
+        let doubts: [Markup] = warnings.map { "<p>\(Mark.doubt.around($0))</p>\n" }
+        var body: Markup = """
             <h1>\(title)</h1>
-            \(figures(first, second))\(timeline("First run", first.run, frame))\
-            \(timeline("Second run", second.run, frame))\(outages)
+            <p class='lead'>\(changed) of \(figures.count) figures changed.</p>
+            <p class='soft'>Runs of the same program differ by up to a third, so such figures count as the same. \
+            Repeat both runs before you trust a difference.</p>
+            \(doubts)\(pairs.map(Self.table))
             """
+        if pairs.count == 1 {
+            let (old, new) = (pairs[0].old, pairs[0].new)
+            let frame = ReportPage.Frame([old, new])
+            body += "\(Self.timeline("Old run", old, frame))\(Self.timeline("New run", new, frame))"
+            body += ReportPage.outages([("old", Evaluation(old)), ("new", Evaluation(new))])
+        }
         return Page(title: title, body: body).html
     }
 
-    private static func figures(_ first: Evaluation, _ second: Evaluation) -> Markup {
-        var table = SideBySide("", "first run", "second run")
-        table.add("verdict", verdict(first), verdict(second))
-        for (one, other) in zip(conditions(of: first.run), conditions(of: second.run)) {
-            table.add(condition: one.name, one.text, other.text)
-        }
-        func add(_ name: String, _ aim: Change.Aim, _ text: (Double) -> String, _ figure: (Evaluation) -> Double?) {
-            table.add(figure: name, figure(first), figure(second), aim: aim, text: text)
-        }
-        add("throughput, TPS", .high, Readable.whole) { evaluation in
-            Double(evaluation.run.accepted) / max(ReportPage.length(of: evaluation.run), 1)
-        }
-        add("lost payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.lost) } }
-        add("duplicated payments", .zero, Readable.whole) { $0.run.audit.map { Double($0.duplicated) } }
-        add("payments with unknown outcome", .zero, Readable.whole) { Double($0.run.unknown) }
-        add("late payments", .low, Readable.whole) { Double($0.run.tenths.map(\.late).reduce(0, +)) }
-        add("median outage of a shard", .low, Readable.milliseconds) { $0.outages.median }
-        add("longest outage of a shard", .low, Readable.milliseconds) { $0.outages.longest }
-        add("longest recovery time", .low, Readable.seconds) { evaluation in
-            evaluation.rows.filter(\.isEffective).map { $0.recoveryTime ?? .infinity }.max()
-        }
-        return """
-            \(table.markup)<p class='soft'>Figures that differ by up to a third count as the same. Outages differ from \
-            fault to fault, so repeat both runs before you trust a difference: 'suanpan chaos run FILE --count 30'.</p>
-
-            """
+    private static func table(_ pair: Pair) -> Markup {
+        var table = SideBySide("", "old", "new")
+        table.add("verdict", verdict(Evaluation(pair.old)), verdict(Evaluation(pair.new)))
+        for (old, new) in pair.figures { table.add(figure: new.name, old, new.value, aim: new.aim, text: new.text) }
+        for (name, old, new) in pair.conditions { table.add(condition: name, old, new) }
+        return "<h2>\(pair.name)</h2>\n\(table.markup)"
     }
 
     private static func verdict(_ evaluation: Evaluation) -> Markup {
         let reasons: [Markup] = evaluation.reasons.map { "<p class='soft'>\($0)</p>" }
         return "\(Mark.verdict(evaluation.verdict.rawValue))\(reasons)"
-    }
-
-    /// What must be the same, so that the figures can be compared.
-    private static func conditions(of run: RunRecord) -> [(name: String, text: String)] {
-        [
-            (name: "scenario", text: run.name), (name: "machine", text: run.machine),
-            (name: "nodes", text: run.nodes.count.grouped), (name: "shards", text: run.shards.grouped),
-            (name: "offered load, TPS", text: "\(run.rate.grouped) (\(run.mix))"),
-            (name: "faults", text: run.faults.count.grouped),
-        ]
     }
 
     private static func timeline(_ name: String, _ run: RunRecord, _ frame: ReportPage.Frame) -> Markup {
@@ -82,7 +115,15 @@ package enum ComparisonPage {
     }
 }
 
-extension Evaluation {
-    /// The outages of all faults.
-    fileprivate var outages: Outages { Outages(rows.map(\.figures.values)) }
+extension RunRecord {
+    /// What must be the same, so that figures can be compared.
+    fileprivate var allConditions: [String: String] {
+        let load = scenario.load
+        let own = [
+            "nodes": nodes.count.grouped, "shards": shards.grouped, "faults": faults.count.grouped,
+            "load": "\(load.rate?.grouped ?? "maximum") TPS, \(load.mix), seed \(load.seed)",
+            "duration": load.seconds?.timeText ?? "open",
+        ]
+        return conditions.merging(own) { _, own in own }
+    }
 }

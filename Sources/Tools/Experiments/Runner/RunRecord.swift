@@ -1,12 +1,11 @@
 import Faults
+import Workload
 
-/// Everything that a run has measured. The runner writes it as `run.json`. Verdict, table and report are made from it
-/// alone, so `suanpan chaos check` can evaluate a run again.
+/// Everything that an experiment has measured. Verdict, figures and reports follow from it alone, so a run can be
+/// evaluated again without its cluster.
 ///
-/// All times are in seconds from the beginning of the load.
+/// All times are in seconds from the end of the warm-up.
 package struct RunRecord: Codable, Sendable {
-    package static let currentVersion = 2
-
     package struct Node: Codable, Hashable, Sendable {
         package var id: UInt32
         package var city: String
@@ -16,22 +15,6 @@ package struct RunRecord: Codable, Sendable {
             self.city = city
             self.dataCentre = dataCentre
         }
-    }
-
-    /// A tenth of a second of the load. Latencies count from the moment when a payment was due.
-    package struct Tenth: Codable, Hashable, Sendable {
-        package var end: Double
-        package var due: UInt64 = 0
-        package var accepted: UInt64 = 0
-        package var rejected: UInt64 = 0
-        package var refused: UInt64 = 0
-        package var unknown: UInt64 = 0
-        /// Payments that ended in this time, and took longer than `RunRecord.lateLimitMs`.
-        package var late: UInt64 = 0
-        /// 0 = no payment ended.
-        package var p50Ms = 0.0
-        package var p99Ms = 0.0
-        package init(end: Double) { self.end = end }
     }
 
     package struct Fault: Codable, Hashable, Sendable {
@@ -141,64 +124,102 @@ package struct RunRecord: Codable, Sendable {
         }
     }
 
-    package var version = currentVersion
-    package var name: String
-    package var about: String
+    /// The memory of all nodes together, when so many payments were accepted.
+    package struct Memory: Codable, Hashable, Sendable {
+        package var time: Double
+        package var accepted: UInt64
+        package var residentBytes: UInt64
+        package init(time: Double, accepted: UInt64, residentBytes: UInt64) {
+            self.time = time
+            self.accepted = accepted
+            self.residentBytes = residentBytes
+        }
+    }
+
+    /// The settlement windows at the end of the load.
+    package struct Windows: Codable, Hashable, Sendable {
+        /// Since the schedule began, so with the warm-up.
+        package var seconds: Double
+        package var settled: UInt32
+        package var open: UInt32
+        package init(seconds: Double, settled: UInt32, open: UInt32) {
+            self.seconds = seconds
+            self.settled = settled
+            self.open = open
+        }
+    }
+
+    // MARK: - What ran, and where
+
+    /// With the nodes that were hit, instead of targets such as `leader:busiest`.
+    package var scenario: Scenario
+    /// The seed from which the faults were drawn.
     package var seed: UInt64?
     /// The command that repeats the run.
-    package var command: String
-    /// Milliseconds since 1970, when the load began.
-    package var started: UInt64
-    /// CPU and cores of the machine.
-    package var machine: String
+    package var command = ""
+    /// Milliseconds since 1970, when the measurement began.
+    package var started: UInt64 = 0
+    /// What the scenario does not say: `machine`, `file system`, `commit`.
+    package var conditions: [String: String] = [:]
     package var nodes: [Node]
     package var shards: Int
-    package var rate: Int
-    package var mix: String
+
+    // MARK: - Over time
+
     /// The end of the baseline before the first fault.
     package var steady: Double
     /// A payment that takes longer is late: 20 ms, or twice the p99 of the baseline.
-    package var lateLimitMs: Double
-    package var limits: [String: Scenario.Limit] = [:]
-    package var mayStop: Bool
-
-    package var tenths: [Tenth] = []
+    package var lateLimitMs = 20.0
+    /// Each tenth of a second of the measurement.
+    package var tenths: [LoadInterval] = []
     package var faults: [Fault] = []
     package var nodeSpans: [Span] = []
     package var leaderSpans: [Span] = []
     package var series: [Series] = []
+    /// One for each second.
+    package var memory: [Memory] = []
     /// What the nodes logged within a second of the beginning or end of a fault.
     package var logs: [LogLine] = []
 
-    package var sent: UInt64 = 0
+    // MARK: - In all
+
+    /// What the load generator has seen.
+    package var load = LoadResult()
+    /// How the payments ended, after those in doubt were queried.
     package var accepted: UInt64 = 0
     package var rejected: UInt64 = 0
     package var refused: UInt64 = 0
-    /// Payments without an outcome: at the end of the load, and after their ids were queried.
-    package var unknownFirst: UInt64 = 0
     package var unknown: UInt64 = 0
+    /// What each process, and the whole machine, has used during the measurement.
+    package var processes: [ProcessFigures] = []
+    package var host = HostTime()
+    /// How long nodes had used up their share of the CPU.
+    package var throttledSeconds = 0.0
+    package var feeds: FeedFigures?
+    package var windows: Windows?
+    /// From a start of all nodes after the run until every shard had a leader.
+    package var restartSeconds: Double?
     /// What was wrong in the end, if a shard took no payments, or a node did not come back. `nil` = all went on.
     package var lastingOutage: String?
+    /// What else has gone wrong. Each of them fails the run.
+    package var failures: [String] = []
     package var audit: Audit?
-    package var generatorLimited = false
     package var interrupted = false
 
-    package init(
-        name: String, about: String, seed: UInt64?, command: String, started: UInt64, machine: String, nodes: [Node],
-        shards: Int, rate: Int, mix: String, steady: Double, lateLimitMs: Double, mayStop: Bool
-    ) {
-        self.name = name
-        self.about = about
-        self.seed = seed
-        self.command = command
-        self.started = started
-        self.machine = machine
+    package init(_ scenario: Scenario, nodes: [Node], shards: Int) {
+        self.scenario = scenario
         self.nodes = nodes
         self.shards = shards
-        self.rate = rate
-        self.mix = mix
-        self.steady = steady
-        self.lateLimitMs = lateLimitMs
-        self.mayStop = mayStop
+        steady = scenario.load.steady
     }
+
+    package var name: String { scenario.name }
+    /// The offered load, in payments per second. A load without a rate offers what the cluster takes.
+    package var rate: Int { scenario.load.rate ?? Int(load.offeredRate) }
+}
+
+extension LoadInterval {
+    /// The payments that took longer than `RunRecord.lateLimitMs`. One without a decision has waited until its time
+    /// was over.
+    package var overdue: UInt64 { slow + refused + unknown }
 }

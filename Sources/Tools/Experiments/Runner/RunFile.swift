@@ -1,0 +1,33 @@
+import LocalCluster
+import Text
+
+/// The file in which runs are kept: `run.json` of a chaos run, or the cases that `suanpan bench --json` prints.
+package struct RunFile: Codable, Sendable {
+    private struct Head: Decodable { var version: Int }
+    private static let currentVersion = 3
+
+    private var version = currentVersion
+    package var runs: [RunRecord]
+
+    package init(runs: [RunRecord]) { self.runs = runs }
+
+    /// - Parameter path: a file, or the directory of a chaos run.
+    package init(path: String) throws(LaunchError) {
+        let file = FileStore.names(path) == nil ? path : "\(path)/run.json"
+        let makers = "a directory of 'suanpan chaos run', or the output of 'suanpan bench --json'"
+        guard let bytes = try? FileStore.bytes(file) else {
+            throw .configuration("there is no run in \(path): name \(makers)")
+        }
+        if let head = try? JSON.decode(Head.self, from: bytes), head.version != Self.currentVersion {
+            throw .configuration(
+                "\(file) has version \(head.version), and this program reads version \(Self.currentVersion): use the "
+                    + "program that made it")
+        }
+        guard let read = try? JSON.decode(Self.self, from: bytes), !read.runs.isEmpty else {
+            throw .configuration("\(file) has no runs, or is damaged: name \(makers)")
+        }
+        self = read
+    }
+
+    package var verdict: Verdict { .worst(of: runs.map { Evaluation($0).verdict }) }
+}

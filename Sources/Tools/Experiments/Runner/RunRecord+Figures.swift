@@ -1,0 +1,48 @@
+import Reports
+import Text
+
+/// A number by which runs are compared.
+package struct RunFigure: Sendable {
+    package let name: String
+    package let value: Double
+    let aim: Change.Aim
+    /// How people read a value.
+    let text: @Sendable (Double) -> String
+
+    /// `nil` if the run has not measured it.
+    init?(_ name: String, _ value: Double?, _ aim: Change.Aim = .low, _ text: @escaping @Sendable (Double) -> String) {
+        guard let value else { return nil }
+        (self.name, self.value, self.aim, self.text) = (name, value, aim, text)
+    }
+}
+
+extension RunRecord {
+    package var figures: [RunFigure] { (loadFigures + faultFigures).compactMap { $0 } }
+
+    private var loadFigures: [RunFigure?] {
+        [
+            RunFigure("throughput, TPS", load.acceptedPerSecond, .high, Readable.whole),
+            RunFigure("latency, p50", load.p50Ms, .low, Readable.milliseconds),
+            RunFigure("latency, p99", load.p99Ms, .low, Readable.milliseconds),
+            RunFigure("latency, p99.9", load.p999Ms, .low, Readable.milliseconds),
+            RunFigure("latency, longest", load.maxMs, .low, Readable.milliseconds),
+            RunFigure("CPU time per payment", load.cpuMicrosPerTransaction) { "\(Fixed($0, 2)) µs" },
+            RunFigure("lost payments", audit.map { Double($0.lost) }, .zero, Readable.whole),
+            RunFigure("duplicated payments", audit.map { Double($0.duplicated) }, .zero, Readable.whole),
+            RunFigure("payments with unknown outcome", Double(unknown), .zero, Readable.whole),
+        ]
+    }
+
+    private var faultFigures: [RunFigure?] {
+        guard !faults.isEmpty else { return [] }
+        let rows = Evaluation(self).rows.filter(\.isEffective)
+        let outages = Evaluation.Outages(rows.map(\.figures.values))
+        let recovery = rows.map { $0.recoveryTime ?? .infinity }.max()
+        return [
+            RunFigure("late payments", Double(tenths.map(\.overdue).reduce(0, +)), .low, Readable.whole),
+            RunFigure("median outage of a shard", outages.median, .low, Readable.milliseconds),
+            RunFigure("longest outage of a shard", outages.longest, .low, Readable.milliseconds),
+            RunFigure("longest recovery time", recovery, .low, Readable.seconds),
+        ]
+    }
+}
