@@ -63,7 +63,7 @@ package struct ChaosSummary: Sendable {
     private var faultTable: String {
         guard !kinds.isEmpty else { return "" }
         let headings = [
-            ["", "with", "no", "affected", "median", "95%", "longest"],
+            ["", "with", "no", "", "median", "95%", "longest"],
             ["fault", "effect", "effect", "shards", "outage", "interval", "outage"],
         ]
         let cells = kinds.map { kind, rows -> [String] in
