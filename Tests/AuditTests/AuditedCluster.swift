@@ -254,7 +254,7 @@ final class AuditedCluster {
             case 4: one.id.dayAndSequence = one.id.dayAndSequence & ~0xFFFF | UInt64(day.rawValue + 7)
             case 5: one.creditor = ParticipantID(900_000)
             case 6: one = Instruction.queryOrVoid(one.id)
-            case 7: one.flags = 1
+            case 7: one.authorisedBy = .debtor
             case 8 where !records.isEmpty: one = records[records.count - 1]
             case 9: one.id.instructing = ParticipantID(UInt32(Population.instructingCount) + 1)
             default: break

@@ -37,7 +37,7 @@ struct AuthorisationTests {
             Int(cluster.topology.slots.route($0, sequence: 0).rawValue) == shard
         }!
         var one = cluster.payment(from: debtor, to: cluster.people.last { $0.id != debtor }!.id, 777)
-        one.flags = Instruction.debtorAuthorises
+        one.authorisedBy = .debtor
         one.timeoutOrReason = Limits.longestTimeout
         return one
     }
@@ -193,9 +193,11 @@ private final class Banks {
 
     /// Most payments ask somebody. Some records answer an authorisation request that nobody has asked.
     private func asking(_ payment: Instruction) -> Instruction {
-        guard payment.kind != .queryOrVoid, payment.flags == 0, cluster.random.below(4) > 0 else { return payment }
+        guard payment.kind != .queryOrVoid, !payment.needsAuthorisation, cluster.random.below(4) > 0 else {
+            return payment
+        }
         var asked = payment
-        asked.flags = cluster.random.below(3) == 0 ? Instruction.creditorAuthorises : Instruction.debtorAuthorises
+        asked.authorisedBy = cluster.random.below(3) == 0 ? .creditor : .debtor
         asked.timeoutOrReason = 1 + UInt16(cluster.random.below(20))
         return cluster.random.below(20) == 0 ? asked.accepting : asked
     }

@@ -38,7 +38,7 @@ struct ExchangeTests {
         let sourceLeg = Instruction.sourceLeg(
             id(payer), paying: 7_750, currency: Population.currency, to: ParticipantID(902),
             for: ExchangeOrder(amount: 1_000, payee: ParticipantID(903), provider: ParticipantID(901)),
-            timeout: Limits.longestTimeout)
+            timeout: .tenths(Limits.longestTimeout))
         let destinationLeg = try #require(sourceLeg.destinationLeg(in: 978))
         #expect(decide(sourceLeg) == .reserved && debts() == [])
         #expect(decide(sourceLeg.accepting) == .accepted)

@@ -23,7 +23,7 @@ struct ProductTests {
         let (failed, other) = (payment(cluster, 0), payment(cluster, 5))
         let signing = Instruction.sign(
             payment(cluster, 0).id, paying: 0, currency: Population.currency, to: other.creditor, maximumAmount: 500,
-            validUntil: .none, timeout: Limits.longestTimeout)
+            validUntil: .none, timeout: .tenths(Limits.longestTimeout))
         let steps: [(record: Instruction, outcome: Outcome)] = [
             (failed, .amountZero), (.note(other.id, resumedBy: failed.id), .notFailed),
             (.note(failed.id, resumedBy: other.id), .noted), (.note(failed.id, resumedBy: signing.id), .noted),

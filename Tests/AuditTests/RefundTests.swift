@@ -33,7 +33,7 @@ struct RefundTests {
         stranger.id.instructing = payment.id.instructing
         #expect(stranger.id.instructing != stranger.id.debtor && decide(stranger) == .unsupported)
         let asked = refund(30, of: payment).withAuthorisation(
-            Instruction.creditorAuthorises, timeout: Limits.longestTimeout)
+            .creditor, timeout: Limits.longestTimeout)
         let outcomes = [refund(60, of: payment), refund(60, of: payment), asked, refund(20, of: payment)].map(decide)
         #expect(outcomes == [.accepted, .refundExceeded, .reserved, .refundExceeded])
         let owner = Int(cluster.topology.slots.route(payment.creditor, sequence: 0).rawValue)

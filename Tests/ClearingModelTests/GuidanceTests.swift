@@ -28,7 +28,7 @@ struct GuidanceTests {
         var payment = Instruction(
             id: Self.id(104, 1), kind: .qrMerchantPresented, amount: 2_500, currency: 156, creditor: ParticipantID(9))
         (payment.merchant, payment.reference, payment.agreement, payment.acceptBy) = (5, 6, 77, 1_000)
-        (payment.flags, payment.timeoutOrReason) = (Instruction.debtorAuthorises, 30)
+        (payment.authorisedBy, payment.timeoutOrReason) = (.debtor, 30)
         // The log has only the bank's response.
         let next = payment.rejecting(.accountInsufficientFunds).resumed(as: Self.id(104, 2))
         var wanted = payment
@@ -50,8 +50,8 @@ struct GuidanceTests {
     @Test func aSigningBeginsAgainWithoutANumber() {
         let signing = Instruction.sign(
             Self.id(104, 1), paying: 100, currency: 156, to: ParticipantID(9), maximumAmount: 500, validUntil: .none,
-            timeout: 30)
+            timeout: .tenths(30))
         let next = signing.accepting(agreement: 77).resumed(as: Self.id(104, 2))
-        #expect(next.agreement == 0 && next.maximumAmount == 500 && next.error == nil)
+        #expect(next.agreement == 0 && next.signing?.maximumAmount == 500 && next.error == nil)
     }
 }

@@ -15,7 +15,7 @@ struct InstructionLayoutTests {
         #expect(MemoryLayout<Instruction>.offset(of: \.creditor) == 40)
         #expect(MemoryLayout<Instruction>.offset(of: \.currency) == 44)
         #expect(MemoryLayout<Instruction>.offset(of: \.kindCode) == 46)
-        #expect(MemoryLayout<Instruction>.offset(of: \.flags) == 47)
+        #expect(MemoryLayout<Instruction>.offset(of: \.authorisedBy) == 47)
         #expect(MemoryLayout<Instruction>.offset(of: \.acceptBy) == 48)
         #expect(MemoryLayout<Instruction>.offset(of: \.purpose) == 52)
         #expect(MemoryLayout<Instruction>.offset(of: \.timeoutOrReason) == 54)

@@ -14,7 +14,7 @@ extension RealProcesses {
             var payment = Instruction(
                 id: Payment(sequence: UInt64(number)).id, kind: .gatewayPayment, amount: 5_200, currency: 156,
                 creditor: ParticipantID(2))
-            payment.flags = Instruction.debtorAuthorises
+            payment.authorisedBy = .debtor
             payment.timeoutOrReason = 50
             return payment
         }

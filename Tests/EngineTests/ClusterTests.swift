@@ -236,7 +236,7 @@ struct ClusterTests {
         #expect(refusal([.participant(ParticipantID(999))], payment, shard: shard) == .unauthorised)
         #expect(refusal([.operator("x")], payment, shard: shard) == .unauthorised)
         var flagged = payment
-        flagged.flags = 1
+        flagged.authorisedBy = .debtor
         #expect(refusal([.participant(payment.id.debtor)], flagged, shard: shard) == .malformed)
         let kinds: [(UInt8, RefusalCode, String)] = [
             (34, .notSupported, "no kind 34"), (33, .malformed, "the highest bit"),

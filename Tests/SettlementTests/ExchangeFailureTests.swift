@@ -156,7 +156,8 @@ private struct ModelLedger {
     @discardableResult
     mutating func decide(_ record: Instruction) -> Outcome {
         guard let index = payments.firstIndex(where: { $0.record.id == record.id }) else {
-            let isTooMuch = record.kind == .refund && refunded(record.relatedID) + record.amount > record.originalAmount
+            let isTooMuch =
+                record.kind == .refund && refunded(record.relatedID) + record.amount > record.refund!.originalAmount
             let outcome: Outcome = isTooMuch ? .refundExceeded : record.authoriser == nil ? .accepted : .reserved
             let deadline = time + UInt64(record.timeoutOrReason) / 10
             payments.append(Payment(record: record, outcome: outcome, decidedAt: time, deadline: deadline))

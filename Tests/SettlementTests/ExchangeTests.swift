@@ -16,7 +16,7 @@ struct ExchangeTests {
         let payer = ParticipantID(17)
         let id = TransactionID(debtor: payer, instructing: payer, day: BusinessDay(20_780), sequence: sequence)
         let order = ExchangeOrder(amount: 8_000, payee: ParticipantID(33), provider: ParticipantID(31))
-        return .sourceLeg(id, paying: 62_000, currency: 156, to: ParticipantID(32), for: order, timeout: 100)
+        return .sourceLeg(id, paying: 62_000, currency: 156, to: ParticipantID(32), for: order, timeout: .tenths(100))
     }
 
     private let sourceLeg = ExchangeTests.sourceLeg()
@@ -47,7 +47,7 @@ struct ExchangeTests {
         other.id.dayAndSequence += 1 << 16
         #expect(other.sourceLegID == nil && sourceLeg.sourceLegID == nil && destinationLeg.order == nil)
         var withoutAuthorisation = sourceLeg
-        (withoutAuthorisation.flags, withoutAuthorisation.timeoutOrReason) = (0, 0)
+        withoutAuthorisation.requestAuthorisation(by: .nobody)
         #expect(withoutAuthorisation.order == nil)
     }
 

@@ -45,7 +45,7 @@ struct RecoveryTests {
     @Test func deliveriesAndRefundsAreNoPurchases() throws {
         let order = ExchangeOrder(amount: 1_000, payee: ParticipantID(33), provider: ParticipantID(31))
         let sourceLeg = Instruction.sourceLeg(
-            Self.id(17, 1), paying: 7_750, currency: 156, to: ParticipantID(32), for: order, timeout: 100)
+            Self.id(17, 1), paying: 7_750, currency: 156, to: ParticipantID(32), for: order, timeout: .tenths(100))
         let payment = try #require(sourceLeg.destinationLeg(in: 978))
         var destinationLeg = Self.failure(payment.id, .insufficientFunds)
         destinationLeg.payment = payment

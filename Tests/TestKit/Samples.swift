@@ -42,11 +42,11 @@ package func payment(
 extension Instruction {
     /// The same payment, with an authorisation request.
     /// - Parameters:
-    ///   - party: the flag that names the authoriser.
+    ///   - party: who authorises.
     ///   - timeout: the authorisation timeout, in units of 100 ms.
-    package func withAuthorisation(_ party: UInt8 = Instruction.debtorAuthorises, timeout: UInt16 = 10) -> Instruction {
+    package func withAuthorisation(_ party: AuthorisingSide = .debtor, timeout: UInt16 = 10) -> Instruction {
         var payment = self
-        payment.flags = party
+        payment.authorisedBy = party
         payment.timeoutOrReason = timeout
         return payment
     }

@@ -13,7 +13,7 @@ struct PaymentLinesTests {
         var payment = Instruction(
             id: id, kind: .agreementDebit, amount: 5_200 * number, currency: 156, creditor: ParticipantID(2))
         payment.kindCode = kindCode
-        payment.flags = flags
+        payment.authorisedBy = AuthorisingSide(rawValue: flags)
         payment.reference = UInt64.max - number
         payment.agreement = number
         payment.relatedID = TransactionID(
@@ -37,7 +37,7 @@ struct PaymentLinesTests {
     }
 
     @Test func twoPayments() {
-        let authorised = payment(kindCode: Act.accept.rawValue << 5 | 1, flags: Instruction.debtorAuthorises, number: 1)
+        let authorised = payment(kindCode: Act.accept.rawValue << 5 | 1, flags: 1, number: 1)
         let void = Instruction.queryOrVoid(authorised.id)
         let text = written {
             $0.appendText(authorised, decision(Outcome.accepted.rawValue))

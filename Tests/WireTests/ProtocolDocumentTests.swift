@@ -43,7 +43,7 @@ struct ProtocolDocumentTests {
         payment.agreement = 77
         #expect(try example("submit") == frame { Submit.encode(request: 5, shard: ShardID(3), payment, into: &$0) })
         var request = payment
-        request.flags = Instruction.debtorAuthorises
+        request.authorisedBy = .debtor
         request.timeoutOrReason = 30
         let response = frame { Submit.encode(request: 5, shard: ShardID(3), request.accepting, into: &$0) }
         #expect(try example("approval") == response)
@@ -78,7 +78,7 @@ struct ProtocolDocumentTests {
         #expect(try example("refund") == frame { Submit.encode(request: 11, shard: ShardID(3), refund, into: &$0) })
         let signing = Instruction.sign(
             try #require(TransactionID("104-7-20261123-44")), paying: 0, currency: 156, to: ParticipantID(7),
-            maximumAmount: 50_000, validUntil: .none, timeout: 30)
+            maximumAmount: 50_000, validUntil: .none, timeout: .tenths(30))
         let approval = signing.accepting(agreement: 78)
         #expect(signing.error == nil && approval.error == nil)
         #expect(try example("sign") == frame { Submit.encode(request: 13, shard: ShardID(3), approval, into: &$0) })

@@ -16,7 +16,7 @@ struct AgreementTests {
     ) -> Agreement {
         var signing = Instruction.sign(
             payment(17, 1, 0, sequence: 42, instructing: institution).id, paying: 0, currency: 156,
-            to: ParticipantID(1), maximumAmount: maximum, validUntil: until, timeout: 10)
+            to: ParticipantID(1), maximumAmount: maximum, validUntil: until, timeout: .tenths(10))
         signing.debtorAccount = 9
         let place = Decision(
             outcome: .reserved, status: .decided, slot: slot, window: WindowID(1), index: LogIndex(500),
@@ -125,7 +125,7 @@ struct AgreementTests {
             behaviour.declines = [.init(outcome, share: 1)]
             let signing = Instruction.sign(
                 debit().id, paying: amount, currency: 156, to: ParticipantID(1), maximumAmount: 0, validUntil: .none,
-                timeout: 10)
+                timeout: .tenths(10))
             return behaviour.responses(to: signing, at: 0).first?.reason
         }
         #expect(reason(.agreementMissing, 5) == nil && reason(.accountInsufficientFunds, 0) == nil)

@@ -8,7 +8,7 @@ import Workload
 struct BankTests {
     private func request(_ sequence: UInt64, time: UInt16 = 30) -> Instruction {
         var request = payment(17, 2, 5_200, sequence: sequence, instructing: 1)
-        request.flags = Instruction.debtorAuthorises
+        request.authorisedBy = .debtor
         request.timeoutOrReason = time
         (request.debtorAccount, request.agreement) = (9, EarlierAgreement.number(account: 9))
         return request

@@ -257,7 +257,7 @@ private final class Server: SecureConnectionDelegate {
             known.statusCode = SubmitStatus.duplicate.rawValue
             return known
         }
-        var outcome: Outcome = instruction.flags == 0 ? .accepted : .reserved
+        var outcome: Outcome = !instruction.needsAuthorisation ? .accepted : .reserved
         if instruction.id.debtor == behaviour.offline { outcome = .debtorOffline }
         if instruction.amount == 0, instruction.kind != .sign { outcome = .amountZero }
         if instruction.kind == .note {

@@ -22,7 +22,7 @@ struct OpenSigningTests {
         defer { client.close() }
         let signing = Instruction.sign(
             payment(17, 1, 0, sequence: 42, instructing: 1).id, paying: 0, currency: 156, to: ParticipantID(1),
-            maximumAmount: 0, validUntil: .none, timeout: 30)
+            maximumAmount: 0, validUntil: .none, timeout: .tenths(30))
         guard case .decided(let authorisation) = try client.submit([signing])[0].result else {
             return #expect(Bool(false), "the signing was not decided")
         }

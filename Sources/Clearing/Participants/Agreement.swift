@@ -35,8 +35,8 @@ package struct Agreement: Hashable, Sendable {
         number = (place.index << 13 | UInt64(place.slot)) << 9 | UInt64(place.shard.rawValue)
         signing = request.id
         account = request.debtorAccount
-        maximumAmount = request.maximumAmount
-        validUntil = request.validUntil
+        maximumAmount = request.signing?.maximumAmount ?? 0
+        validUntil = request.signing?.validUntil ?? .none
     }
 
     /// Why the bank refuses a debit by this agreement; `nil` = the agreement allows it.
@@ -81,7 +81,7 @@ package struct Agreement: Hashable, Sendable {
 extension Instruction {
     /// Whether this is a debit that the payer's bank authorises, and whose agreement the bank has to look up.
     var needsAgreement: Bool {
-        kind == .agreementDebit && flags == Self.debtorAuthorises
+        kind == .agreementDebit && authorisedBy == .debtor
             && (debtorAccount == 0 || agreement != EarlierAgreement.number(account: debtorAccount))
     }
 }

@@ -77,8 +77,8 @@ package struct ExchangeBook: Sendable {
             } else if outcome == .reserved, let authoriser = payment.authoriser, currencies[authoriser] != nil {
                 // A provider that does not respond to an authorisation request counts as offline.
                 declines.append(payment.rejecting(.debitDeclined))
-            } else if payment.kind == .refund, outcome == .accepted {
-                receiveRefund(payment)
+            } else if let refund = payment.refund, outcome == .accepted {
+                receiveRefund(payment, of: refund.original)
             }
         }
     }
@@ -109,9 +109,8 @@ package struct ExchangeBook: Sendable {
         changed(index)
     }
 
-    private mutating func receiveRefund(_ refund: Instruction) {
+    private mutating func receiveRefund(_ refund: Instruction, of original: TransactionID) {
         guard refunds.insert(refund.id).inserted else { return }
-        let original = refund.relatedID
         let key = Refunded(payment: original, participant: refund.id.debtor)
         let sum = (refunded[key] ?? 0) + refund.amount
         refunded[key] = sum

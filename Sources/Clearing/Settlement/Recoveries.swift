@@ -34,9 +34,9 @@ package struct Recoveries: Sendable {
     package mutating func receive(_ lines: [FeedLine]) {
         for line in lines where line.decision.outcomeCode != Outcome.accepted.rawValue {
             guard let outcome = line.decision.outcome else { continue }
-            if outcome == .noted {
-                successors[line.payment.id.payment] = line.payment.relatedID
-                named.insert(line.payment.relatedID)
+            if outcome == .noted, let resumption = line.payment.resumption {
+                successors[resumption.failed] = resumption.successor
+                named.insert(resumption.successor)
             } else if outcome.row.guidance != .none, line.payment.isPurchase {
                 failures.append((line.payment.id, outcome))
             }

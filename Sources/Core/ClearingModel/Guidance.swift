@@ -1,5 +1,5 @@
-// After a rejection, `Outcome.row` says what the payer can do. This file says who must act, until when the purchase can
-// go on, and with which payment.
+// After a rejection, `Outcome.row` says what the payer can do. This file says who must act, and until when the
+// purchase can go on.
 
 extension Outcome {
     /// A party that can remove the cause of a rejection.
@@ -44,28 +44,5 @@ extension ClearingCalendar {
     /// keep the day open for longer.
     public func closingTime(of day: BusinessDay) -> WallTime {
         WallTime(rawValue: start(of: day).rawValue + (24 * 60 + UInt64(previousDayCloses)) * 60_000_000)
-    }
-}
-
-extension Instruction {
-    /// The payment that replaces this failed one. It pays for the same purchase. First send
-    /// `note(_:resumedBy:)`.
-    ///
-    /// - Parameters:
-    ///   - id: a new id. Its debtor pays now, and may be another bank.
-    ///   - account: the token of the account that pays now; `nil` = the same token as before.
-    public func resumed(as id: TransactionID, from account: UInt64? = nil) -> Instruction {
-        var payment = self
-        payment.id = id
-        // The last record of a payment may be a response. A decline has its reason in the timeout field.
-        payment.kindCode = kindCode & 31
-        // The shortest timeout, so that the bank's own response timeout applies.
-        payment.timeoutOrReason = flags == 0 ? 0 : 1
-        payment.acceptBy = 0
-        payment.debtorAccount = account ?? debtorAccount
-        // An agreement belongs to one account at one bank. And a signing has no number before the bank's approval.
-        let isElsewhere = id.debtor != self.id.debtor || payment.debtorAccount != debtorAccount
-        if isElsewhere || payment.kind == .sign { payment.agreement = 0 }
-        return payment
     }
 }

@@ -1,40 +1,3 @@
-/// The kind of an instruction. The wire and the log contain the raw values, so the raw values never change.
-///
-/// Kinds that this version does not support have no case. A record with such a kind is refused with `notSupported`.
-public enum InstructionKind: UInt8, Sendable, CaseIterable {
-    /// A payment that the debtor's standing agreement with the instructing participant allows.
-    case agreementDebit = 1
-    /// A single payment that the debtor confirmed at its bank's gateway.
-    case gatewayPayment = 2
-    /// A payment from an institution to an account: withdrawals, salaries.
-    case payout = 3
-    /// A QR payment; the merchant presents the QR code.
-    case qrMerchantPresented = 4
-    /// A QR payment; the payer presents the QR code.
-    case qrConsumerPresented = 5
-    /// Prefunding: the settlement agent has received funds of the debtor. There is no creditor.
-    case deposit = 6
-    /// Defunding: the settlement agent pays funds back to the debtor, if the ledger accepts it. There is no creditor.
-    case withdrawal = 7
-    /// Refunds an earlier payment, in part or in full. The related id names this payment, the *original*.
-    case refund = 8
-    /// The payer signs an agreement with its bank, and often pays for the first time: both or neither. The bank always
-    /// authorises it, and assigns the agreement its number.
-    case sign = 9
-    /// Queries the outcome of an id. If there is no final one, the id becomes `voided` for ever. The other fields are
-    /// zero.
-    case queryOrVoid = 32
-    /// Names the payment that replaces a failed one. It moves no money.
-    case note = 33
-
-    /// Whether an accepted instruction of this kind moves money from one participant to another.
-    @inlinable public var isPayment: Bool { rawValue < InstructionKind.queryOrVoid.rawValue && !isCash }
-    /// Whether it is a payment without a related id, and without fields of its own.
-    @inlinable public var isPlain: Bool { rawValue <= InstructionKind.qrConsumerPresented.rawValue }
-    /// Whether it changes a participant's prefunded balance at the settlement agent.
-    @inlinable public var isCash: Bool { self == .deposit || self == .withdrawal }
-}
-
 /// What a record does with its id. The act is in the upper three bits of a record's kind: the kind is act × 32 + k.
 public enum Act: UInt8, Sendable {
     /// A payment. `k` says which one.
@@ -67,35 +30,76 @@ public struct InstructionKinds: OptionSet, Hashable, Sendable {
         InstructionKind.allCases.filter(\.isPlain).map { InstructionKinds($0) })
 }
 
+/// The side that must authorise a payment before the ledger accepts it. Until then, its funds are reserved.
+public struct AuthorisingSide: RawRepresentable, Hashable, Sendable {
+    /// The flag in the record. A record with another flag than these three is refused.
+    public let rawValue: UInt8
+    @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+    /// The ledger decides at once.
+    @inlinable public static var nobody: Self { Self(rawValue: 0) }
+    /// The payer's bank.
+    @inlinable public static var debtor: Self { Self(rawValue: 1) }
+    /// The payee's side.
+    @inlinable public static var creditor: Self { Self(rawValue: 2) }
+
+    @inlinable public static func == (a: Self, b: Self) -> Bool { a.rawValue == b.rawValue }
+    @inlinable public static func != (a: Self, b: Self) -> Bool { a.rawValue != b.rawValue }
+}
+
 /// One instruction: a record of 128 bytes, little endian, with the same layout on the wire, in the log and in memory.
 ///
-/// The stored properties are naturally aligned, so the layout in memory *is* the format. `InstructionLayoutTests`
-/// checks every offset. Amounts are in minor units of `currency` (numeric code of ISO 4217).
+/// The properties are those of a plain payment. Other products use some of their bytes for fields of their own: make
+/// such a record with its constructor, and read it through ``product``.
 public struct Instruction: Hashable, Sendable {
-    public static let size = 128
+    /// In bytes.
+    @inlinable public static var size: Int { 128 }
 
+    // The stored properties are naturally aligned, so the layout in memory *is* the format. `InstructionLayoutTests`
+    // checks every offset.
+
+    /// The idempotency key. It names the debtor and the instructing participant.
     public var id: TransactionID
-    public var relatedID = TransactionID.none
+    /// `none` in a plain payment.
+    @usableFromInline package var relatedID = TransactionID.none
+    /// In minor units of ``currency``.
     public var amount: UInt64
+    /// The participant that gets the money.
     public var creditor: ParticipantID
+    /// The numeric code of ISO 4217. Debtor and creditor both have this currency.
     public var currency: UInt16
-    public var kindCode: UInt8
-    /// Who must authorise the payment: 0 nobody, 1 the debtor's bank, 2 the creditor's side.
-    public var flags: UInt8 = 0
+    /// The act and the kind.
+    @usableFromInline package var kindCode: UInt8
+    /// Who must authorise the payment. Set it with ``requestAuthorisation(by:timeout:)``.
+    public package(set) var authorisedBy = AuthorisingSide.nobody
     /// The latest time for the decision, in milliseconds since midnight of the id's business day; 0 = no limit.
     public var acceptBy: UInt32 = 0
+    /// The merchant category code (ISO 18245), or another code that the parties agree on. The ledger does not read it.
     public var purpose: UInt16 = 0
     /// In a payment: the authorisation timeout, in units of 100 ms. In a decline: the reason, as the code of
     /// an `Outcome`.
-    public var timeoutOrReason: UInt16 = 0
+    @usableFromInline package var timeoutOrReason: UInt16 = 0
+    /// The token of the payer's account at its bank. Only the bank knows the account behind it.
     public var debtorAccount: UInt64 = 0
+    /// The token of the payee's account.
     public var creditorAccount: UInt64 = 0
+    /// The merchant's id in the directory; 0 = none.
     public var merchant: UInt64 = 0
+    /// The sender's own number for the purchase, such as that of a bill.
     public var reference: UInt64 = 0
+    /// The number of the payer's agreement that allows this debit; 0 = none.
     public var agreement: UInt64 = 0
     /// SHA-256 of the business message, as four little-endian words. The ledger does not store the message itself.
     public var digest: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
+    /// A payment without authorisation.
+    ///
+    /// - Parameters:
+    ///   - id: a new id. A retry keeps it.
+    ///   - kind: one of the kinds that are ``InstructionKind/isPlain``, a deposit or a withdrawal.
+    ///   - amount: in minor units, so 2,500 is CNY 25.00.
+    ///   - currency: the numeric code of ISO 4217.
+    ///   - creditor: the participant that gets the money; `none` in a deposit or withdrawal.
     public init(id: TransactionID, kind: InstructionKind, amount: UInt64, currency: UInt16, creditor: ParticipantID) {
         self.id = id
         self.amount = amount
@@ -118,16 +122,27 @@ public struct Instruction: Hashable, Sendable {
     /// `nil` for an act that this version does not support.
     @inlinable public var act: Act? { Act(rawValue: kindCode >> 5) }
 
+    /// Whether the payment is reserved until its ``authoriser`` responds.
+    @inlinable public var needsAuthorisation: Bool { authorisedBy != .nobody }
+
     /// The participant that must authorise the payment; `nil` = it needs no authorisation.
     @inlinable public var authoriser: ParticipantID? {
-        switch flags {
-        case Self.debtorAuthorises: id.debtor
-        case Self.creditorAuthorises: creditor
-        default: nil
-        }
+        authorisedBy == .debtor ? id.debtor : authorisedBy == .creditor ? creditor : nil
     }
-    public static let debtorAuthorises: UInt8 = 1
-    public static let creditorAuthorises: UInt8 = 2
+
+    /// How long the authoriser may take, in steps of 100 ms. If its own response timeout is longer, that one applies. A
+    /// record with more than ten minutes is refused. A decline has its ``reason`` here instead.
+    public var timeout: Duration { .tenths(timeoutOrReason) }
+
+    /// Lets one side authorise this payment.
+    ///
+    /// - Parameters:
+    ///   - side: who authorises; `nobody` takes an earlier request back.
+    ///   - timeout: see ``timeout``. It is rounded up. By default, the authoriser's own response timeout applies.
+    public mutating func requestAuthorisation(by side: AuthorisingSide = .debtor, timeout: Duration = .zero) {
+        let tenths = UInt16(clamping: (timeout.attoseconds - 1) / Duration.tenths(1).attoseconds + 1)
+        (authorisedBy, timeoutOrReason) = (side, side == .nobody ? 0 : max(tenths, 1))
+    }
 
     /// The approval of this reserved payment: the same bytes with another act. For a signing, use
     /// `accepting(agreement:)`.
@@ -146,7 +161,8 @@ public struct Instruction: Hashable, Sendable {
     /// The record with which a shard ends this payment when its authorisation has timed out.
     public var expiring: Instruction { with(.expire) }
 
-    private func with(_ act: Act) -> Instruction {
+    /// The same bytes with another act.
+    package func with(_ act: Act) -> Instruction {
         var record = self
         record.kindCode = act.rawValue << 5 | kindCode & 31
         return record
@@ -161,6 +177,11 @@ public struct Instruction: Hashable, Sendable {
     }
 
     public func hash(into hasher: inout Hasher) { withBytes { hasher.combine(bytes: $0) } }
+}
+
+extension Duration {
+    /// Records and the directory have timeouts in units of 100 ms.
+    package static func tenths(_ count: UInt16) -> Duration { .milliseconds(100 * Int(count)) }
 }
 
 /// Why a record is refused before it is logged.
@@ -178,7 +199,9 @@ extension Instruction {
     /// Business rules (amounts, dates, participants) are not checked here. Only apply decides them.
     @inlinable
     public var error: RecordError? {
-        guard let kind, let act, flags <= Self.creditorAuthorises else { return .notSupported }
+        guard let kind, let act, authorisedBy.rawValue <= AuthorisingSide.creditor.rawValue else {
+            return .notSupported
+        }
         guard kind.isPlain else { return productError(kind, act) }
         guard relatedID == .none, !id.isNote else { return .notSupported }
         if id.debtor == .none || id.instructing == .none { return .malformed }
@@ -190,12 +213,12 @@ extension Instruction {
     func authorisationError(_ act: Act) -> RecordError? {
         switch act {
         case .payment:
-            if flags == 0 { return timeoutOrReason == 0 ? nil : .malformed }
+            if !needsAuthorisation { return timeoutOrReason == 0 ? nil : .malformed }
             return timeoutOrReason > 0 && timeoutOrReason <= Limits.longestTimeout ? nil : .malformed
-        case .accept, .expire: return flags != 0 ? nil : .malformed
+        case .accept, .expire: return needsAuthorisation ? nil : .malformed
         // A debtor that is the authoriser declines instead.
-        case .cancel: return flags == Self.creditorAuthorises ? nil : .malformed
-        case .reject: return flags != 0 && reason != nil ? nil : .malformed
+        case .cancel: return authorisedBy == .creditor ? nil : .malformed
+        case .reject: return needsAuthorisation && reason != nil ? nil : .malformed
         // No payment has this act.
         case .note: return .notSupported
         }

@@ -27,7 +27,7 @@ public struct TransactionID: Hashable, Sendable, CustomStringConvertible {
     @inlinable public var day: BusinessDay { BusinessDay(rawValue: UInt16(truncatingIfNeeded: dayAndSequence)) }
     @inlinable public var sequence: UInt64 { dayAndSequence >> 16 }
     /// The first half of the id's 16 bytes: debtor and instructing participant.
-    var parties: UInt64 {
+    @inlinable package var parties: UInt64 {
         get { UInt64(debtor.rawValue) | UInt64(instructing.rawValue) << 32 }
         set {
             debtor = ParticipantID(UInt32(truncatingIfNeeded: newValue))
@@ -37,6 +37,8 @@ public struct TransactionID: Hashable, Sendable, CustomStringConvertible {
 
     /// Whether this is the id of a note. Only notes have the highest bit of the sequence.
     @inlinable public var isNote: Bool { dayAndSequence >> 63 == 1 }
+    /// Whether a payment may have this id.
+    var isOfPayment: Bool { debtor != .none && instructing != .none && !isNote }
     /// The id of the note about this payment.
     public var note: TransactionID {
         TransactionID(debtor: debtor, instructing: instructing, dayAndSequence: dayAndSequence | 1 << 63)

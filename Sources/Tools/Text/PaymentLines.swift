@@ -37,11 +37,11 @@ package struct PaymentLines: Sendable {
         append(timeOf: decision)
         append("  ")
         ids.append(payment.id, to: &bytes)
-        switch payment.kind {
+        switch payment.product {
         case .queryOrVoid: break
-        case .note:
+        case .resumption(let resumption):
             append("  resumed by ")
-            ids.append(payment.relatedID, to: &bytes)
+            ids.append(resumption.successor, to: &bytes)
         case .deposit: append("  deposit of \(payment.money)")
         case .withdrawal: append("  withdrawal of \(payment.money)")
         default: append("  \(payment.money) to ", UInt64(payment.creditor.rawValue))

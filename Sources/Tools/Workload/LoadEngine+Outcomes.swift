@@ -31,7 +31,7 @@ extension LoadEngine {
     /// Notes a payment that was sent, because its outcome may come by subscription.
     @inline(__always)
     func awaitOutcome(of payment: Instruction, intended: UInt64, sent: UInt64) {
-        if payment.flags != 0 { statistics.counts.withAuthorisation += 1 }
+        if payment.needsAuthorisation { statistics.counts.withAuthorisation += 1 }
         openPayments.add(payment.id, intended: intended, sent: sent)
     }
 

@@ -167,7 +167,7 @@ package struct PaymentGenerator {
         instruction.currency = kind == .payout ? institutionCurrencies[position] : bankCurrencies[bankPosition]
         instruction.kindCode = kind.rawValue
         let needsAuthorisation = kind == .payout ? authorisesPayouts : authorisesOthers
-        instruction.flags = needsAuthorisation ? Instruction.debtorAuthorises : 0
+        instruction.authorisedBy = needsAuthorisation ? .debtor : .nobody
         instruction.timeoutOrReason = needsAuthorisation ? responseTimeout : 0
         instruction.purpose = UInt16(truncatingIfNeeded: 5_000 + bits % 1_000)
         instruction.debtorAccount = bits | 1
@@ -204,7 +204,7 @@ package struct PaymentGenerator {
         if payment.kind == .agreementDebit, payment.agreement == 0 {
             payment.agreement = EarlierAgreement.number(account: payment.debtorAccount)
         }
-        if payment.flags != 0 { payment.timeoutOrReason = responseTimeout }
+        if payment.needsAuthorisation { payment.timeoutOrReason = responseTimeout }
         return payment
     }
 
@@ -268,7 +268,7 @@ package struct PaymentGenerator {
         let id = newID(debtor: original.creditor, instructing: original.creditor)
         instruction = .refund(original.amount, of: original, id: id)
         if authorisesPayouts {
-            instruction.flags = Instruction.debtorAuthorises
+            instruction.authorisedBy = .debtor
             instruction.timeoutOrReason = responseTimeout
         }
         return identity
@@ -280,7 +280,7 @@ extension Instruction {
     fileprivate var withSigning: Instruction {
         var record = Instruction.sign(
             id, paying: amount, currency: currency, to: creditor, maximumAmount: 0, validUntil: .none,
-            timeout: timeoutOrReason)
+            timeout: timeout)
         record.debtorAccount = debtorAccount
         record.digest = digest
         return record

@@ -96,7 +96,7 @@ struct AuthorisationTests {
     func strangers() throws {
         let toPayer = debit(1)
         let toPayee = scenario.payment(2, from: 0, to: 1).withAuthorisation(
-            Instruction.creditorAuthorises, timeout: 100)
+            .creditor, timeout: 100)
         for (request, notified) in [(toPayer, payer), (toPayee, payee)] {
             #expect(scenario.decide(request)?.outcome == .reserved)
             for other in [payer, payee, institution] where other != notified {

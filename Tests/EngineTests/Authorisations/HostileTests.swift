@@ -43,7 +43,7 @@ struct HostileTests {
         payment(
             payer.rawValue, hostile.rawValue, 100, sequence: number, instructing: hostile.rawValue, day: scenario.day
         )
-        .withAuthorisation(Instruction.creditorAuthorises, timeout: 6_000)
+        .withAuthorisation(.creditor, timeout: 6_000)
     }
 
     @Test("reserves nothing unseen, and cannot flood the debtor with void ids")
@@ -90,7 +90,7 @@ struct HostileTests {
             try cluster.require(cluster.daysAre { !$0.contains(accepted.id.day) })
         }
         func guess(_ id: TransactionID, by sender: ParticipantID) -> Instruction {
-            Instruction(id: id, kind: .payout, amount: 1, currency: 156, creditor: sender).withAuthorisation(2)
+            Instruction(id: id, kind: .payout, amount: 1, currency: 156, creditor: sender).withAuthorisation(.creditor)
                 .accepting
         }
         for record in [unknown, accepted, rejected, reserved, voided] {

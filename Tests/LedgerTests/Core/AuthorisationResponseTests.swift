@@ -15,7 +15,7 @@ struct AuthorisationResponseTests {
     @Test("a request to both sides, or with no timeout or too long a one, is unsupported")
     func errors() {
         let errors = [
-            request.withAuthorisation(3), request.withAuthorisation(timeout: 0),
+            request.withAuthorisation(AuthorisingSide(rawValue: 3)), request.withAuthorisation(timeout: 0),
             request.withAuthorisation(timeout: 6_001),
             payment(1, 2, 300, sequence: 1).accepting,
         ]
@@ -33,7 +33,7 @@ struct AuthorisationResponseTests {
         #expect(driver.decide(debit(100, 1)).outcome == .accepted)
         #expect(driver.decide(debit(101, 2)).outcome == .authorisationRequired)
         #expect(
-            driver.decide(debit(101, 3).withAuthorisation(Instruction.creditorAuthorises)).outcome
+            driver.decide(debit(101, 3).withAuthorisation(.creditor)).outcome
                 == .authorisationRequired)
         #expect(driver.decide(debit(101, 4).withAuthorisation()).outcome == .reserved)
         #expect(driver.decide(payment(1, 2, 101, sequence: 5)).outcome == .accepted)
@@ -59,13 +59,13 @@ struct AuthorisationResponseTests {
             Time(timeout: 30, responseTimeout: 10, acceptBy: 60_000, last: 3_000),
         ])
     func deadline(_ time: Time) {
-        let parties: [(flag: UInt8, timedOut: Outcome)] = [
-            (Instruction.debtorAuthorises, .debtorTimeout), (Instruction.creditorAuthorises, .creditorTimeout),
+        let parties: [(side: AuthorisingSide, timedOut: Outcome)] = [
+            (.debtor, .debtorTimeout), (.creditor, .creditorTimeout),
         ]
         for (party, timedOut) in parties {
             for isLate in [false, true] {
                 let driver = ReservationTests.driver()
-                var authoriser = bank(party == Instruction.debtorAuthorises ? 1 : 2, netDebitCap: 1_000)
+                var authoriser = bank(party == .debtor ? 1 : 2, netDebitCap: 1_000)
                 authoriser.responseTimeout = time.responseTimeout
                 driver.load([authoriser])
                 var request = request.withAuthorisation(party, timeout: time.timeout)
@@ -87,7 +87,7 @@ struct AuthorisationResponseTests {
         driver.load(ids.map { bank($0, netDebitCap: 1_000) })
         driver.open(testDay)
         let request = { (sequence: UInt64) in
-            payment(debtor, creditor, 300, sequence: sequence).withAuthorisation(Instruction.creditorAuthorises)
+            payment(debtor, creditor, 300, sequence: sequence).withAuthorisation(.creditor)
         }
         let sent = { driver.ledger.creditsInFlight(to: ShardID(2), after: .zero) }
         #expect(driver.decide(request(1), at: noon).outcome == .reserved)
@@ -108,7 +108,7 @@ struct AuthorisationResponseTests {
         driver.decide(request, at: noon)
         let changes: [(inout Instruction) -> Void] = [
             { $0.amount += 1 }, { $0.creditor = ParticipantID(3) }, { $0.currency = 840 }, { $0.kindCode += 1 },
-            { $0.flags = Instruction.creditorAuthorises }, { $0.acceptBy = 86_000_000 }, { $0.purpose = 9 },
+            { $0.authorisedBy = .creditor }, { $0.acceptBy = 86_000_000 }, { $0.purpose = 9 },
             { $0.debtorAccount = 9 }, { $0.creditorAccount = 9 }, { $0.merchant = 9 }, { $0.reference = 9 },
             { $0.agreement = 9 }, { $0.digest.3 = 9 },
         ]

@@ -17,8 +17,8 @@ extension ModelLedger {
         if day < firstDay || day > Int(newestDay.rawValue) + 1 { return .notRefundable }
         let payment = Refunded(refund)
         let earlier = refunds.filter { Refunded($0) == payment }
-        if let first = earlier.first, first.originalAmount != refund.originalAmount { return .refundExceeded }
-        if earlier.reduce(refund.amount, { $0 + $1.amount }) > refund.originalAmount { return .refundExceeded }
+        if let first = earlier.first, first.refund != refund.refund { return .refundExceeded }
+        if earlier.reduce(refund.amount, { $0 + $1.amount }) > refund.refund!.originalAmount { return .refundExceeded }
         let own = refunded.count { $0.participant.direct == payment.participant.direct }
         return refunded.contains(payment) || own < refundRoom - refunded.count ? nil : .notRefundable
     }

@@ -100,7 +100,7 @@ struct OfflinePartyTests {
         let driver = ReservationTests.driver(reservations: 90)
         func fill(by sender: UInt32) -> Int {
             (UInt64(1)...90).count {
-                driver.decide(payment(sender, 5, 1, sequence: $0).withAuthorisation(Instruction.creditorAuthorises))
+                driver.decide(payment(sender, 5, 1, sequence: $0).withAuthorisation(.creditor))
                     .outcome == .reserved
             }
         }
@@ -112,7 +112,7 @@ struct OfflinePartyTests {
         let driver = ReservationTests.driver(reservations: 8)
         let submit = { (debtor: UInt32, creditor: UInt32, sequence: UInt64) in
             let request = payment(debtor, creditor, 10, sequence: sequence).withAuthorisation(
-                Instruction.creditorAuthorises)
+                .creditor)
             return driver.decide(request).outcome
         }
         for creditor in UInt32(2)...5 { #expect(submit(1, creditor, UInt64(creditor)) == .reserved) }

@@ -10,7 +10,7 @@ extension OutcomeTableTests {
         var late = payment(1, 2, 5, sequence: 1)
         late.acceptBy = 11 * 3_600_000
         var flagged = payment(1, 2, 5, sequence: 1)
-        flagged.flags = 1
+        flagged.authorisedBy = .debtor
         return [
             Row(outcome: .accepted, isoReason: nil, disposition: .final, record: payment(1, 2, 5, sequence: 1)),
             Row(
@@ -71,7 +71,7 @@ extension OutcomeTableTests {
     /// Payments with authorisation, and how they end without a response.
     private static var requests: [Row] {
         let debtor = payment(1, 2, 5, sequence: 1).withAuthorisation()
-        let creditor = debtor.withAuthorisation(Instruction.creditorAuthorises)
+        let creditor = debtor.withAuthorisation(.creditor)
         let other = payment(1, 2, 5, sequence: 2)
         // The ordinal of the shard's first record is 0, which also stands for "no response yet". So a payment without
         // authorisation comes first.
@@ -90,7 +90,7 @@ extension OutcomeTableTests {
                 before: [first, debtor, debtor.expiring]),
             Row(
                 outcome: .creditorOffline, isoReason: "AB08", disposition: .retryable,
-                record: other.withAuthorisation(Instruction.creditorAuthorises),
+                record: other.withAuthorisation(.creditor),
                 before: [first, creditor, creditor.expiring]),
         ]
     }

@@ -55,10 +55,10 @@ extension RandomWorld {
         if random.chance(10) { record.acceptBy = UInt32(random.below(86_400_000)) }
         if isAuthorised {
             let timeout = 1 + random.below(random.chance(70) ? 30 : UInt64(Limits.longestTimeout))
-            record = record.withAuthorisation(UInt8(1 + random.below(2)), timeout: UInt16(timeout))
+            record = record.withAuthorisation(random.below(2) == 0 ? .debtor : .creditor, timeout: UInt16(timeout))
             if random.chance(20) { sign(&record) }
         }
-        if random.chance(2) { record.flags = UInt8(random.below(4)) }
+        if random.chance(2) { record.authorisedBy = AuthorisingSide(rawValue: UInt8(random.below(4))) }
         // A leader logs no `queryOrVoid` with a body, and no rejection without a reason.
         let strange = UInt8(random.below(256))
         if random.chance(1), strange != InstructionKind.queryOrVoid.rawValue { record.kindCode = strange }
@@ -96,14 +96,13 @@ extension RandomWorld {
             debtor: debtor, instructing: debtor, day: random.pick(model.openDays + [testDay]),
             sequence: 20_000 + random.below(3_000))
         let refund = Instruction.refund(1 + random.below(4_500), of: original, id: id)
-        return random.chance(30) ? refund.withAuthorisation(UInt8(1 + random.below(2)), timeout: 20) : refund
+        return random.chance(30)
+            ? refund.withAuthorisation(random.below(2) == 0 ? .debtor : .creditor, timeout: 20) : refund
     }
 
     /// Makes a signing of a payment. Only some name the debtor's bank as authoriser, as they must.
     private mutating func sign(_ record: inout Instruction) {
-        record.kindCode = InstructionKind.sign.rawValue
-        record.maximumAmount = random.next()
-        record.validUntil = BusinessDay(UInt16(random.below(65_536)))
+        record.makeSigning(maximumAmount: random.next(), validUntil: BusinessDay(UInt16(random.below(65_536))))
         if random.chance(50) { record.amount = 0 }
     }
 

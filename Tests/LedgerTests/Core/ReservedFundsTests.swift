@@ -23,7 +23,9 @@ struct ReservedFundsTests {
     }
 
     /// Institution 6 debits a bank in favour of bank 2.
-    private func debit(_ amount: UInt64, _ sequence: UInt64, of bank: UInt32 = 1, authoriser party: UInt8 = 2)
+    private func debit(
+        _ amount: UInt64, _ sequence: UInt64, of bank: UInt32 = 1, authoriser party: AuthorisingSide = .creditor
+    )
         -> Instruction
     {
         payment(bank, 2, amount, sequence: sequence, instructing: 6).withAuthorisation(party, timeout: 6_000)
@@ -55,8 +57,8 @@ struct ReservedFundsTests {
 
     @Test(
         "gets nothing for an approval after an operator has stopped the payment", arguments: Stop.allCases,
-        [1, 2] as [UInt8])
-    func stopped(_ stop: Stop, party: UInt8) {
+        [AuthorisingSide.debtor, .creditor])
+    func stopped(_ stop: Stop, party: AuthorisingSide) {
         let debit = debit(100, 1, authoriser: party)
         #expect(driver.decide(debit, at: noon).outcome == .reserved)
         let outcome = apply(stop)
@@ -79,7 +81,7 @@ struct ReservedFundsTests {
     func cap() throws {
         driver.load([], [permission()])
         #expect(driver.decide(debit(100, 1), at: noon).outcome == .reserved)
-        #expect(driver.decide(debit(100, 2, authoriser: 1)).outcome == .reserved)
+        #expect(driver.decide(debit(100, 2, authoriser: .debtor)).outcome == .reserved)
         let whole = driver.ledger.encodeWhole()
         driver.ledger = try ShardLedger(
             restoring: whole.state, deltas: whole.index, shard: ShardID(1), cluster: testCluster,
@@ -95,7 +97,7 @@ struct ReservedFundsTests {
 
     @Test("loses a reservation that the debtor cancels, and that is no response of the authoriser")
     func cancel() {
-        let (silent, debit) = (debit(1, 1).withAuthorisation(2, timeout: 1), debit(100, 2))
+        let (silent, debit) = (debit(1, 1).withAuthorisation(.creditor, timeout: 1), debit(100, 2))
         driver.decide(silent, at: noon)
         driver.decide(debit)
         driver.decide(silent.expiring, at: later(2_000))
@@ -105,7 +107,7 @@ struct ReservedFundsTests {
         driver.expectKnown(debit.accepting, .voided)
         // Nobody can take an id before its payment comes.
         #expect(driver.decide(self.debit(1, 4).cancelling).outcome == .notReserved)
-        #expect(self.debit(1, 5, authoriser: 1).cancelling.error == .malformed)
+        #expect(self.debit(1, 5, authoriser: .debtor).cancelling.error == .malformed)
     }
 
     @Test("learns nothing about a debtor without a permission")

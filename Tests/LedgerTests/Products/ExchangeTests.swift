@@ -13,7 +13,8 @@ struct ExchangeTests {
         driver.open(testDay)
         let sourceLeg = Instruction.sourceLeg(
             payment(1, 2, 0, sequence: 1).id, paying: 62_000, currency: 156, to: ParticipantID(2),
-            for: ExchangeOrder(amount: 8_000, payee: ParticipantID(4), provider: ParticipantID(3)), timeout: 600)
+            for: ExchangeOrder(amount: 8_000, payee: ParticipantID(4), provider: ParticipantID(3)),
+            timeout: .tenths(600))
         let destinationLeg = try #require(sourceLeg.destinationLeg(in: 978))
         let outcomes = [sourceLeg, destinationLeg, sourceLeg.accepting, destinationLeg.accepting].map {
             driver.decide($0).outcome

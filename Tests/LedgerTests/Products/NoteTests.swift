@@ -83,7 +83,8 @@ struct NoteTests {
         #expect(Instruction.queryOrVoid(failed.id.note).error == .notSupported)
         let changes: [(inout Instruction) -> Void] = [
             { $0.id = failed.id }, { $0.relatedID = .none }, { $0.relatedID = failed.id },
-            { $0.relatedID = successors[0].id.note }, { $0.amount = 1 }, { $0.flags = 1 }, { $0.reference = 1 },
+            { $0.relatedID = successors[0].id.note }, { $0.amount = 1 }, { $0.authorisedBy = .debtor },
+            { $0.reference = 1 },
         ]
         for change in changes {
             var note = good

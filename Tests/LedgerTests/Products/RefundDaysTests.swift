@@ -45,7 +45,7 @@ private struct RefundWorld {
         let age = UInt16(random.below(35))
         let original = payment(2, 1, Self.paid, sequence: random.below(3), day: day.before(age))
         var refunds = [refund(of: original)]
-        if random.chance(40) { refunds[0] = refunds[0].withAuthorisation(Instruction.creditorAuthorises, timeout: 100) }
+        if random.chance(40) { refunds[0] = refunds[0].withAuthorisation(.creditor, timeout: 100) }
         // Two programs at the same time.
         if random.chance(30) { refunds.append(refund(of: original)) }
         let decisions = driver.entry(at: WallTime(clock)) { builder in
@@ -74,7 +74,7 @@ private struct RefundWorld {
             outcome = .refundExceeded
         } else {
             refunded[original] = sum
-            outcome = refund.flags == 0 ? .accepted : .reserved
+            outcome = !refund.needsAuthorisation ? .accepted : .reserved
         }
         if outcome == .reserved { waiting.append((refund, clock + 10_000_000)) }
         reached.insert(outcome)

@@ -51,7 +51,7 @@ struct RefundTests {
     @Test("a reserved refund counts, and a decline releases it")
     func reserved() {
         let driver = driver()
-        let authoriser = refund(70, 1).withAuthorisation(Instruction.creditorAuthorises)
+        let authoriser = refund(70, 1).withAuthorisation(.creditor)
         #expect(driver.decide(authoriser).outcome == .reserved)
         #expect(driver.decide(refund(40, 2)).outcome == .refundExceeded)
         #expect(driver.decide(authoriser.rejecting(.creditorAccountClosed)).outcome == .creditorAccountClosed)
@@ -66,7 +66,7 @@ struct RefundTests {
     func days() throws {
         let driver = driver(days: 2)
         #expect(driver.decide(refund(60, 1)).outcome == .accepted)
-        let authoriser = refund(10, 2).withAuthorisation(Instruction.creditorAuthorises)
+        let authoriser = refund(10, 2).withAuthorisation(.creditor)
         #expect(driver.decide(authoriser).outcome == .reserved)
         driver.open(testDay.next)
         let content = driver.ledger.encodeCheckpoint()

@@ -12,7 +12,7 @@ struct SigningTests {
     private func signing(_ amount: UInt64, _ number: UInt64 = 1) -> Instruction {
         .sign(
             payment(1, 2, 0, sequence: number).id, paying: amount, currency: 156, to: ParticipantID(2),
-            maximumAmount: 1 << 40 | 5, validUntil: testDay.next, timeout: 10)
+            maximumAmount: 1 << 40 | 5, validUntil: testDay.next, timeout: .tenths(10))
     }
 
     @Test("the bank's approval gives the agreement its number, and makes the first payment")
@@ -35,7 +35,7 @@ struct SigningTests {
         driver.expectKnown(otherNumber, .accepted)
         #expect(ShardLedger.compare(new: otherNumber, stored: approval) == .idConflict)
         var otherAmount = approval
-        otherAmount.maximumAmount += 1
+        otherAmount.relatedID.parties += 1
         #expect(ShardLedger.compare(new: otherAmount, stored: signing) == .idConflict)
     }
 
@@ -61,14 +61,15 @@ struct SigningTests {
     @Test("the debtor's bank authorises every signing, and only the bank's approval has an agreement number")
     func fields() {
         let good = signing(5)
-        #expect(good.error == nil && good.maximumAmount == 1 << 40 | 5 && good.validUntil == testDay.next)
+        #expect(
+            good.error == nil && good.signing?.maximumAmount == 1 << 40 | 5 && good.signing?.validUntil == testDay.next)
         #expect(good.accepting(agreement: 1).error == nil && good.rejecting(.debitDeclined).error == nil)
         #expect(good.expiring.error == nil && good.accepting.error == .malformed)
         let bytes = good.withBytes { Array($0[16..<32]) }
         #expect(bytes[0..<8].elementsEqual([5, 0, 0, 0, 0, 1, 0, 0]))
         #expect(bytes[8..<16].elementsEqual([0x2D, 0x51, 0, 0, 0, 0, 0, 0]))
         let changes: [(inout Instruction) -> Void] = [
-            { $0.flags = Instruction.creditorAuthorises }, { $0.agreement = 1 },
+            { $0.authorisedBy = .creditor }, { $0.agreement = 1 },
             { $0.relatedID.dayAndSequence |= 1 << 16 },
         ]
         for change in changes {

@@ -8,7 +8,7 @@ import Wire
 struct AuthorisationTests {
     private func authorisation(_ payments: CheckedPayments, _ number: UInt64) -> Instruction {
         var payment = payments.payment(number, from: 1, to: 7)
-        payment.flags = Instruction.debtorAuthorises
+        payment.authorisedBy = .debtor
         payment.timeoutOrReason = 10
         return payment
     }

@@ -40,7 +40,7 @@ struct ProductTests {
         let payments = try CheckedPayments()
         let signing = Instruction.sign(
             payments.payment(1, from: 1, to: 5).id, paying: 100, currency: 156, to: payments.participants[5],
-            maximumAmount: 0, validUntil: .none, timeout: 50)
+            maximumAmount: 0, validUntil: .none, timeout: .tenths(50))
         #expect(payments.decide(signing)?.outcome == .reserved)
         let yes = signing.accepting(agreement: 77)
         #expect(payments.decide(yes)?.status == .decided && payments.decide(yes)?.status == .duplicate)

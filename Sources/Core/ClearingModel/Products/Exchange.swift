@@ -5,8 +5,9 @@
 
 /// What a source leg orders from an FX provider.
 public struct ExchangeOrder: Hashable, Sendable {
-    /// What the payee gets, in its own currency.
+    /// What the payee gets, in minor units of its own currency.
     public var amount: UInt64
+    /// The participant that the destination leg credits.
     public var payee: ParticipantID
     /// The provider's participant that pays the payee. Both have the same currency.
     public var provider: ParticipantID
@@ -16,38 +17,50 @@ public struct ExchangeOrder: Hashable, Sendable {
         self.payee = payee
         self.provider = provider
     }
+
+    // In a source leg.
+    fileprivate static let payeeField = Instruction.Field<UInt32>(offset: 72)
+    fileprivate static let providerField = Instruction.Field<UInt32>(offset: 76)
+    fileprivate static let amountField = Instruction.Field<UInt64>(offset: 80)
+    // In a destination leg: the two halves of the source leg's id.
+    fileprivate static let sourcePartiesField = Instruction.Field<UInt64>(offset: 56)
+    fileprivate static let sourceDayAndSequenceField = Instruction.Field<UInt64>(offset: 80)
 }
 
 extension Instruction {
     /// The source leg of an exchange. It pays an FX provider if the provider approves.
     ///
     /// - Parameters:
+    ///   - id: a new id. Its debtor is the payer's bank.
+    ///   - amount: what the payer pays, in minor units.
+    ///   - currency: that of the payer, as the numeric code of ISO 4217.
     ///   - receiver: the provider's participant that is credited.
-    ///   - timeout: the provider's response timeout, in units of 100 ms.
+    ///   - order: what the payee gets for it.
+    ///   - timeout: how long the provider may take. See ``timeout``.
     public static func sourceLeg(
         _ id: TransactionID, paying amount: UInt64, currency: UInt16, to receiver: ParticipantID,
-        for order: ExchangeOrder, timeout: UInt16
+        for order: ExchangeOrder, timeout: Duration = .zero
     ) -> Instruction {
         var sourceLeg = Instruction(
             id: id, kind: .gatewayPayment, amount: amount, currency: currency, creditor: receiver)
-        sourceLeg.flags = creditorAuthorises
-        sourceLeg.timeoutOrReason = timeout
-        sourceLeg.merchant = UInt64(order.payee.rawValue) | UInt64(order.provider.rawValue) << 32
-        sourceLeg.reference = order.amount
+        sourceLeg.requestAuthorisation(by: .creditor, timeout: timeout)
+        sourceLeg[ExchangeOrder.payeeField] = order.payee.rawValue
+        sourceLeg[ExchangeOrder.providerField] = order.provider.rawValue
+        sourceLeg[ExchangeOrder.amountField] = order.amount
         return sourceLeg
     }
 
     /// What this payment orders. `nil` = it is not a source leg.
     public var order: ExchangeOrder? {
-        guard kind == .gatewayPayment, flags == Self.creditorAuthorises, reference > 0 else { return nil }
-        let payee = ParticipantID(UInt32(truncatingIfNeeded: merchant))
-        let provider = ParticipantID(UInt32(truncatingIfNeeded: merchant >> 32))
-        guard payee != .none, provider != .none else { return nil }
-        return ExchangeOrder(amount: reference, payee: payee, provider: provider)
+        guard authorisedBy == .creditor, kind == .gatewayPayment else { return nil }
+        let order = ExchangeOrder(
+            amount: self[ExchangeOrder.amountField], payee: ParticipantID(self[ExchangeOrder.payeeField]),
+            provider: ParticipantID(self[ExchangeOrder.providerField]))
+        return order.amount > 0 && order.payee != .none && order.provider != .none ? order : nil
     }
 
-    /// A destination leg stays reserved this much longer than its source leg: 60 s, in units of 100 ms.
-    private static let destinationLegMargin: UInt16 = 600
+    /// A destination leg stays reserved this much longer than its source leg.
+    private static let destinationLegMargin = Duration.seconds(60)
 
     /// The destination leg of this source leg. It is derived from the source leg alone, so it is idempotent: a provider
     /// that has lost its state sends the same payment again, and pays once. `nil` = this is not a source leg.
@@ -58,22 +71,21 @@ extension Instruction {
         var destinationLeg = Instruction(
             id: id.destinationLeg(by: order.provider), kind: .payout, amount: order.amount, currency: currency,
             creditor: order.payee)
-        destinationLeg.flags = Self.debtorAuthorises
-        destinationLeg.timeoutOrReason =
-            min(timeoutOrReason, Limits.longestTimeout - Self.destinationLegMargin) + Self.destinationLegMargin
-        destinationLeg.debtorAccount = id.parties
+        destinationLeg.requestAuthorisation(
+            timeout: min(timeout + Self.destinationLegMargin, .tenths(Limits.longestTimeout)))
+        destinationLeg[ExchangeOrder.sourcePartiesField] = id.parties
+        destinationLeg[ExchangeOrder.sourceDayAndSequenceField] = id.dayAndSequence
         destinationLeg.creditorAccount = creditorAccount
-        destinationLeg.reference = id.dayAndSequence
         destinationLeg.digest = digest
         return destinationLeg
     }
 
     /// The id of this payment's source leg. `nil` = this is not a destination leg.
     public var sourceLegID: TransactionID? {
-        guard kind == .payout, flags == Self.debtorAuthorises else { return nil }
+        guard kind == .payout, authorisedBy == .debtor else { return nil }
         var sourceLeg = TransactionID.none
-        sourceLeg.parties = debtorAccount
-        sourceLeg.dayAndSequence = reference
+        sourceLeg.parties = self[ExchangeOrder.sourcePartiesField]
+        sourceLeg.dayAndSequence = self[ExchangeOrder.sourceDayAndSequenceField]
         return id == sourceLeg.destinationLeg(by: id.debtor) ? sourceLeg : nil
     }
 }

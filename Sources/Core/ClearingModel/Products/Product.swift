@@ -1,115 +1,121 @@
-// Some kinds of records have a related id, or fields that mean something else than in a plain payment.
+// A product is a kind of record. Log, index, reservations and feeds are the same for all of them. Each file of this
+// folder defines the fields that its product has beside those of a payment, and nobody else knows where they are.
 // docs/reference/protocol.md, "Products", lists them.
 
+/// The kind of an instruction. The wire and the log contain the raw values, so the raw values never change.
+///
+/// Kinds that this version does not support have no case. A record with such a kind is refused with `notSupported`.
+public enum InstructionKind: UInt8, Sendable, CaseIterable {
+    /// A payment that the debtor's standing agreement with the instructing participant allows.
+    case agreementDebit = 1
+    /// A single payment that the debtor confirmed at its bank's gateway.
+    case gatewayPayment = 2
+    /// A payment from an institution to an account: withdrawals, salaries.
+    case payout = 3
+    /// A QR payment; the merchant presents the QR code.
+    case qrMerchantPresented = 4
+    /// A QR payment; the payer presents the QR code.
+    case qrConsumerPresented = 5
+    /// Prefunding: the settlement agent has received funds of the debtor. There is no creditor.
+    case deposit = 6
+    /// Defunding: the settlement agent pays funds back to the debtor, if the ledger accepts it. There is no creditor.
+    case withdrawal = 7
+    /// Refunds an earlier payment, in part or in full. The related id names this payment, the *original*.
+    case refund = 8
+    /// The payer signs an agreement with its bank, and often pays for the first time: both or neither. The bank always
+    /// authorises it, and assigns the agreement its number.
+    case sign = 9
+    /// Queries the outcome of an id. If there is no final one, the id becomes `voided` for ever. The other fields are
+    /// zero.
+    case queryOrVoid = 32
+    /// Names the payment that replaces a failed one. It moves no money.
+    case note = 33
+
+    /// Whether an accepted instruction of this kind moves money from one participant to another.
+    @inlinable public var isPayment: Bool { rawValue < InstructionKind.queryOrVoid.rawValue && !isCash }
+    /// Whether it is a payment without a related id, and without fields of its own.
+    @inlinable public var isPlain: Bool { rawValue <= InstructionKind.qrConsumerPresented.rawValue }
+    /// Whether it changes a participant's prefunded balance at the settlement agent.
+    @inlinable public var isCash: Bool { self == .deposit || self == .withdrawal }
+}
+
+/// What a record is for, with the fields that only such records have.
+///
+/// An authorisation response has the product of its payment.
+public enum Product: Hashable, Sendable {
+    /// A debit, a gateway payment, a payout or a QR payment. All its fields are those of ``Instruction``.
+    case payment
+    case refund(Refund)
+    case signing(Signing)
+    /// A note that names the successor of a failed payment.
+    case resumption(Resumption)
+    /// The payer's payment to an FX provider.
+    case sourceLeg(ExchangeOrder)
+    /// The FX provider's payment to the payee, with the id of its source leg.
+    case destinationLeg(of: TransactionID)
+    case deposit
+    case withdrawal
+    case queryOrVoid
+}
+
 extension Instruction {
-    /// Refunds an accepted payment, in part or in full. The money goes to the account that has paid.
-    ///
-    /// - Parameters:
-    ///   - original: a record of the payment. Its debtor gets the money.
-    ///   - id: a new id. The creditor of the original is its debtor and its instructing participant.
-    public static func refund(_ amount: UInt64, of original: Instruction, id: TransactionID) -> Instruction {
-        var refund = Instruction(
-            id: id, kind: .refund, amount: amount, currency: original.currency, creditor: original.id.debtor)
-        refund.relatedID = original.id
-        refund.originalAmount = original.amount
-        (refund.debtorAccount, refund.creditorAccount) = (original.creditorAccount, original.debtorAccount)
-        return refund
-    }
-
-    /// In a refund: the amount of the original, as the sender knows it. It is stored in the agreement field.
-    public var originalAmount: UInt64 {
-        get { agreement }
-        set { agreement = newValue }
-    }
-
-    /// Signs an agreement. Set the debtor's account, and the digest of the message that the bank gets directly.
-    ///
-    /// - Parameters:
-    ///   - amount: the first payment; 0 = there is none.
-    ///   - maximumAmount: the largest later payment; 0 = no limit.
-    ///   - validUntil: the last business day of the agreement; `none` = it has no end.
-    ///   - timeout: the authorisation timeout, in units of 100 ms.
-    public static func sign(
-        _ id: TransactionID, paying amount: UInt64, currency: UInt16, to creditor: ParticipantID,
-        maximumAmount: UInt64, validUntil: BusinessDay, timeout: UInt16
-    ) -> Instruction {
-        var signing = Instruction(id: id, kind: .sign, amount: amount, currency: currency, creditor: creditor)
-        signing.maximumAmount = maximumAmount
-        signing.validUntil = validUntil
-        signing.flags = debtorAuthorises
-        signing.timeoutOrReason = timeout
-        return signing
-    }
-
-    /// In a signing: the largest later payment. It is stored in the first half of the related id.
-    public var maximumAmount: UInt64 {
-        get { relatedID.parties }
-        set { relatedID.parties = newValue }
-    }
-
-    /// In a signing: the last business day of the agreement. It is stored as the related id's business day.
-    public var validUntil: BusinessDay {
-        get { relatedID.day }
-        set { relatedID.dayAndSequence = UInt64(newValue.rawValue) }
-    }
-
-    /// The approval of this signing, with the agreement number that the bank has assigned. The number is not 0.
-    public func accepting(agreement: UInt64) -> Instruction {
-        var response = accepting
-        response.agreement = agreement
-        return response
-    }
-
-    /// Says that `successor` replaces the payment `failed`. The successor may be sent only after this note is
-    /// `noted`.
-    public static func note(_ failed: TransactionID, resumedBy successor: TransactionID) -> Instruction {
-        var note = Instruction(id: failed.note, kind: .note, amount: 0, currency: 0, creditor: .none)
-        note.relatedID = successor
-        return note
-    }
-
-    /// The payment that this record refunds, or that replaces a failed one; `nil` = the kind names none.
-    public var relatedPayment: TransactionID? { kind == .refund || kind == .note ? relatedID : nil }
-
-    /// What is wrong in the fields that only this kind of record has, as a text for people; `nil` = nothing.
-    public var productFieldError: String? {
+    /// What this record is for. `nil` = this version does not support its kind.
+    public var product: Product? {
         switch kind {
-        case .refund where !relatedID.isOfPayment || relatedID.debtor != creditor:
-            "the related id of a refund is the original payment, and the refund goes to the debtor of the original"
-        case .refund where id.instructing != id.debtor:
-            "only the participant that was paid sends a refund: it is the debtor and the instructing participant"
-        case .sign where flags != Self.debtorAuthorises: "a signing always needs authorisation by the debtor's bank"
-        case .sign where relatedID.sequence != 0: "a signing has no related id, and zeros in bytes 26 to 31"
-        case .sign where (agreement != 0) != (act == .accept):
-            "the bank's approval of a signing has the agreement number, and no other record of the signing has one"
-        case .note where !namesSuccessor:
-            "a note has the id of the failed payment with the highest bit, the id of another payment, and nothing else"
-        default: nil
+        case .agreementDebit, .qrMerchantPresented, .qrConsumerPresented: .payment
+        case .gatewayPayment: order.map(Product.sourceLeg) ?? .payment
+        case .payout: sourceLegID.map(Product.destinationLeg) ?? .payment
+        case .refund: refund.map(Product.refund)
+        case .sign: signing.map(Product.signing)
+        case .note: resumption.map(Product.resumption)
+        case .deposit: .deposit
+        case .withdrawal: .withdrawal
+        case .queryOrVoid: .queryOrVoid
+        case nil: nil
         }
     }
 
-    /// Whether this is a note with the ids of two payments.
-    private var namesSuccessor: Bool {
-        relatedID.isOfPayment && relatedID != id.payment && self == .note(id.payment, resumedBy: relatedID)
+    /// The payment that this record refunds, or that replaces a failed one; `nil` = the kind names none.
+    public var relatedPayment: TransactionID? { refund?.original ?? resumption?.successor }
+
+    /// What is wrong in the fields that only this kind of record has, as a text for people; `nil` = nothing.
+    package var productFieldError: String? {
+        switch product {
+        case .refund(let refund): refund.error(in: self)
+        case .signing(let signing): signing.error(in: self)
+        case .resumption(let resumption): resumption.error(in: self)
+        default: nil
+        }
     }
 
     /// Validates a record that is not a plain payment.
     @usableFromInline
     func productError(_ kind: InstructionKind, _ act: Act) -> RecordError? {
         if id.debtor == .none || id.instructing == .none { return .malformed }
-        if kind == .note { return productFieldError == nil ? nil : .malformed }
-        if id.isNote || relatedID != .none && !(kind == .refund || kind == .sign) { return .notSupported }
         switch kind {
+        case .note: return productFieldError == nil ? nil : .malformed
+        case _ where id.isNote: return .notSupported
         case .refund, .sign: return productFieldError == nil ? authorisationError(act) : .malformed
+        case _ where relatedID != .none: return .notSupported
         case .deposit, .withdrawal:
-            let isPlain = flags == 0 && timeoutOrReason == 0 && acceptBy == 0 && creditor == .none
-            return act == .payment && isPlain ? nil : .malformed
-        default: return self == Instruction.queryOrVoid(id) ? nil : .malformed
+            let isBare = !needsAuthorisation && timeoutOrReason == 0 && acceptBy == 0 && creditor == .none
+            return act == .payment && isBare ? nil : .malformed
+        default: return self == .queryOrVoid(id) ? nil : .malformed
         }
     }
-}
 
-extension TransactionID {
-    /// Whether a payment may have this id.
-    fileprivate var isOfPayment: Bool { debtor != .none && instructing != .none && !isNote }
+    /// A field of one product. It takes the place of a payment's field that this product does not need.
+    struct Field<Value: FixedWidthInteger & BitwiseCopyable> {
+        /// In bytes from the start of the record.
+        let offset: Int
+    }
+
+    subscript<Value>(field: Field<Value>) -> Value {
+        get { withBytes { $0.loadUnaligned(fromByteOffset: field.offset, as: Value.self) } }
+        set {
+            withUnsafeMutableBytes(of: &self) {
+                $0.storeBytes(of: newValue, toByteOffset: field.offset, as: Value.self)
+            }
+        }
+    }
 }

@@ -138,10 +138,10 @@ final class ShardFeeds {
         let ofDebtor: FeedFilter = [.debits, .reservations]
         findAudiences(
             of: payment.id.debtor,
-            payment.flags == Instruction.debtorAuthorises ? ofDebtor.union(.authorisations) : ofDebtor)
+            payment.authorisedBy == .debtor ? ofDebtor.union(.authorisations) : ofDebtor)
         findAudiences(
             of: payment.creditor,
-            payment.flags == Instruction.creditorAuthorises ? [.credits, .authorisations] : .credits)
+            payment.authorisedBy == .creditor ? [.credits, .authorisations] : .credits)
         findAudiences(of: payment.id.instructing, .instructed)
     }
 

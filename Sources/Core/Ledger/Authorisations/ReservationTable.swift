@@ -22,7 +22,7 @@ struct Reservation {
     var creditor: Int
     var instructing: Int
 
-    var authoriser: Int { record.flags == Instruction.debtorAuthorises ? debtor : creditor }
+    var authoriser: Int { record.authorisedBy == .debtor ? debtor : creditor }
 }
 
 /// All reservations of a shard, found by the fingerprint of their id.

@@ -41,7 +41,7 @@ extension ShardLedger {
         _ record: Instruction, _ ordinal: UInt64, _ fingerprint: UInt64, _ payment: CheckedPayment, day: Int,
         _ context: RecordContext
     ) -> Outcome {
-        let debtorAuthorises = record.flags == Instruction.debtorAuthorises
+        let debtorAuthorises = record.authorisedBy == .debtor
         let authoriser = debtorAuthorises ? payment.debtor : payment.creditor
         let responseTimeout = accounts.rows.base[authoriser].responseTimeout
         var deadline = context.ledgerTime + UInt64(max(record.timeoutOrReason, responseTimeout)) * 100_000
@@ -214,7 +214,7 @@ extension Reservation {
 
     /// The outcome with which a record ends this reservation; `nil` if it must not end it.
     fileprivate func outcome(of record: Instruction, at time: UInt64) -> Outcome? {
-        let timeout = self.record.flags == Instruction.debtorAuthorises ? Outcome.debtorTimeout : .creditorTimeout
+        let timeout = self.record.authorisedBy == .debtor ? Outcome.debtorTimeout : .creditorTimeout
         let isLate = time > deadline
         switch record.act {
         case .note:

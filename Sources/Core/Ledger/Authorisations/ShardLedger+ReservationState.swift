@@ -45,7 +45,8 @@ extension ShardLedger {
         let fingerprint = fingerprint(record.id)
         // In the table, the largest number stands for a free row.
         guard ordinal < nextOrdinal, deadline < .max, let cap = Reservation.Cap(rawValue: cap), let day,
-            record.error == nil, record.act == .payment, record.flags != 0, record.amount <= Limits.maximumAmount,
+            record.error == nil, record.act == .payment, record.needsAuthorisation,
+            record.amount <= Limits.maximumAmount,
             reservations.find(record.id, fingerprint) == nil
         else { throw .invalid(field: "reservation", value: ordinal.rawValue) }
         let reservation = Reservation(

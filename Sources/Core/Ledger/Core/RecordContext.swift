@@ -99,7 +99,7 @@ struct RecordContext {
         if instructingSlot != debtorSlot {
             let permission = payment.permission
             if amount > permissions[permission].maximumAmount { return .permissionLimitExceeded }
-            if amount > permissions[permission].floorLimit, tail >> 56 != UInt64(Instruction.debtorAuthorises) {
+            if amount > permissions[permission].floorLimit, tail >> 56 != UInt64(AuthorisingSide.debtor.rawValue) {
                 return .authorisationRequired
             }
             let cap = permissions[permission].dailyCap

@@ -35,7 +35,7 @@ struct RefundSums {
             parties = UInt64(original.debtor.rawValue) | UInt64(original.instructing.rawValue) << 32
             dayAndSequence = original.dayAndSequence
             participant = UInt64(refund.id.debtor.rawValue)
-            amount = refund.originalAmount
+            amount = refund.refund?.originalAmount ?? 0
         }
 
         init(decoding reader: inout WireReader) throws(WireError) {

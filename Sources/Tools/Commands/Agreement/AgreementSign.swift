@@ -60,7 +60,7 @@ struct AgreementSign: ParsableCommand {
         }
         var signing = Instruction.sign(
             id, paying: amount, currency: currency, to: creditor,
-            maximumAmount: maximum, validUntil: validUntil, timeout: LoadAuthorisations.usualTimeout)
+            maximumAmount: maximum, validUntil: validUntil, timeout: .tenths(LoadAuthorisations.usualTimeout))
         signing.debtorAccount = account
         let listener = SigningListener(id, client)
         try listener.awaitBeginning(within: timeout.seconds)

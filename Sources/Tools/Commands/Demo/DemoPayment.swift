@@ -53,8 +53,7 @@ struct DemoPayment {
         var outcomes: [String] = []
         while outcomes.count < 5 {
             var payment = try newPayment(client, from: debtor, to: institution)
-            payment.flags = Instruction.debtorAuthorises
-            payment.timeoutOrReason = LoadAuthorisations.usualTimeout
+            payment.requestAuthorisation(timeout: .tenths(LoadAuthorisations.usualTimeout))
             let reservation = try submit(payment, client, expecting: .reserved)
             guard let end = Deadline(seconds: 10).await(every: 5, { subscribers.end }) else {
                 throw LaunchError.failed("no notification of the outcome of payment \(payment.id) has arrived")

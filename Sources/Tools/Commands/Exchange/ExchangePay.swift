@@ -53,7 +53,7 @@ struct ExchangePay: ParsableCommand {
         defer { client.close() }
         let payment = Instruction.sourceLeg(
             try client.id(given: given, debtor: debtor, instructing: institution), paying: paid,
-            currency: receiver.currency, to: receiver.id, for: order, timeout: time)
+            currency: receiver.currency, to: receiver.id, for: order, timeout: .tenths(time))
         // After the timeout, the shard may need a moment to end the payment.
         let maximumWait = Double(max(time, receiver.responseTimeout)) / 10 + 5
         let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: workspace)

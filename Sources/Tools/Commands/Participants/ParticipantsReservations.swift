@@ -37,7 +37,7 @@ struct ParticipantsReservations: ParsableCommand {
             return id == wanted ?? id && id.instructing == instructing ?? id.instructing
         }
         guard cancel else { return show(open, as: "reserved", in: currency) }
-        let records = open.filter { $0.payment.flags == Instruction.creditorAuthorises }.map(\.payment.cancelling)
+        let records = open.filter { $0.payment.authorisedBy == .creditor }.map(\.payment.cancelling)
         let client = try Access.asOperator(location.workspace)
         defer { client.close() }
         var ended: [FeedLine] = []

@@ -80,8 +80,7 @@ struct PayCommand: ParsableCommand {
         var payment = Instruction(
             id: id, kind: kind, amount: minorUnits, currency: currency, creditor: creditor)
         payment.agreement = agreement ?? 0
-        payment.flags = authorisation.flags
-        payment.timeoutOrReason = authorisation.timeout
+        payment.requestAuthorisation(by: authorisation.side, timeout: authorisation.timeout)
         // If Ctrl-C ends the command early, the user can type it again with this id, and nobody is paid twice.
         // A name may have moved since an earlier try, so a retry shows who it is.
         if given == nil || self.creditor?.text != "\(creditor)" {
@@ -112,19 +111,19 @@ struct PayCommand: ParsableCommand {
         return known
     }
 
-    /// Who authorises, and how long it may take: the payment's flags and its response timeout.
-    private func authorisation() throws(FlagError) -> (flags: UInt8, timeout: UInt16) {
+    /// Who authorises, and how long it may take.
+    private func authorisation() throws(FlagError) -> (side: AuthorisingSide, timeout: Duration) {
         if authorise, authoriseCreditor { throw FlagError("give --authorise or --authorise-creditor, not both") }
         guard authorise || authoriseCreditor else {
             if responseTimeout != nil {
                 throw FlagError("--response-timeout goes with --authorise or --authorise-creditor")
             }
-            return (0, 0)
+            return (.nobody, .zero)
         }
-        let flags = authorise ? Instruction.debtorAuthorises : Instruction.creditorAuthorises
+        let side: AuthorisingSide = authorise ? .debtor : .creditor
         // With the shortest timeout, the participant's own one applies.
-        guard let responseTimeout else { return (flags, 1) }
-        return (flags, try parseResponseTimeout(responseTimeout))
+        guard let responseTimeout else { return (side, .zero) }
+        return (side, .tenths(try parseResponseTimeout(responseTimeout)))
     }
 
     /// The flags that the payment still needs.
@@ -159,11 +158,6 @@ func parseWait(_ text: String) throws(FlagError) -> Double {
         throw FlagError("--wait '\(text)': give a time up to 24h, as in 500ms, 5s or 1m")
     }
     return seconds
-}
-
-extension Instruction {
-    /// Lets the debtor's bank authorise the payment. With the shortest timeout, the bank's own one applies.
-    mutating func requestAuthorisation() { (flags, timeoutOrReason) = (Self.debtorAuthorises, 1) }
 }
 
 extension SuanpanClient {

@@ -137,17 +137,18 @@ struct RefundCommand: ParsableCommand {
     /// Whether the refund is more than what is left of the payment, as far as the cluster keeps the earlier refunds. If
     /// so, says why.
     private func isTooMuch(_ refund: Instruction, in workspace: Workspace) throws -> Bool {
-        let (payee, original, paid) = (refund.id.debtor, refund.relatedID, refund.originalAmount)
+        guard let body = refund.refund else { return false }
+        let (payee, paid) = (refund.id.debtor, body.originalAmount)
         let home = try workspace.topology().slots.home(of: payee)
         let past = try PastPayments.read(
             of: payee, .debits, from: [home], in: workspace, into: [Instruction]()
         ) { refunds, lines in
-            for line in lines where line.payment.kind == .refund && line.payment.relatedID == original {
+            for line in lines where line.payment.refund?.original == body.original {
                 refunds.append(line.payment)
             }
         }
         func money(_ minorUnits: UInt64) -> Money { Money(minorUnits, currency: refund.currency) }
-        if let other = past.collected.first(where: { $0.originalAmount != paid }) {
+        if let other = past.collected.compactMap(\.refund).first(where: { $0.originalAmount != paid }) {
             Terminal.note(
                 "an earlier refund says that \(money(other.originalAmount)) were paid, and this one says \(money(paid))"
             )

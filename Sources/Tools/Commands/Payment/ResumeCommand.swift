@@ -55,7 +55,7 @@ struct ResumeCommand: ParsableCommand {
         if let agreement { payment.agreement = agreement }
         if failed.decision.outcome == .authorisationRequired {
             // Without its authorisation request, the payee's side could not decline the payment.
-            guard payment.flags != Instruction.creditorAuthorises else {
+            guard payment.authorisedBy != .creditor else {
                 throw LaunchError.failed(
                     "\(first) is authorised by the payee's side, and a payment has one authoriser: "
                         + "participant \(first.debtor) must send it itself")

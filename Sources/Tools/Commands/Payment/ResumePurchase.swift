@@ -29,7 +29,7 @@ struct Purchase {
             switch reply {
             case .decided(let decision) where decision.outcome == .noted: return nil
             case .conflict:
-                let other = try findRecord(of: last.note, in: workspace).payment.relatedID
+                let other = try findRecord(of: last.note, in: workspace).payment.resumption?.successor ?? last
                 Terminal.note("\(last) was resumed before: \(other) has replaced it")
                 guard passed.insert(other).inserted else {
                     throw LaunchError.failed(
@@ -72,7 +72,7 @@ extension SuanpanClient {
         var last = failed
         var passed: Set = [failed]
         while try isDecided(last.note, as: .noted) {
-            last = try findRecord(of: last.note, in: workspace).payment.relatedID
+            last = try findRecord(of: last.note, in: workspace).payment.resumption?.successor ?? last
             // Wrong notes may form a cycle.
             guard passed.insert(last).inserted else { return nil }
         }

@@ -52,8 +52,10 @@ struct RefundBook {
         guard range.contains(Int(key.payment.day)) else { return .notRefundable }
         let known = sums[key]
         let refunded = known?.refunded ?? 0
-        if let known, refunded > 0, known.amount != refund.originalAmount { return .refundExceeded }
-        if UInt128(refunded) + UInt128(refund.amount) > UInt128(refund.originalAmount) { return .refundExceeded }
+        if let known, refunded > 0, known.amount != (refund.refund?.originalAmount ?? 0) { return .refundExceeded }
+        if UInt128(refunded) + UInt128(refund.amount) > UInt128((refund.refund?.originalAmount ?? 0)) {
+            return .refundExceeded
+        }
         guard known == nil else { return nil }
         let participant = key.participant.direct
         var own = 0
@@ -66,7 +68,7 @@ struct RefundBook {
     /// A refund was accepted or reserved.
     mutating func add(_ refund: Instruction) {
         let refunded = sums[Key(refund)]?.refunded ?? 0
-        put(Key(refund), Sum(amount: refund.originalAmount, refunded: refunded + refund.amount))
+        put(Key(refund), Sum(amount: (refund.refund?.originalAmount ?? 0), refunded: refunded + refund.amount))
     }
 
     mutating func put(_ key: Key, _ sum: Sum) {

@@ -10,7 +10,7 @@ struct Reservation: Equatable {
     /// permission for its kind.
     var cap: UInt8
 
-    var debtorAuthorises: Bool { payment.flags == 1 }
+    var debtorAuthorises: Bool { payment.authorisedBy == .debtor }
     var authoriser: ParticipantID { debtorAuthorises ? payment.id.debtor : payment.creditor }
 }
 

@@ -40,7 +40,7 @@ struct HostileParticipant {
     /// A payment to itself that it authorises itself, and may wait for five seconds.
     private func payment(_ id: TransactionID, of amount: UInt64) -> Instruction {
         var payment = Instruction(id: id, kind: .gatewayPayment, amount: amount, currency: 156, creditor: Self.id)
-        (payment.flags, payment.timeoutOrReason) = (Instruction.creditorAuthorises, 50)
+        payment.requestAuthorisation(by: .creditor, timeout: .seconds(5))
         return payment
     }
 }

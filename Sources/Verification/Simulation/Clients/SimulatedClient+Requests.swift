@@ -17,7 +17,7 @@ extension SimulatedClient {
                 let deadline = monotonic(world) + MonotonicTime.Span(nanoseconds: intent.timeout * 1_000)
                 world.checker.sent(instruction)
                 // A payment that needs authorisation may end without anybody's fault.
-                if world.isHealing, role == .payer, instruction.flags == 0,
+                if world.isHealing, role == .payer, !instruction.needsAuthorisation,
                     world.checker.refusedForGood.attempts(instruction.id) == 1
                 {
                     world.newWork.sent(to: world.topology.slots.route(instruction.id))

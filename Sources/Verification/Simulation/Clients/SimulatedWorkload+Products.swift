@@ -6,8 +6,8 @@ extension SimulatedWorkload {
     /// Remembers how a payment has ended. If a note has named a payment of this client, the client sends it now.
     mutating func note(_ record: Instruction, _ outcome: Outcome?) {
         guard let outcome, outcome.isKept, outcome != .reserved else { return }
-        if outcome == .noted {
-            if let successor = successors.removeValue(forKey: record.relatedID) { companions.append(successor) }
+        if outcome == .noted, let resumption = record.resumption {
+            if let successor = successors.removeValue(forKey: resumption.successor) { companions.append(successor) }
         } else if record.kind?.isPlain == true {
             if outcome == .accepted { recent.accepted.add(record) } else { recent.failed.add(record) }
         }
@@ -44,9 +44,7 @@ extension SimulatedWorkload {
 
     /// Makes a signing of a payment that the debtor's bank authorises. Half of them pay nothing yet.
     mutating func sign(_ payment: inout Instruction) {
-        payment.kindCode = InstructionKind.sign.rawValue
-        payment.maximumAmount = random.below(1_000_000)
-        payment.validUntil = day.next
+        payment.makeSigning(maximumAmount: random.below(1_000_000), validUntil: day.next)
         if random.oneIn(2) { payment.amount = 0 }
     }
 

@@ -155,7 +155,7 @@ struct SimulatedWorkload {
         case 16..<20: if let refund = refund() { return intent(.submit(refund), now) }
         case 20..<24: if let note = resumption() { return intent(.submit(note), now) }
         case 24..<26:
-            if let known = recent.sent.newest, known.flags == Instruction.creditorAuthorises {
+            if let known = recent.sent.newest, known.authorisedBy == .creditor {
                 return intent(.submit(known.cancelling), now)
             }
         default: break
@@ -207,7 +207,7 @@ struct SimulatedWorkload {
             id: id, kind: kind, amount: amount, currency: parameters.currency(of: debtor), creditor: creditor)
         payment.acceptBy = acceptBy
         ask(&payment)
-        if payment.flags == Instruction.debtorAuthorises, random.oneIn(10) { sign(&payment) }
+        if payment.authorisedBy == .debtor, random.oneIn(10) { sign(&payment) }
         return payment
     }
 
@@ -221,8 +221,8 @@ struct SimulatedWorkload {
     mutating func ask(_ payment: inout Instruction) {
         guard parameters.banks > 0, reserved.count < Self.maximumReserved / parameters.clients else { return }
         switch random.below(100) {
-        case 0..<30: payment.flags = Instruction.debtorAuthorises
-        case 30..<35: payment.flags = Instruction.creditorAuthorises
+        case 0..<30: payment.authorisedBy = .debtor
+        case 30..<35: payment.authorisedBy = .creditor
         default: return
         }
         payment.timeoutOrReason = random.pick([1, 5, 10, 30])
@@ -260,7 +260,7 @@ struct SimulatedWorkload {
             switch random.below(8) {
             case 0: return keep(.submit(.queryOrVoid(payment.id)), now, 5_000_000)
             case 1, 2: return keep(.submit(payment), now, 5_000_000)
-            case 3 where payment.flags == Instruction.creditorAuthorises:
+            case 3 where payment.authorisedBy == .creditor:
                 return keep(.submit(payment.cancelling), now, 5_000_000)
             default: return keep(.query(payment.id), now, 5_000_000)
             }

@@ -65,8 +65,7 @@ struct AcknowledgedOutcomes: Invariant {
     }
 
     private static func withoutAct(_ record: Instruction) -> Instruction {
-        var body = record
-        body.kindCode &= 31
+        var body = record.with(.payment)
         body.timeoutOrReason = 0
         return body
     }

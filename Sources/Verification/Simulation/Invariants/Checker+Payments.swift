@@ -11,7 +11,7 @@ extension Checker {
         var ordinal = first
         while ordinal < end, violation == nil {
             if let (record, decision) = replay.decided(ordinal, in: shard) {
-                if decision.outcome == .noted { paidOnce.noted(record) }
+                if decision.outcome == .noted, let resumption = record.resumption { paidOnce.noted(resumption) }
                 if decision.outcome == .accepted {
                     report(RightsAtAcceptance.self, rightsAtAcceptance.accepted(record, shard, replay))
                     accepted(record, in: window)
@@ -24,9 +24,8 @@ extension Checker {
     private func accepted(_ record: Instruction, in window: WindowID) {
         report(ClosedWindows.self, closedWindows.accepted(record, in: window, closed: reports.closedThrough))
         report(PaidOnce.self, paidOnce.accepted(record.id))
-        guard record.kind == .refund else { return }
-        report(
-            RefundsWithinPayment.self, refundsWithinPayment.accepted(record, of: acceptedPayment(record.relatedID)))
+        guard let original = record.refund?.original else { return }
+        report(RefundsWithinPayment.self, refundsWithinPayment.accepted(record, of: acceptedPayment(original)))
     }
 
     /// The record with which a payment was accepted; `nil` if it is not accepted.

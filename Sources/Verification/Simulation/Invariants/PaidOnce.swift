@@ -10,8 +10,8 @@ struct PaidOnce: Invariant {
     private var paid: [TransactionID: TransactionID] = [:]
 
     /// The log has taken a note.
-    mutating func noted(_ note: Instruction) {
-        purchases[note.relatedID] = purchases[note.id.payment] ?? note.id.payment
+    mutating func noted(_ note: Resumption) {
+        purchases[note.successor] = purchases[note.failed] ?? note.failed
     }
 
     mutating func accepted(_ payment: TransactionID) -> String? {
