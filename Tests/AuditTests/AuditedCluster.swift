@@ -376,7 +376,7 @@ final class AuditedCluster {
         _ verdict: AuditVerdict, without missing: [Int] = [], sourceLocation: SourceLocation = #_sourceLocation
     ) -> AuditReport {
         let report = audit(without: missing)
-        #expect(report.verdict == verdict, "\(report.table)", sourceLocation: sourceLocation)
+        #expect(report.verdict == verdict, "\(report.text)", sourceLocation: sourceLocation)
         return report
     }
 }

@@ -39,7 +39,7 @@ struct DamageTests {
         let cluster = cluster()
         flip(cluster, nodes: [node])
         let report = cluster.expect(.valid)
-        #expect(report.notes.contains { $0.contains("damaged") && $0.contains("node \(node + 1)") }, "\(report.table)")
+        #expect(report.notes.contains { $0.contains("damaged") && $0.contains("node \(node + 1)") }, "\(report.text)")
         #expect(report.payments == UInt64(cluster.accepted))
     }
 
@@ -66,7 +66,7 @@ struct DamageTests {
         flip(cluster, nodes: [0, 1, 2])
         let report = cluster.expect(.unknown)
         #expect(report.missing == 0)
-        #expect(report.unchecked.contains { $0.contains("cannot be read anywhere") }, "\(report.table)")
+        #expect(report.unchecked.contains { $0.contains("cannot be read anywhere") }, "\(report.text)")
     }
 
     @Test func aMinorityThatIsGoneIsNoProblem() {
@@ -78,7 +78,7 @@ struct DamageTests {
     @Test func aMajorityThatIsGoneCannotBeJudged() {
         let cluster = cluster()
         let report = cluster.expect(.unknown, without: [0, 2])
-        #expect(report.unchecked.contains { $0.contains("no quorum") }, "\(report.table)")
+        #expect(report.unchecked.contains { $0.contains("no quorum") }, "\(report.text)")
     }
 
     @Test func nothingAtAllCannotBeJudged() {
@@ -175,7 +175,7 @@ struct DamageTests {
         let zeros = repeatElement(UInt8(0), count: groups.count)
         cluster.nodes[0].disk.overwrite(.segment(1), at: groups.lowerBound, with: zeros)
         let report = cluster.audit()
-        #expect(report.problemCount == 0 && report.verdict == .valid, "\(report.table)")
+        #expect(report.problemCount == 0 && report.verdict == .valid, "\(report.text)")
         let follower = LogFollower(replica: cluster.nodes[0].log.me, cluster: cluster.topology.cluster, shardCount: 3)
         follower.restart(from: Files(cluster.nodes[0].disk), isIntact: false)
         #expect(follower.entry(of: ShardID(2), at: stray) == nil)

@@ -1,6 +1,7 @@
 import ClearingModel
 import Ledger
 import Testing
+import Text
 import Wire
 
 /// Whatever the bytes are, the audit ends with a verdict.
@@ -41,7 +42,7 @@ struct FuzzTests {
             cluster.journal[at] = String(decoding: line, as: UTF8.self)
         }
         let report = cluster.audit()
-        #expect(!report.json.isEmpty && !report.table.isEmpty)
+        #expect(!JSON.bytes(report).isEmpty && !report.text.isEmpty)
     }
 
     /// Entries whose checksum is right and whose content is not.

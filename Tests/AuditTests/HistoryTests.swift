@@ -7,16 +7,16 @@ struct HistoryTests {
     private func expectSplit(
         _ report: AuditReport, _ text: String, sourceLocation: SourceLocation = #_sourceLocation
     ) {
-        #expect(report.verdict == .invalid, "\(report.table)", sourceLocation: sourceLocation)
+        #expect(report.verdict == .invalid, "\(report.text)", sourceLocation: sourceLocation)
         // One line for each shard and the directory, before all other problems.
         for (at, name) in ["directory", "shard 1", "shard 2", "shard 3"].enumerated() {
             let line = report.problems.count > at ? report.problems[at] : ""
             #expect(
-                line.hasPrefix("\(name): \(text)"), "'\(name): \(text)' in \(report.table)",
+                line.hasPrefix("\(name): \(text)"), "'\(name): \(text)' in \(report.text)",
                 sourceLocation: sourceLocation)
         }
         #expect(
-            report.problems.dropFirst(4).allSatisfy { $0.contains("is lost") }, "\(report.table)",
+            report.problems.dropFirst(4).allSatisfy { $0.contains("is lost") }, "\(report.text)",
             sourceLocation: sourceLocation)
     }
 
@@ -35,7 +35,7 @@ struct HistoryTests {
         #expect(report.lost.count == fork.oldLines.count)
         #expect(zip(report.lost, fork.oldLines).allSatisfy { $1.contains("\"\($0)\"") })
         let lost = report.problems.dropFirst(4)
-        #expect(!lost.isEmpty && lost.allSatisfy { $0.contains("in the log of node 1") }, "\(report.table)")
+        #expect(!lost.isEmpty && lost.allSatisfy { $0.contains("in the log of node 1") }, "\(report.text)")
     }
 
     @Test func historiesThatPartLater() {
@@ -47,9 +47,9 @@ struct HistoryTests {
         #expect(
             report.problems.contains {
                 $0.hasPrefix("shard 2: nodes 2 and 3 agree, node 1 diverges since entry \(next). ")
-            }, "\(report.table)")
+            }, "\(report.text)")
         // Nothing happened in the directory, so nobody contradicts anybody there.
-        #expect(!report.problems.contains { $0.hasPrefix("directory") }, "\(report.table)")
+        #expect(!report.problems.contains { $0.hasPrefix("directory") }, "\(report.text)")
         #expect(report.payments == UInt64(fork.new.accepted) && report.missing == UInt64(fork.oldLines.count))
     }
 
@@ -62,11 +62,11 @@ struct HistoryTests {
         let report = fork.new.expect(.invalid)
         #expect(
             report.problems[0].hasPrefix("shard 1: nodes 1 and 2 agree, node 3 diverges since entry"),
-            "\(report.table)")
+            "\(report.text)")
         #expect(report.payments == UInt64(fork.old.accepted))
         #expect(report.missing == UInt64(new.count))
         let lost = report.problems.dropFirst(3)
-        #expect(!lost.isEmpty && lost.allSatisfy { $0.contains("in the log of node 3") }, "\(report.table)")
+        #expect(!lost.isEmpty && lost.allSatisfy { $0.contains("in the log of node 3") }, "\(report.text)")
     }
 
     /// The new leader has not written down yet what is committed.
@@ -88,12 +88,12 @@ struct HistoryTests {
         #expect(
             report.problems[0].hasPrefix(
                 "shard 1: no history is on a quorum: node 2 continues, node 1 diverges since entry"),
-            "\(report.table)")
+            "\(report.text)")
         #expect(
             report.unchecked.contains { $0.hasPrefix("shard 1: only 1 of 3 voters' logs could be read") },
-            "\(report.table)")
+            "\(report.text)")
         // Which of the decisions are lost nobody can say.
-        #expect(report.missing == 0 && report.uncheckedCount >= fork.oldLines.count, "\(report.table)")
+        #expect(report.missing == 0 && report.uncheckedCount >= fork.oldLines.count, "\(report.text)")
     }
 
     @Test func largerGroupsAreNamedByTheirSides() {
@@ -103,7 +103,7 @@ struct HistoryTests {
         #expect(
             report.problems.first?.hasPrefix(
                 "shard 1: nodes 1, 3 and 5 agree, nodes 2 and 4 diverge since entry") == true,
-            "\(report.table)")
+            "\(report.text)")
         #expect(report.payments == UInt64(two.new.accepted))
     }
 
@@ -115,7 +115,7 @@ struct HistoryTests {
         fork.new.nodes[1] = third.new.nodes[1]
         let report = fork.new.audit(journal: false)
         let line = report.problems.first ?? ""
-        #expect(line.hasPrefix("shard 1: nodes 3, 4 and 5 agree, node "), "\(report.table)")
+        #expect(line.hasPrefix("shard 1: nodes 3, 4 and 5 agree, node "), "\(report.text)")
         #expect(line.contains("node 1 diverges since") && line.contains("node 2 diverges since"), "\(line)")
         #expect(report.payments == UInt64(fork.new.accepted))
     }
@@ -130,10 +130,10 @@ struct HistoryTests {
         fork.new.journal = []
         let report = fork.new.audit()
         // The fourth one: the directory had one entry more on node 1.
-        #expect(report.problemCount == 4 && report.uncheckedCount == 0, "\(report.table)")
+        #expect(report.problemCount == 4 && report.uncheckedCount == 0, "\(report.text)")
         #expect(report.payments == UInt64(fork.new.accepted))
         // The directory's logs are the same, and its checkpoint is the one of node 1.
-        #expect(report.checkpointsCompared == 2, "\(report.table)")
+        #expect(report.checkpointsCompared == 2, "\(report.text)")
     }
 
     @Test func theOtherHistoryHoldsBackNoRetention() {
@@ -151,7 +151,7 @@ struct HistoryTests {
         fork.new.journal = []
         for _ in 0..<5 { fork.new.round(to: fork.others) }
         let report = fork.new.audit()
-        #expect(report.uncheckedCount == 0 && report.missing == 0, "\(report.table)")
+        #expect(report.uncheckedCount == 0 && report.missing == 0, "\(report.text)")
         #expect(report.acknowledged == UInt64(fork.new.journal.count))
     }
 
@@ -173,7 +173,7 @@ struct HistoryTests {
             box.fork.new.hint(box.fork.others)
         }
         expectSplit(report, "nodes 2 and 3 agree, node 1 diverges since entry 2. ")
-        #expect(report.uncheckedCount == 0 && report.missing == 0 && report.imbalance == 0, "\(report.table)")
+        #expect(report.uncheckedCount == 0 && report.missing == 0 && report.imbalance == 0, "\(report.text)")
     }
 }
 
@@ -225,7 +225,7 @@ struct RecoveredTests {
             report.problems[0].hasPrefix("directory: ") == false
                 && report.problems[0].hasPrefix(
                     "shard 1: node 3 continues, nodes 1 and 2 diverge since entry"),
-            "\(report.table)")
+            "\(report.text)")
         #expect(report.payments == UInt64(fork.new.accepted) && report.missing == UInt64(fork.oldLines.count))
     }
 }

@@ -15,10 +15,10 @@ struct InvalidTests {
     private func expectInvalid(
         _ report: AuditReport, _ texts: String..., sourceLocation: SourceLocation = #_sourceLocation
     ) {
-        #expect(report.verdict == .invalid, "\(report.table)", sourceLocation: sourceLocation)
+        #expect(report.verdict == .invalid, "\(report.text)", sourceLocation: sourceLocation)
         for text in texts {
             #expect(
-                report.problems.contains { $0.contains(text) }, "'\(text)' in \(report.table)",
+                report.problems.contains { $0.contains(text) }, "'\(text)' in \(report.text)",
                 sourceLocation: sourceLocation)
         }
     }

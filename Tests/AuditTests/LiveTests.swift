@@ -23,7 +23,7 @@ struct LiveTests {
             box.cluster.save()
         }
         cluster.isHeldBack = { _, _ in false }
-        #expect(report.verdict == .valid, "\(report.table)")
+        #expect(report.verdict == .valid, "\(report.text)")
         #expect(report.imbalance == 0)
         let all = cluster.expect(.valid)
         #expect(all.payments == UInt64(cluster.accepted) && report.payments <= all.payments)

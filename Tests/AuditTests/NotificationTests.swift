@@ -26,13 +26,13 @@ struct NotificationTests {
             report.verdict == .invalid && report.problemCount == Int(wrong + missingNotifications)
             && report.wrongNotifications == wrong
             && report.missingNotifications == missingNotifications && report.problems.contains { $0.contains(text) }
-        #expect(isRight, "'\(text)' in \(report.table)", sourceLocation: sourceLocation)
+        #expect(isRight, "'\(text)' in \(report.text)", sourceLocation: sourceLocation)
     }
 
     @Test func everybodyWasTold() {
         let notifications = notifications
         let report = cluster.audit(notifications: notifications)
-        #expect(report.verdict == .valid, "\(report.table)")
+        #expect(report.verdict == .valid, "\(report.text)")
         #expect(
             report.notifications == UInt64(notifications.count) && report.notifications > report.payments * 2
                 && report.missingNotifications == 0)
@@ -43,7 +43,7 @@ struct NotificationTests {
         let more = ", \"isoReason\": null, \"kind\": \"payout\", \"amount\": 5}"
         let notifications = decided.map { $0.replacing("}", with: more) }
         let report = cluster.audit(notifications: notifications)
-        #expect(report.verdict == .valid && report.notifications == UInt64(notifications.count), "\(report.table)")
+        #expect(report.verdict == .valid && report.notifications == UInt64(notifications.count), "\(report.text)")
     }
 
     @Test func aPayeeWhomNobodyTold() throws {

@@ -3,6 +3,7 @@ import ClearingModel
 import Ledger
 import TestKit
 import Testing
+import Text
 import Wire
 
 /// Refunds. The audit decides them as the ledger does, and then compares them with the payments.
@@ -58,8 +59,8 @@ struct RefundTests {
     private func expectOverRefund(_ text: String, sourceLocation: SourceLocation = #_sourceLocation) {
         let report = cluster.expect(.valid, sourceLocation: sourceLocation)
         let isTold = report.overRefundCount == 1 && report.overRefunds.allSatisfy { $0.contains(text) }
-        #expect(isTold && report.table.contains(text), "\(report.table)", sourceLocation: sourceLocation)
-        #expect(report.json.contains("\"overRefundCount\": 1"), sourceLocation: sourceLocation)
+        #expect(isTold && report.text.contains(text), "\(report.text)", sourceLocation: sourceLocation)
+        #expect(JSON.text(report).contains("\"overRefundCount\":1,"), sourceLocation: sourceLocation)
     }
 
     @Test func moreIsRefundedThanWasPaid() throws {
@@ -84,7 +85,7 @@ struct RefundTests {
         #expect(decide(refund(100, of: payment)) == .accepted)
         // The checkpoint says that the payment was accepted, but not how much it was.
         let report = cluster.expect(.valid)
-        #expect(report.notes.contains { $0.contains("refunds of 1 payment could not be compared") }, "\(report.table)")
+        #expect(report.notes.contains { $0.contains("refunds of 1 payment could not be compared") }, "\(report.text)")
         var other = payment
         other.id.dayAndSequence += 1 << 40
         #expect(decide(refund(1, of: other)) == .accepted)

@@ -124,8 +124,8 @@ struct RestartTests {
         cluster.restartCredits(from: 1, to: 2)
         cluster.rest()
         let report = cluster.expect(.invalid)
-        #expect(report.problems.contains { $0.contains("the stream of credits to shard 3 halts") }, "\(report.table)")
-        #expect(!report.problems.contains { $0.contains("shard 2") }, "\(report.table)")
+        #expect(report.problems.contains { $0.contains("the stream of credits to shard 3 halts") }, "\(report.text)")
+        #expect(!report.problems.contains { $0.contains("shard 2") }, "\(report.text)")
     }
 
     @Test func aLostPaymentIsTakenBack() throws {
@@ -146,7 +146,7 @@ struct RestartTests {
         let report = cluster.expect(.valid)
         #expect(
             report.notes.contains { $0.hasSuffix("corrects window 1: 0 minor units added, 777 taken back") },
-            "\(report.table)")
+            "\(report.text)")
     }
 
     @Test func aPaymentThatTheCreditorsShardLostIsAddedAgain() throws {
@@ -166,6 +166,6 @@ struct RestartTests {
         cluster.rest()
         #expect(try net(of: creditor, in: cluster) == before + 777)
         let report = cluster.expect(.valid)
-        #expect(report.notes.contains { $0.contains("777 minor units added, 0 taken back") }, "\(report.table)")
+        #expect(report.notes.contains { $0.contains("777 minor units added, 0 taken back") }, "\(report.text)")
     }
 }

@@ -44,7 +44,7 @@ struct RetentionTests {
                 outcome: .accepted, status: .decided, slot: 0, window: WindowID(1),
                 index: cluster.indexes[1], shard: ShardID(1), ledgerTime: cluster.wall))
         let report = cluster.audit()
-        #expect(report.verdict == .invalid && report.duplicated == 1, "\(report.table)")
+        #expect(report.verdict == .invalid && report.duplicated == 1, "\(report.text)")
     }
 
     @Test func forgedCreditsAreFoundAfterALaterStart() {
@@ -56,7 +56,7 @@ struct RetentionTests {
             from: 2, to: 1, cluster.ledger(2).unconfirmedBatches(to: ShardID(1)).last!.lines)
         cluster.forge(1) { $0.add(forged) }
         let report = cluster.audit()
-        #expect(report.verdict == .invalid && report.imbalance > 0, "\(report.table)")
+        #expect(report.verdict == .invalid && report.imbalance > 0, "\(report.text)")
     }
 
     @Test func withoutACheckpointNothingCanBeSaid() {
@@ -69,7 +69,7 @@ struct RetentionTests {
         }
         cluster.journal = []
         let report = cluster.expect(.unknown)
-        #expect(report.unchecked.contains { $0.contains("shard 2") }, "\(report.table)")
+        #expect(report.unchecked.contains { $0.contains("shard 2") }, "\(report.text)")
     }
 
     @Test func aReplicaThatCameBackWithASnapshotIsOneOfThree() {
@@ -155,7 +155,7 @@ struct RetentionTests {
         cluster.nodes[2].log.appendRepair([other], shard: ShardID(1))
         cluster.settle()
         let report = cluster.expect(.invalid)
-        #expect(report.problems.contains { $0.contains("entry 5") }, "\(report.table)")
+        #expect(report.problems.contains { $0.contains("entry 5") }, "\(report.text)")
     }
 }
 

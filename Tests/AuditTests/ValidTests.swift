@@ -12,7 +12,7 @@ struct ValidTests {
         #expect(report.payments == UInt64(cluster.accepted))
         #expect(report.acknowledged == UInt64(cluster.journal.count))
         #expect(report.imbalance == 0 && report.missing == 0 && report.duplicated == 0)
-        #expect(report.balances.first?.inFlight ?? 0 > 0, "\(report.table)")
+        #expect(report.balances.first?.inFlight ?? 0 > 0, "\(report.text)")
         #expect(report.repeated > 0)
     }
 }

@@ -3,6 +3,7 @@ import ClearingModel
 import Ledger
 import TestKit
 import Testing
+import Text
 import Wire
 
 /// Windows that close and are settled, and money at the central bank.
@@ -31,8 +32,9 @@ struct WindowTests {
         let report = cluster.expect(.valid)
         #expect(report.checkpointsCompared == 3 && report.imbalance == 0)
         #expect(report.payments == UInt64(cluster.accepted))
-        #expect(report.windows == cluster.directoryLedger.windows && report.windows.settled > WindowID(3))
-        #expect(cluster.isClosed(report.closedThrough) && !cluster.isClosed(report.closedThrough.next))
+        #expect(WindowState(open: report.openWindow, settled: report.settledWindow) == cluster.directoryLedger.windows)
+        #expect(report.settledWindow > WindowID(3))
+        #expect(cluster.isClosed(report.closedWindow) && !cluster.isClosed(report.closedWindow.next))
         let cash = try #require(report.cash.first)
         #expect(report.cash.count == 1 && cash.currency == Population.currency && cash.before == 0)
         #expect(cash.deposited > 0 && cash.withdrawn > 0 && cash.collected > 0)
@@ -69,7 +71,7 @@ struct WindowTests {
         cluster.journal = []
         work(cluster, rounds: 20)
         let report = cluster.expect(.valid)
-        #expect(report.imbalance == 0 && report.closedThrough > WindowID(10))
+        #expect(report.imbalance == 0 && report.closedWindow > WindowID(10))
         let cash = try #require(report.cash.first)
         #expect(cash.before != 0)
     }
@@ -86,9 +88,12 @@ struct WindowTests {
         cluster.cutOff()
         let report = cluster.expect(.valid)
         for text in ["1–2 ", " settled", " closed", " closing"] {
-            #expect(report.table.contains(text), "'\(text)' in \(report.table)")
+            #expect(report.text.contains(text), "'\(text)' in \(report.text)")
         }
-        #expect(report.json.contains("\"openWindow\": 5, \"closedWindow\": 3, \"settledWindow\": 2"))
+        for field in [#""openWindow":5,"#, #""closedWindow":3,"#, #""settledWindow":2,"#, #""verdict":"valid""#] {
+            #expect(JSON.text(report).contains(field))
+        }
+        #expect((try? JSON.decode(from: JSON.bytes(report))) == report)
     }
 }
 
@@ -99,7 +104,7 @@ struct InvalidWindowTests {
     private func expectInvalid(_ text: String, sourceLocation: SourceLocation = #_sourceLocation) {
         let report = cluster.expect(.invalid, sourceLocation: sourceLocation)
         #expect(
-            report.problems.contains { $0.contains(text) }, "'\(text)' in \(report.table)",
+            report.problems.contains { $0.contains(text) }, "'\(text)' in \(report.text)",
             sourceLocation: sourceLocation)
     }
 

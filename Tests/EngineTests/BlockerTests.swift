@@ -48,7 +48,7 @@ struct BlockerTests {
 
     @Test("a table of refunds in which one participant has used its share")
     func refunds() throws {
-        let scenario = try Scenario(shards: 1) { $0.ledgerOptions.refundedPayments = 4 }
+        let scenario = try Scenario(shards: 1) { $0.ledgerOptions.products.refundedPayments = 4 }
         for (payment, _) in try scenario.pay(1...3) {
             let number = payment.id.sequence
             #expect(scenario.cluster.blockers == (number < 3 ? [] : [.refundsFull]))

@@ -2,25 +2,8 @@ import ClearingModel
 import Text
 
 extension AuditReport {
-    /// The report as one line of JSON. The keys that scripts use come first, the explanations after them.
-    package var json: String {
-        let fields: JSONObject = [
-            "verdict": verdict.rawValue, "payments": payments, "acknowledged": acknowledged, "missing": missing,
-            "duplicated": duplicated, "imbalance": imbalance, "problems": problems, "problemCount": problemCount,
-            "unchecked": unchecked, "uncheckedCount": uncheckedCount, "overRefunds": overRefunds,
-            "overRefundCount": overRefundCount, "notes": notes, "noteCount": noteCount,
-            "records": records, "repeated": repeated, "reserved": reserved, "refused": refused,
-            "unknownAccepted": unknownAccepted, "unknownRejected": unknownRejected,
-            "unknownNeverDecided": unknownNeverDecided, "notifications": notifications,
-            "wrongNotifications": wrongNotifications, "missingNotifications": missingNotifications,
-            "checkpointsCompared": checkpointsCompared, "openWindow": windows.open.rawValue,
-            "closedWindow": closedThrough.rawValue, "settledWindow": windows.settled.rawValue,
-        ]
-        return fields.json
-    }
-
     /// The report for people: a table of shards, the sums, everything that was found, and the verdict.
-    package var table: String {
+    package var text: String {
         let shardRows = shards.map {
             [
                 "\($0.shard)", "\($0.replicas)", "\($0.committed)", "\($0.records)", "\($0.accepted)",
@@ -74,7 +57,7 @@ extension AuditReport {
         var rows: [Balance] = []
         for balance in balances {
             let at = rows.firstIndex { $0.currency == balance.currency }
-            if let at, balance.window <= windows.settled {
+            if let at, balance.window <= settledWindow {
                 rows[at].window = balance.window
                 rows[at].debits += balance.debits
                 rows[at].credits += balance.credits
@@ -91,9 +74,9 @@ extension AuditReport {
     }
 
     private func stage(of window: WindowID) -> String {
-        if window <= windows.settled { return "settled" }
-        if window <= closedThrough { return "closed" }
-        return window < windows.open ? "closing" : "open"
+        if window <= settledWindow { return "settled" }
+        if window <= closedWindow { return "closed" }
+        return window < openWindow ? "closing" : "open"
     }
 
     private var cashRows: [[String]] {

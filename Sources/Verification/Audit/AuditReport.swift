@@ -2,7 +2,7 @@ import ClearingModel
 import Text
 
 /// The result of an audit.
-package enum AuditVerdict: String, Sendable {
+package enum AuditVerdict: String, Codable, Sendable {
     /// Everything was checked and is correct.
     case valid
     /// Something is wrong.
@@ -21,9 +21,9 @@ package enum AuditVerdict: String, Sendable {
 }
 
 /// The result of `Auditor.run`.
-package struct AuditReport: Sendable {
+package struct AuditReport: Codable, Hashable, Sendable {
     /// The replay of one shard.
-    package struct Shard: Sendable {
+    package struct Shard: Codable, Hashable, Sendable {
         package var shard: ShardID
         /// Number of nodes whose replica of the log was read.
         package var replicas: Int
@@ -38,7 +38,7 @@ package struct AuditReport: Sendable {
     ///
     /// A restart of credits books corrections in other windows than the payments. So all windows up to that time have
     /// one sum.
-    package struct Balance: Sendable {
+    package struct Balance: Codable, Hashable, Sendable {
         package var first: WindowID
         /// The last window of the sum. Nearly always it is also the first.
         package var window: WindowID
@@ -74,7 +74,7 @@ package struct AuditReport: Sendable {
     }
 
     /// The money of all participants at the central bank, in one currency and in minor units.
-    package struct Cash: Hashable, Sendable {
+    package struct Cash: Codable, Hashable, Sendable {
         package var currency: UInt16
         /// What they had when the replay began. 0 if it began with the first entry.
         package var before: Int128 = 0
@@ -105,61 +105,72 @@ package struct AuditReport: Sendable {
         }
     }
 
-    package var verdict: AuditVerdict { problemCount > 0 ? .invalid : uncheckedCount > 0 ? .unknown : .valid }
+    package var verdict = AuditVerdict.valid
     /// Number of accepted payments in the committed logs.
-    package var payments: UInt64 { shards.reduce(0) { $0 + $1.accepted } }
+    package var payments: UInt64 = 0
     /// Number of records in the committed logs, with any outcome.
-    package var records: UInt64 { shards.reduce(0) { $0 + $1.records } }
+    package var records: UInt64 = 0
     /// Number of records whose id was decided earlier. They changed nothing.
-    package internal(set) var repeated: UInt64 = 0
+    package var repeated: UInt64 = 0
     /// Number of payments that are still reserved, because the authoriser has not responded.
-    package internal(set) var reserved: UInt64 = 0
+    package var reserved: UInt64 = 0
     /// Number of journal lines with a decision.
-    package internal(set) var acknowledged: UInt64 = 0
+    package var acknowledged: UInt64 = 0
     /// Number of these decisions that are not in the committed log.
-    package internal(set) var missing: UInt64 = 0
-    /// The ids of the missing decisions, in the order of the journal.
-    package internal(set) var lost: [TransactionID] = []
+    package var missing: UInt64 = 0
+    /// The ids of the missing decisions, in the order of the journal. They can be millions, so JSON leaves them out.
+    package var lost: [TransactionID] = []
     /// Number of duplicated payments: ids with two accepted decisions.
-    package internal(set) var duplicated: UInt64 = 0
+    package var duplicated: UInt64 = 0
     /// Σ |debits − credits − in flight| over all windows and currencies, in minor units.
-    package var imbalance: UInt128 { balances.reduce(0) { $0 + $1.difference } }
+    package var imbalance: UInt128 = 0
     /// Number of journal lines with a refusal.
-    package internal(set) var refused: UInt64 = 0
+    package var refused: UInt64 = 0
     /// Number of journal lines without a reply, divided by what the log contains for their ids.
-    package internal(set) var unknownAccepted: UInt64 = 0
-    package internal(set) var unknownRejected: UInt64 = 0
-    package internal(set) var unknownNeverDecided: UInt64 = 0
+    package var unknownAccepted: UInt64 = 0
+    package var unknownRejected: UInt64 = 0
+    package var unknownNeverDecided: UInt64 = 0
 
     /// Number of notifications that subscribers have received.
-    package internal(set) var notifications: UInt64 = 0
+    package var notifications: UInt64 = 0
     /// Number of these notifications that are not what the log decided, that came twice, or that concern somebody else.
-    package internal(set) var wrongNotifications: UInt64 = 0
+    package var wrongNotifications: UInt64 = 0
     /// Number of decisions whose notification did not reach a party.
-    package internal(set) var missingNotifications: UInt64 = 0
+    package var missingNotifications: UInt64 = 0
 
     /// What is wrong: the first descriptions, and their total number.
-    package internal(set) var problems: [String] = []
-    package internal(set) var problemCount = 0
+    package var problems: [String] = []
+    package var problemCount = 0
     /// What could not be checked.
-    package internal(set) var unchecked: [String] = []
-    package internal(set) var uncheckedCount = 0
+    package var unchecked: [String] = []
+    package var uncheckedCount = 0
     /// Payments of which a participant has refunded more than it was paid, perhaps nothing. The cluster believes what
     /// the participant says of the payment. So this is no error of the cluster, and the verdict does not depend on it.
-    package internal(set) var overRefunds: [String] = []
-    package internal(set) var overRefundCount = 0
+    package var overRefunds: [String] = []
+    package var overRefundCount = 0
     /// Other facts, for example damage that another replica could replace.
-    package internal(set) var notes: [String] = []
-    package internal(set) var noteCount = 0
+    package var notes: [String] = []
+    package var noteCount = 0
 
-    package internal(set) var shards: [Shard] = []
+    package var shards: [Shard] = []
     /// The open window and the last settled one, as the directory has decided.
-    package internal(set) var windows = WindowState.first
+    package var openWindow = WindowState.first.open
+    package var settledWindow = WindowState.first.settled
     /// The last window that all shards have closed; 0 = none.
-    package internal(set) var closedThrough = WindowID.zero
-    package internal(set) var balances: [Balance] = []
-    package internal(set) var cash: [Cash] = []
-    package internal(set) var nodesRead = 0
+    package var closedWindow = WindowID.zero
+    package var balances: [Balance] = []
+    package var cash: [Cash] = []
+    package var nodesRead = 0
     /// Number of checkpoints whose running hash was compared with the replay.
-    package internal(set) var checkpointsCompared = 0
+    package var checkpointsCompared = 0
+
+    package init() {}
+
+    private enum CodingKeys: CodingKey {
+        case verdict, payments, records, repeated, reserved, acknowledged, missing, duplicated, imbalance, refused
+        case unknownAccepted, unknownRejected, unknownNeverDecided, notifications, wrongNotifications
+        case missingNotifications, problems, problemCount, unchecked, uncheckedCount, overRefunds, overRefundCount
+        case notes, noteCount, shards, openWindow, settledWindow, closedWindow, balances, cash, nodesRead
+        case checkpointsCompared
+    }
 }

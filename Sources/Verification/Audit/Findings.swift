@@ -19,6 +19,7 @@ final class Findings {
         _ count: WritableKeyPath<AuditReport, Int>
     ) {
         report[keyPath: count] += 1
+        report.verdict = report.problemCount > 0 ? .invalid : report.uncheckedCount > 0 ? .unknown : .valid
         if report[keyPath: texts].count < Self.maximumTexts { report[keyPath: texts].append(text()) }
     }
 }

@@ -25,7 +25,8 @@ struct RandomWorld {
     init(seed: UInt64, mask: UInt64 = .max) {
         random = SeededRandom(seed: seed)
         // So little room for reservations and refunds that some payments find none.
-        let options = LedgerOptions(fingerprintMask: mask, reservations: 8, refundDays: 3, refundedPayments: 12)
+        let options = LedgerOptions(
+            fingerprintMask: mask, reservations: 8, products: ProductLimits(refundDays: 3, refundedPayments: 12))
         driver = ShardDriver(shard: 1, shardCount: 3, slots: slots, options: options)
         model = ModelLedger(
             shard: ShardID(1), others: neighbours.map(\.shard), slots: slots,

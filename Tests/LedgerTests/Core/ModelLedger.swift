@@ -72,8 +72,8 @@ struct ModelLedger {
         self.slots = slots
         self.fingerprint = fingerprint
         room = options.reservations
-        refundDays = options.refundDays
-        refundRoom = options.refundedPayments
+        refundDays = options.products.refundDays
+        refundRoom = options.products.refundedPayments
     }
 
     /// A participant, and those that it sponsors.

@@ -10,7 +10,7 @@ private struct RefundWorld {
     static let days = 30
 
     var random: SeededRandom
-    let driver = ShardDriver(options: LedgerOptions(refundDays: RefundWorld.days))
+    let driver = ShardDriver(options: LedgerOptions(products: ProductLimits(refundDays: RefundWorld.days)))
     /// What was given back of each payment, also of those that the shard has forgotten.
     var refunded: [TransactionID: UInt64] = [:]
     var reached: Set<Outcome> = []

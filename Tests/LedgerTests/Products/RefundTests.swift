@@ -10,7 +10,8 @@ struct RefundTests {
     private let paid = payment(2, 1, 100, sequence: 1)
 
     private func driver(days: Int = 30, room: Int = 1_000) -> ShardDriver {
-        let driver = ShardDriver(options: LedgerOptions(refundDays: days, refundedPayments: room))
+        let driver = ShardDriver(
+            options: LedgerOptions(products: ProductLimits(refundDays: days, refundedPayments: room)))
         driver.load([bank(1), bank(2), bank(3), sponsored(1, by: 1)])
         driver.open(testDay)
         return driver

@@ -58,6 +58,18 @@ public enum Product: Hashable, Sendable {
     case queryOrVoid
 }
 
+/// The limits of products that tests make smaller. A ledger and its audit must have the same ones.
+package struct ProductLimits: Hashable, Sendable {
+    package var refundDays: Int
+    package var refundedPayments: Int
+
+    package init(refundDays: Int = Limits.refundDays, refundedPayments: Int = Limits.refundedPayments) {
+        precondition(refundDays > 0, "a payment can be refunded on its own day")
+        self.refundDays = refundDays
+        self.refundedPayments = refundedPayments
+    }
+}
+
 extension Instruction {
     /// What this record is for. `nil` = this version does not support its kind.
     public var product: Product? {

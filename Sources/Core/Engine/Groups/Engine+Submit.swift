@@ -132,13 +132,13 @@ extension Instruction {
         case .payment where kind?.isCash == true:
             return "a deposit or withdrawal has no authorisation, no timeout, no acceptBy and no creditor"
         case .payment:
-            return flags == 0
+            return !needsAuthorisation
                 ? "the payment needs no authorisation, so its timeout must be 0"
                 : "the timeout must be 1 to \(Limits.longestTimeout), in units of 100 ms"
         case .note: return "a request to make an id void has only its id and its kind"
         case .cancel: return "only a payment that the creditor authorises is cancelled; a debtor declines"
         default:
-            return flags == 0
+            return !needsAuthorisation
                 ? "the payment needs no authorisation, so it takes no response"
                 : "\(timeoutOrReason) is no reason that a bank may give: see the outcomes "
                     + "\(Outcome.declineReasons.lowerBound.rawValue) to \(Outcome.declineReasons.upperBound.rawValue)"

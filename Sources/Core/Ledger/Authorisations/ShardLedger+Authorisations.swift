@@ -107,7 +107,7 @@ extension ShardLedger {
     /// Releases the funds of a reservation that was not accepted.
     private func release(_ reservation: Reservation, _ day: Int) {
         post(Int128(reservation.record.amount), to: reservation.debtor)
-        if reservation.record.kind == .refund { refunds.release(reservation.record) }
+        products.released(reservation.record)
         guard let key = permissionKey(of: reservation) else { return }
         days[day].caps.subtract(
             reservation.record.amount, holder: permissions.find(key)!, debtor: reservation.debtor)

@@ -38,24 +38,19 @@ struct RecordContext {
 
     /// Whether a record is a plain payment, and `Instruction.error` finds nothing wrong with it.
     @inline(__always)
-    func isPlainPayment(_ record: UnsafeRawPointer) -> Bool {
-        let parties = record.word(0)
-        let debtorID = parties & 0xFFFF_FFFF
-        let instructingID = parties >> 32
-        let tail = record.word(5)
-        let kind = UInt8(truncatingIfNeeded: tail >> 48)
-        let authorisation = tail >> 56 | record.word(6) >> 48
-        // Notes have the highest bit of the sequence.
-        let mustBeZero = record.word(2) | record.word(3) | record.word(1) >> 63
-        return mustBeZero == 0 && (authorisation == 0 || hasValidAuthorisation(record)) && kind < 64
-            && plainKinds &>> UInt64(kind) & 1 == 1 && debtorID != 0 && instructingID != 0
+    func isPlainPayment(_ record: RecordView) -> Bool {
+        let (id, related, kind) = (record.id, record.relatedID, record.kindCode)
+        let authorisation = UInt16(record.authorisedBy.rawValue) | record.timeoutOrReason
+        return related.parties | related.dayAndSequence == 0 && !id.isNote
+            && (authorisation == 0 || hasValidAuthorisation(record)) && kind < 64
+            && plainKinds &>> UInt64(kind) & 1 == 1 && id.debtor.rawValue != 0 && id.instructing.rawValue != 0
     }
 
     /// Whether a payment names one authoriser and a valid timeout.
     @inline(__always)
-    private func hasValidAuthorisation(_ record: UnsafeRawPointer) -> Bool {
-        let (flags, time) = (record.word(5) >> 56, record.word(6) >> 48)
-        return flags &- 1 < 2 && time &- 1 < UInt64(Limits.longestTimeout)
+    private func hasValidAuthorisation(_ record: RecordView) -> Bool {
+        (record.authorisedBy == .debtor || record.authorisedBy == .creditor)
+            && record.timeoutOrReason &- 1 < Limits.longestTimeout
     }
 
     /// Changes nothing. The first rule that applies gives the outcome. docs/reference/entries.md, "Records", lists the
@@ -64,42 +59,40 @@ struct RecordContext {
     /// - Parameter needsAmount: whether the amount must not be 0.
     @inline(__always)
     func check(
-        _ record: UnsafeRawPointer, _ day: UnsafeMutablePointer<DayRow>, _ payment: inout CheckedPayment,
+        _ record: RecordView, _ day: UnsafeMutablePointer<DayRow>, _ payment: inout CheckedPayment,
         needsAmount: Bool = true
     ) -> Outcome {
-        let parties = record.word(0)
-        let tail = record.word(5)
-        let debtorID = parties & 0xFFFF_FFFF
-        let instructingID = parties >> 32
+        let debtorID = UInt64(record.id.debtor.rawValue)
+        let instructingID = UInt64(record.id.instructing.rawValue)
         let debtorSlot = ids.find(debtorID)
         if debtorSlot >= 0, accounts[debtorSlot].rights & Account.decides == 0 { return .unsupported }
 
-        let acceptBy = record.word(6) & 0xFFFF_FFFF
+        let acceptBy = UInt64(record.acceptBy)
         if acceptBy != 0, ledgerTime > day.pointee.start &+ acceptBy &* 1_000 { return .acceptByPassed }
-        if tail >> 56 != 0, day.pointee.isClosing { return .acceptByPassed }
-        let amount = record.word(4)
+        if record.authorisedBy != .nobody, day.pointee.isClosing { return .acceptByPassed }
+        let amount = record.amount
         if needsAmount, amount == 0 { return .amountZero }
         if amount > Limits.maximumAmount { return .amountOverLimit }
 
-        let creditorSlot = ids.find(tail & 0xFFFF_FFFF)
+        let creditorSlot = ids.find(UInt64(record.creditor.rawValue))
         let instructingSlot = instructingID == debtorID ? debtorSlot : ids.find(instructingID)
         if debtorSlot < 0 { return .debtorUnknown }
         if creditorSlot < 0 { return .creditorUnknown }
         if instructingSlot < 0 { return .instructingUnknown }
         let debtor = accounts + debtorSlot
         let creditor = accounts + creditorSlot
-        let kind = UInt8(truncatingIfNeeded: tail >> 48)
         let rights = checkRights(
-            debtor: debtorSlot, creditor: creditorSlot, instructing: instructingSlot, kind: kind, &payment.permission)
+            debtor: debtorSlot, creditor: creditorSlot, instructing: instructingSlot, kind: record.kindCode,
+            &payment.permission)
         guard rights == .accepted else { return rights }
         if debtorSlot == creditorSlot { return .sameParticipant }
-        let currency = UInt16(truncatingIfNeeded: tail >> 32)
+        let currency = record.currency
         if debtor.pointee.currency != currency || creditor.pointee.currency != currency { return .currencyNotAccepted }
 
         if instructingSlot != debtorSlot {
             let permission = payment.permission
             if amount > permissions[permission].maximumAmount { return .permissionLimitExceeded }
-            if amount > permissions[permission].floorLimit, tail >> 56 != UInt64(AuthorisingSide.debtor.rawValue) {
+            if amount > permissions[permission].floorLimit, record.authorisedBy != .debtor {
                 return .authorisationRequired
             }
             let cap = permissions[permission].dailyCap

@@ -100,7 +100,7 @@ extension ShardLedger {
         case .openDay(let day):
             days.append(Day(day, openedAt: appliedIndex, caps: CapUsage(secret)))
             newestDay = day
-            refunds.forget(newest: day)
+            products.dayOpened(day)
         case .closeDay(let day):
             RareEvent.dayClosed.happened()
             let closed = days.remove(at: days.firstIndex(where: { $0.day == day })!)

@@ -28,7 +28,7 @@ extension ShardLedger {
     /// Encodes the state. All replicas produce the same bytes. docs/reference/entries.md, "State", describes them.
     package func encodeState() -> Slab {
         let reportBytes = reports.reduce(0) { $0 + $1.bytes.count }
-        let paymentBytes = reservations.count * 145 + refunds.count * RefundSums.rowBytes
+        let paymentBytes = reservations.count * 145 + products.encodedSize
         var writer = WireWriter(reserving: 4_096 + accounts.count * 128 + paymentBytes + reportBytes)
         writer.u16(EntryHeader.schema)
         writer.id(shard)
@@ -44,7 +44,7 @@ extension ShardLedger {
         encodeWindows(&writer)
         encodeDays(&writer)
         encodeReservations(&writer)
-        refunds.encode(into: &writer)
+        products.encode(into: &writer)
         encodeStreams(&writer)
         return Slab(writer.bytes)
     }

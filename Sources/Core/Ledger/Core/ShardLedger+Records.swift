@@ -80,7 +80,7 @@ extension ShardLedger {
         var hash = runningHash
         var slot = range.lowerBound
         while slot < range.upperBound {
-            let record = records + slot &* Instruction.size
+            let record = RecordView(slot, of: records)
             let ordinal = firstOrdinal &+ UInt64(slot)
             let fingerprint = fingerprints[slot &- range.lowerBound]
             let row = Int(dayRows[slot &- range.lowerBound])
@@ -91,7 +91,7 @@ extension ShardLedger {
             guard row >= 0 else {
                 let outcome = decideOther(record, ordinal, fingerprint, day: nil, context).rawValue
                 decision.pointee.outcomeCode = outcome
-                hash = Self.mixed(hash, IndexSlot.word(ordinal: ordinal, outcome: outcome, check: bodyCheck(record)))
+                hash = Self.mixed(hash, IndexSlot.word(ordinal: ordinal, outcome: outcome, check: record.bodyCheck))
                 continue
             }
             let day = days + row
@@ -103,22 +103,22 @@ extension ShardLedger {
                     ? decide(record, ordinal, fingerprint, day: row, context)
                     : decideOther(record, ordinal, fingerprint, day: row, context)
                 decision.pointee.outcomeCode = outcome.rawValue
-                let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: bodyCheck(record))
+                let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: record.bodyCheck)
                 hash = Self.mixed(hash, word)
                 if outcome == .notReserved || outcome == .notFailed { continue }
                 target.pointee = IndexSlot(fingerprint: fingerprint, word: word)
                 day.pointee.add(target.pointee)
             } else if found.outcomeCode == Outcome.reserved.rawValue,
-                let outcome = end(record.loadUnaligned(as: Instruction.self), ordinal, fingerprint, day: row, context)
+                let outcome = end(record.instruction, ordinal, fingerprint, day: row, context)
             {
                 decision.pointee.outcomeCode = outcome.rawValue
-                let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: bodyCheck(record))
+                let word = IndexSlot.word(ordinal: ordinal, outcome: outcome.rawValue, check: record.bodyCheck)
                 hash = Self.mixed(hash, word)
                 target.pointee.word = word
                 day.pointee.replace(found, by: target.pointee)
             } else {
                 if found.outcomeCode == Outcome.voided.rawValue {
-                    noteResponse(record.loadUnaligned(as: Instruction.self), ordinal)
+                    noteResponse(record.instruction, ordinal)
                 }
                 decision.pointee.outcomeCode = found.outcomeCode
                 decision.pointee.statusCode = SubmitStatus.needsDuplicateCheck.rawValue
@@ -142,7 +142,7 @@ extension ShardLedger {
     /// Decides a plain payment whose fingerprint is new, and books or reserves it.
     @inline(__always)
     private func decide(
-        _ record: UnsafeRawPointer, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int, _ context: RecordContext
+        _ record: RecordView, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int, _ context: RecordContext
     ) -> Outcome {
         var payment = CheckedPayment()
         let outcome = context.check(record, scratch.days + day, &payment)
@@ -157,11 +157,11 @@ extension ShardLedger {
     /// comes.
     @inline(__always)
     func pay(
-        _ record: UnsafeRawPointer, _ ordinal: UInt64, _ fingerprint: UInt64, _ payment: CheckedPayment, day: Int,
+        _ record: RecordView, _ ordinal: UInt64, _ fingerprint: UInt64, _ payment: CheckedPayment, day: Int,
         _ context: RecordContext
     ) -> Outcome {
-        if record.word(5) >> 56 != 0 {
-            return reserve(record.loadUnaligned(as: Instruction.self), ordinal, fingerprint, payment, day: day, context)
+        if record.authorisedBy != .nobody {
+            return reserve(record.instruction, ordinal, fingerprint, payment, day: day, context)
         }
         context.take(payment, scratch.days + day)
         context.book(payment.amount, from: payment.debtor, to: payment.creditor)
@@ -186,10 +186,9 @@ extension ShardLedger {
         let count = range.count
         var i = 0
         while i < count {
-            let record = records + (range.lowerBound &+ i) &* Instruction.size
-            let dayAndSequence = record.word(1)
-            let value = fingerprint(record.word(0), dayAndSequence)
-            let wanted = UInt16(truncatingIfNeeded: dayAndSequence)
+            let id = RecordView(range.lowerBound &+ i, of: records).id
+            let value = fingerprint(id.parties, id.dayAndSequence)
+            let wanted = id.day.rawValue
             var row = dayCount &- 1
             while row >= 0, days[row].day != wanted { row &-= 1 }
             entries[i] = row < 0 ? noEntry : UnsafePointer(days[row].reader.entry(value))
@@ -223,25 +222,18 @@ extension ShardLedger {
     /// - Parameter day: the position of the id's business day in `days`; `nil` = the day is not open.
     @inline(never)
     private func decideOther(
-        _ record: UnsafeRawPointer, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int?, _ context: RecordContext
+        _ record: RecordView, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int?, _ context: RecordContext
     ) -> Outcome {
-        let instruction = record.loadUnaligned(as: Instruction.self)
+        let instruction = record.instruction
         if instruction.error != nil || !routesHere(record) { return .unsupported }
         guard let day else { return instruction.id.day <= newestDay ? .dayClosed : .dayNotOpen }
         if instruction.act?.isEnd == true { return .notReserved }
-        // No valid plain payment gets here.
-        return switch instruction.kind {
-        case .deposit, .withdrawal: decideCash(instruction)
-        case .refund: decideRefund(record, ordinal, fingerprint, day: day, context)
-        case .sign: decideSigning(record, ordinal, fingerprint, day: day, context)
-        case .note: decideNote(instruction, day: day)
-        default: .voided
-        }
+        return decideProduct(NewRecord(view: record, ordinal: ordinal, fingerprint: fingerprint, day: day), context)
     }
 
     /// Whether this shard decides a record, by its id. For the debtors that it knows, their accounts say so.
     @inline(never)
-    private func routesHere(_ record: UnsafeRawPointer) -> Bool {
-        slots.route(record.loadUnaligned(as: Instruction.self).id) == shard
+    private func routesHere(_ record: RecordView) -> Bool {
+        slots.route(record.id) == shard
     }
 }

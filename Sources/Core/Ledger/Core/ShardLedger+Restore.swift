@@ -45,7 +45,7 @@ extension ShardLedger {
             try restoreWindows(&reader)
             retained = try restoreDays(&reader)
             try restoreReservations(&reader)
-            try refunds.restore(&reader, newest: newestDay)
+            try products.restore(&reader, newestDay: newestDay)
             try restoreStreams(&reader)
             try reader.expectEnd()
         } catch { throw .malformed(error) }

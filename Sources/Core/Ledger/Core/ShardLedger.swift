@@ -10,24 +10,19 @@ package struct LedgerOptions: Hashable, Sendable {
     package var fingerprintMask: UInt64
     /// Number of payments that may be reserved at the same time.
     package var reservations: Int
-    /// Number of business days on which a payment can be refunded.
-    package var refundDays: Int
-    /// Number of payments whose refunds the shard counts.
-    package var refundedPayments: Int
+    package var products: ProductLimits
 
     package init(
         retainedClosedDays: Int = Limits.usualRetainedDays,
         checkpointIntervalBytes: Int = Limits.checkpointIntervalBytes, fingerprintMask: UInt64 = .max,
-        reservations: Int = Limits.reservations, refundDays: Int = Limits.refundDays,
-        refundedPayments: Int = Limits.refundedPayments
+        reservations: Int = Limits.reservations, products: ProductLimits = ProductLimits()
     ) {
-        precondition(retainedClosedDays >= 0 && checkpointIntervalBytes > 0 && refundDays > 0, "ledger options")
+        precondition(retainedClosedDays >= 0 && checkpointIntervalBytes > 0, "ledger options")
         self.retainedClosedDays = retainedClosedDays
         self.checkpointIntervalBytes = checkpointIntervalBytes
         self.fingerprintMask = fingerprintMask
         self.reservations = reservations
-        self.refundDays = refundDays
-        self.refundedPayments = refundedPayments
+        self.products = products
     }
 
     func isCheckpointDue(after bytes: UInt64, last: UInt64) -> Bool {
@@ -44,7 +39,7 @@ package struct LedgerOptions: Hashable, Sendable {
 ///     participants, permissions, calendar ◄───┤  directoryUpdate sections
 ///     open days and their indexes         ◄───┤  openDay and closeDay sections, records
 ///     reservations                        ◄───┤  records
-///     what was refunded of each payment   ◄───┤  records, openDay sections
+///     what products keep                  ◄───┤  records, openDay sections
 ///     positions in each window            ◄───┤  records, creditBatch sections
 ///     open and unconfirmed credit batches ◄───┘  records, flush mark, creditConfirmation and creditRestart sections
 ///
@@ -113,8 +108,7 @@ package final class ShardLedger {
     let reservations: ReservationTable
     /// How much of each debtor's funds each other participant keeps reserved. It follows from `reservations`.
     private(set) var reservedSums = CapUsage(.none)
-    /// What participants of this shard have refunded.
-    var refunds: RefundSums
+    var products: ProductState
 
     // Credits
     let openCredits: OpenCredits
@@ -146,7 +140,7 @@ package final class ShardLedger {
         fingerprint = Fingerprint(secret: .none, mask: options.fingerprintMask)
         hashKey = SipHash(cluster: cluster)
         reservations = ReservationTable(capacity: options.reservations)
-        refunds = RefundSums(options)
+        products = ProductState(options.products)
         openCredits = OpenCredits(shardCount: shardCount, window: windowState.open)
         outgoing = Array(repeating: OutgoingStream(), count: shardCount + 1)
         incoming = Array(repeating: IncomingStream(), count: shardCount + 1)
@@ -158,7 +152,7 @@ package final class ShardLedger {
         secret = new
         fingerprint = Fingerprint(secret: new, mask: options.fingerprintMask)
         reservedSums = CapUsage(new)
-        refunds.key = SipHash(.refunds, of: new)
+        products.learn(new)
     }
 
     /// The values from which a new leader continues to count its entries.

@@ -26,7 +26,7 @@ extension ShardLedger {
         return [
             TableFill(.days, late, of: 2),
             TableFill(.reservations, reservations.count + waiting, of: options.reservations),
-            TableFill(.refunds, refunds.roomTaken, of: options.refundedPayments),
+            products.refunds.fill,
             TableFill(.ordinals, nextOrdinal.rawValue, of: Ordinal.count),
         ]
     }

@@ -16,13 +16,13 @@ struct RefundSums {
     /// A payment of which something was refunded. In a state, it has the same bytes as here.
     private struct Row: BitwiseCopyable {
         /// The first and the second half of the payment's id.
-        var parties: UInt64
-        var dayAndSequence: UInt64
+        var parties: UInt64 = 0
+        var dayAndSequence: UInt64 = 0
         /// The refunding participant. Nobody else can send its refunds. A participant that was not paid may claim
         /// anything: it has a row of its own.
-        var participant: UInt64
+        var participant: UInt64 = 0
         /// The amount of the original.
-        var amount: UInt64
+        var amount: UInt64 = 0
         /// Refunds that are accepted or reserved.
         var refunded: UInt64 = 0
 
@@ -30,12 +30,12 @@ struct RefundSums {
         /// Who refunds, or its sponsor.
         var holder: ParticipantID { ParticipantID(UInt32(truncatingIfNeeded: participant)).direct }
 
-        init(of refund: Instruction) {
-            let original = refund.relatedID
-            parties = UInt64(original.debtor.rawValue) | UInt64(original.instructing.rawValue) << 32
-            dayAndSequence = original.dayAndSequence
-            participant = UInt64(refund.id.debtor.rawValue)
-            amount = refund.refund?.originalAmount ?? 0
+        init() {}
+
+        init(_ refund: Refund, in record: Instruction) {
+            (parties, dayAndSequence) = (refund.original.parties, refund.original.dayAndSequence)
+            participant = UInt64(record.id.debtor.rawValue)
+            amount = refund.originalAmount
         }
 
         init(decoding reader: inout WireReader) throws(WireError) {
@@ -53,7 +53,7 @@ struct RefundSums {
     private struct Day {
         let day: BusinessDay
         let table = NumberTable()
-        let rows = Storage(repeating: Row(of: .queryOrVoid(.none)), count: 0)
+        let rows = Storage(repeating: Row(), count: 0)
     }
 
     /// Clients choose the ids. The key of their hashes comes from the cluster's secret.
@@ -67,45 +67,45 @@ struct RefundSums {
     /// The same for each participant that refunds them, together with those that it sponsors.
     private var held: [ParticipantID: Int] = [:]
 
-    init(_ options: LedgerOptions) {
+    init(_ limits: ProductLimits) {
         key = SipHash(.refunds, of: .none)
-        room = options.refundedPayments
-        keptDays = options.refundDays
+        room = limits.refundedPayments
+        keptDays = limits.refundDays
     }
 
     /// The rows in use, and the room that the participant with the most rows must leave to the others. When this is all
     /// the room, its refunds are refused.
-    var roomTaken: Int { count + (held.values.max() ?? 0) }
+    var fill: TableFill { TableFill(.refunds, count + (held.values.max() ?? 0), of: room) }
 
     /// Why a refund must not be accepted; `nil` = it may be.
     ///
     /// - Parameter newest: the newest business day that was ever opened.
-    func refusal(of refund: Instruction, newest: BusinessDay) -> Outcome? {
-        let row = Row(of: refund)
+    func refusal(of refund: Refund, in record: Instruction, newest: BusinessDay) -> Outcome? {
+        let row = Row(refund, in: record)
         guard isKept(row.day, newest) else { return .notRefundable }
         let position = find(row)
         let known = position.map { days[$0.day].rows[$0.row] } ?? row
         if known.refunded > 0, known.amount != row.amount { return .refundExceeded }
-        if refund.amount > row.amount - known.refunded { return .refundExceeded }
+        if record.amount > row.amount - known.refunded { return .refundExceeded }
         // One participant never takes the room of the others.
         let isFull = position == nil && held[row.holder, default: 0] >= room - count
         return isFull ? .notRefundable : nil
     }
 
     /// Counts a refund that is accepted or reserved now.
-    mutating func add(_ refund: Instruction) {
-        var row = Row(of: refund)
+    mutating func add(_ refund: Refund, in record: Instruction) {
+        var row = Row(refund, in: record)
         let position = find(row)
         if let position { row.refunded = days[position.day].rows[position.row].refunded }
-        row.refunded += refund.amount
+        row.refunded += record.amount
         if let position { days[position.day].rows[position.row] = row } else { insert(row) }
     }
 
     /// A reserved refund was not accepted. The row stays, also if nothing is refunded now.
-    mutating func release(_ refund: Instruction) {
+    mutating func release(_ refund: Refund, in record: Instruction) {
         // Meanwhile the day of the payment may have become too old.
-        guard let position = find(Row(of: refund)) else { return }
-        days[position.day].rows[position.row].refunded -= refund.amount
+        guard let position = find(Row(refund, in: record)) else { return }
+        days[position.day].rows[position.row].refunded -= record.amount
     }
 
     /// A business day was opened, so an earlier one may be too old now.
@@ -170,17 +170,14 @@ struct RefundSums {
 
 extension ShardLedger {
     /// Decides a refund. The rules for every payment come first.
-    @inline(never)
-    func decideRefund(
-        _ record: UnsafeRawPointer, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int, _ context: RecordContext
-    ) -> Outcome {
+    func decide(_ refund: Refund, in record: NewRecord, _ context: RecordContext) -> Outcome {
         var payment = CheckedPayment()
-        let checked = context.check(record, scratch.days + day, &payment)
+        let checked = context.check(record.view, scratch.days + record.day, &payment)
         guard checked == .accepted else { return checked }
-        let refund = record.loadUnaligned(as: Instruction.self)
-        if let refusal = refunds.refusal(of: refund, newest: newestDay) { return refusal }
-        let outcome = pay(record, ordinal, fingerprint, payment, day: day, context)
-        if outcome == .accepted || outcome == .reserved { refunds.add(refund) }
+        let instruction = record.view.instruction
+        if let refusal = products.refunds.refusal(of: refund, in: instruction, newest: newestDay) { return refusal }
+        let outcome = pay(record, payment, context)
+        if outcome == .accepted || outcome == .reserved { products.refunds.add(refund, in: instruction) }
         return outcome
     }
 }

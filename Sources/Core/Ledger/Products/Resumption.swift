@@ -13,10 +13,10 @@ extension ShardLedger {
     /// accepted, and its successor too.
     ///
     /// - Parameter day: the position of the payment's business day in `days`.
-    func decideNote(_ note: Instruction, day: Int) -> Outcome {
+    func decide(_ note: Resumption, day: Int) -> Outcome {
         // This may be the outcome of another id with the same fingerprint. Then nothing can be paid under the payment's
         // own id any more.
-        let outcome = days[day].partition.find(fingerprint(note.id.payment))?.outcome
+        let outcome = days[day].partition.find(fingerprint(note.failed))?.outcome
         #if SUANPAN_MUTATIONS
             if Mutation.active == .resumeReserved, outcome == .reserved { return .noted }
         #endif

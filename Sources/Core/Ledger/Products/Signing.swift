@@ -11,13 +11,9 @@ import ClearingModel
 
 extension ShardLedger {
     /// Decides a signing, with a first payment or without.
-    @inline(never)
-    func decideSigning(
-        _ record: UnsafeRawPointer, _ ordinal: UInt64, _ fingerprint: UInt64, day: Int, _ context: RecordContext
-    ) -> Outcome {
+    func decideSigning(_ record: NewRecord, _ context: RecordContext) -> Outcome {
         var payment = CheckedPayment()
-        let outcome = context.check(record, scratch.days + day, &payment, needsAmount: false)
-        guard outcome == .accepted else { return outcome }
-        return pay(record, ordinal, fingerprint, payment, day: day, context)
+        let outcome = context.check(record.view, scratch.days + record.day, &payment, needsAmount: false)
+        return outcome == .accepted ? pay(record, payment, context) : outcome
     }
 }

@@ -28,7 +28,7 @@ struct AuditCommand: ParsableCommand {
         help: "The output of 'suanpan payment subscribe all --from start --json': each payment must be in it once.",
         completion: .file())
     var notifications: String?
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
     func run() throws {
         if lost != nil, journal == nil { throw FlagError("--lost goes with --journal: it says what was acknowledged") }
@@ -40,11 +40,13 @@ struct AuditCommand: ParsableCommand {
         let report = try AuditSetup.run(location.workspace, journal: journal, notifications: notifications) {
             Terminal.note($0)
         }
-        Terminal.out(json ? report.json : report.table)
+        output.render(report)
         if let lost { try LoadSetup.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }
         if report.verdict != .valid { throw ExitCode(report.verdict.exitCode) }
     }
 }
+
+extension AuditReport: Output {}
 
 enum AuditSetup {
     static func run(

@@ -1,6 +1,14 @@
 import ClearingModel
 
-// Deposits and withdrawals at the central bank.
+extension RecordBytes {
+    /// Whether it is a deposit or a withdrawal.
+    @inline(__always) var isCash: Bool { kind == Kind.deposit || kind == Kind.withdrawal }
+
+    var isRightCash: Bool {
+        act == .payment && authorisedBy == .nobody && timeoutOrReason == 0 && acceptBy == 0 && creditor == 0
+    }
+}
+
 extension ShardModel {
     /// Decides a deposit or a withdrawal.
     func decideCash(_ record: RecordBytes) -> Outcome {
@@ -14,7 +22,7 @@ extension ShardModel {
         let others: [ParticipantKind] = [.indirect, .regulator, .settlementAgent]
         if others.contains(where: { $0.rawValue == accounts[row].kind }) { return .unsupported }
         if accounts[row].currency != record.currency { return .currencyNotAccepted }
-        let isDeposit = record.kind == 6
+        let isDeposit = record.kind == RecordBytes.Kind.deposit
         if !isDeposit, !accounts[row].mayWithdraw { return .debtorSuspended }
         if !isDeposit, Int128(record.amount) > withdrawable(row) { return .insufficientFunds }
 

@@ -10,7 +10,7 @@ struct ExchangeCheck {
         // On a busy cluster, the second payment may be in an entry that the replay has not reached.
         guard replay.shards.allSatisfy({ $0.isComplete && $0.index >= $0.log.through }) else { return }
         for model in replay.shards.compactMap(\.model) {
-            for sourceLeg in model.sourceLegs {
+            for sourceLeg in model.products.sourceLegs {
                 let isProvider =
                     model.accounts[model.row(sourceLeg.creditor)].kind == ParticipantKind.fxProvider.rawValue
                 // Later, nobody knows any more what was given back.
@@ -34,7 +34,7 @@ struct ExchangeCheck {
         func model(_ shard: ShardID) -> ShardModel? { replay.shard(UInt64(shard.rawValue))?.model }
         guard model(slots.route(payment.id))?.outcome(of: id) == Outcome.accepted.rawValue else { return 0 }
         let key = RefundBook.Key(payment: id, participant: payment.creditor)
-        let refunded = model(slots.home(of: payment.creditor))?.refunds.sums[key]?.refunded ?? 0
+        let refunded = model(slots.home(of: payment.creditor))?.products.refunds.sums[key]?.refunded ?? 0
         return payment.amount - min(refunded, payment.amount)
     }
 }

@@ -1,4 +1,12 @@
 import ClearingModel
+import Text
+
+extension RecordBytes {
+    /// Of a refund: the amount of the original, as the sender states it.
+    fileprivate var statedAmount: UInt64 { field(at: 88) }
+
+    var isRightRefund: Bool { relatedID.isOfPayment && relatedID.debtor == creditor && instructing == debtor }
+}
 
 /// How much was refunded of each payment, as the shard of those who refund it knows (docs/reference/entries.md,
 /// "Refunds").
@@ -13,8 +21,8 @@ struct RefundBook {
             self.participant = participant
         }
 
-        init(_ refund: Instruction) {
-            self.init(payment: IDWords(refund.relatedID), participant: refund.id.debtor)
+        init(_ refund: RecordBytes) {
+            self.init(payment: refund.relatedID, participant: ParticipantID(UInt32(refund.debtor)))
         }
 
         static func < (a: Key, b: Key) -> Bool {
@@ -46,14 +54,14 @@ struct RefundBook {
     init(days: Int) { self.days = days }
 
     /// Why a refund is refused; `nil` if it is not.
-    func refusal(of refund: Instruction, newestDay: UInt16) -> Outcome? {
+    func refusal(of refund: RecordBytes, newestDay: UInt16) -> Outcome? {
         let (key, newest) = (Key(refund), Int(newestDay))
         let range = newest - days + 1...newest + 1
         guard range.contains(Int(key.payment.day)) else { return .notRefundable }
         let known = sums[key]
         let refunded = known?.refunded ?? 0
-        if let known, refunded > 0, known.amount != (refund.refund?.originalAmount ?? 0) { return .refundExceeded }
-        if UInt128(refunded) + UInt128(refund.amount) > UInt128((refund.refund?.originalAmount ?? 0)) {
+        if let known, refunded > 0, known.amount != refund.statedAmount { return .refundExceeded }
+        if UInt128(refunded) + UInt128(refund.amount) > UInt128(refund.statedAmount) {
             return .refundExceeded
         }
         guard known == nil else { return nil }
@@ -66,21 +74,22 @@ struct RefundBook {
     }
 
     /// A refund was accepted or reserved.
-    mutating func add(_ refund: Instruction) {
+    mutating func add(_ refund: RecordBytes) {
         let refunded = sums[Key(refund)]?.refunded ?? 0
-        put(Key(refund), Sum(amount: (refund.refund?.originalAmount ?? 0), refunded: refunded + refund.amount))
+        put(Key(refund), Sum(amount: refund.statedAmount, refunded: refunded + refund.amount))
     }
 
-    mutating func put(_ key: Key, _ sum: Sum) {
+    private mutating func put(_ key: Key, _ sum: Sum) {
         if sums.updateValue(sum, forKey: key) == nil {
             held[Holder(day: key.payment.day, participant: key.participant.direct), default: 0] += 1
         }
     }
 
     /// A reserved refund has ended, and was not accepted.
-    mutating func takeBack(_ refund: Instruction) {
-        guard let sum = sums[Key(refund)] else { return }
-        sums[Key(refund)]?.refunded = sum.refunded - min(sum.refunded, refund.amount)
+    mutating func takeBack(_ refund: Refund, in record: Instruction) {
+        let key = Key(payment: IDWords(refund.original), participant: record.id.debtor)
+        guard let sum = sums[key] else { return }
+        sums[key]?.refunded = sum.refunded - min(sum.refunded, record.amount)
     }
 
     mutating func dayOpened(_ newestDay: UInt16) {
@@ -88,26 +97,92 @@ struct RefundBook {
         sums = sums.filter { Int($0.key.payment.day) >= oldest }
         held = held.filter { Int($0.key.day) >= oldest }
     }
-}
 
-extension ShardModel {
-    func restoreRefunds(_ reader: inout ByteReader) throws(DecodeError) {
+    mutating func restore(_ reader: inout ByteReader) throws(DecodeError) {
         for _ in 0..<(try reader.count("refunded payments", atMost: Limits.refundedPayments)) {
             let payment = IDWords(
                 parties: try reader.take("a refunded payment"), dayAndSequence: try reader.take("a refunded payment"))
             let participant: UInt64 = try reader.take("a refunded payment")
-            let sum = RefundBook.Sum(
+            let sum = Sum(
                 amount: try reader.take("a refunded payment"), refunded: try reader.take("a refunded payment"))
             guard let id = UInt32(exactly: participant), sum.refunded <= sum.amount else {
                 throw DecodeError("\(sum.refunded) refunded of \(sum.amount) by participant \(participant)")
             }
-            refunds.put(RefundBook.Key(payment: payment, participant: ParticipantID(id)), sum)
+            put(Key(payment: payment, participant: ParticipantID(id)), sum)
         }
     }
 
-    func differenceOfRefunds(_ other: ShardModel) -> String? {
-        let (theirs, mine) = (other.refunds.sums, refunds.sums)
-        if theirs == mine { return nil }
-        return "its refunds of \(theirs.count) payments are not those of the replay, of \(mine.count)"
+    func difference(to other: RefundBook) -> String? {
+        if other.sums == sums { return nil }
+        return "its refunds of \(other.sums.count) payments are not those of the replay, of \(sums.count)"
+    }
+}
+
+/// Compares refunds with the payments that they give back. The shard that decides a refund does not know the payment,
+/// so it believes what the first refund says. Only the audit sees both, and only as long as the log has the payment.
+struct RefundCheck {
+    /// What the log says of a refunded payment.
+    private enum Payment {
+        case accepted(Instruction)
+        case notAccepted
+        /// The replay does not have the end of this payment.
+        case unknown
+    }
+
+    let replay: Replay
+    let findings: Findings
+
+    func run() {
+        var unknown = 0
+        for shard in replay.shards {
+            guard let model = shard.model else { continue }
+            let refunds = model.products.refunds.sums
+            for key in refunds.keys.sorted() {
+                let row = model.row(key.participant)
+                if !check(key, refunds[key]!, currency: row < 0 ? 0 : model.accounts[row].currency) { unknown += 1 }
+            }
+        }
+        guard unknown > 0 else { return }
+        findings.note(
+            "the refunds of \(unknown.counted("payment")) could not be compared with what was paid: "
+                + "the replayed log does not say it")
+    }
+
+    /// Returns `false` if the replay does not have the payment.
+    private func check(_ key: RefundBook.Key, _ sum: RefundBook.Sum, currency: UInt16) -> Bool {
+        guard sum.refunded > 0 else { return true }
+        var paid: UInt64 = 0
+        switch find(key.payment) {
+        case .accepted(let payment) where payment.creditor == key.participant: paid = payment.amount
+        case .accepted, .notAccepted: break
+        case .unknown: return false
+        }
+        let payment = TransactionID(key.payment)
+        func money(_ units: UInt64) -> Money { Money(units, currency: currency) }
+        let text = "participant \(key.participant) has refunded \(money(sum.refunded)) of payment \(payment)"
+        if sum.refunded > paid {
+            findings.overRefund("\(text), from which it has received \(money(paid))")
+        } else if sum.amount != paid {
+            findings.note("\(text), and says that the payment was \(money(sum.amount)): it was \(money(paid))")
+        }
+        return true
+    }
+
+    private func find(_ id: IDWords) -> Payment {
+        let owner = replay.topology.slots.route(TransactionID(id))
+        guard let shard = replay.shard(UInt64(owner.rawValue)), let model = shard.model else { return .unknown }
+        let outcomes = model.outcomes
+        if let ordinal = outcomes.find(id), outcomes[ordinal] == Outcome.accepted.rawValue,
+            let place = outcomes.place(of: ordinal),
+            let record = outcomes.read(Instruction.queryOrVoid(.none), index: place.index, slot: place.slot)
+        {
+            return .accepted(record)
+        }
+        // On a live cluster, the payment may be in an entry that the replay of this shard has not reached.
+        guard shard.isComplete, shard.index >= shard.log.through else { return .unknown }
+        // If the first entries are deleted, the replay starts from a checkpoint. The checkpoint has the outcomes of all
+        // payments whose day was still open, but no amounts.
+        let isKnown = shard.start == 0 || (model.openDays.map(\.day) + model.closedDays).contains(id.day)
+        return isKnown && model.outcome(of: id) != Outcome.accepted.rawValue ? .notAccepted : .unknown
     }
 }

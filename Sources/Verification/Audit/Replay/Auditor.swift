@@ -36,7 +36,7 @@ package struct AuditInput: Sendable {
 ///                                          ├───────► WindowBook: positions sum to 0? settled as reported?
 ///                                      OutcomeStore ◄─┬─ JournalCheck: every acknowledged decision
 ///                                                     ├─ NotificationCheck: the notifications
-///                                                     └─ RefundCheck: was more refunded than paid?
+///                                                     └─ products: what only all shards together can show
 /// ```
 /// The audit shares only `ClearingModel` and the checksum with the program that wrote the logs. It reads the formats as
 /// docs/reference/log.md and docs/reference/entries.md describe them. It does not write, lock or create anything.
@@ -71,7 +71,7 @@ package enum Auditor {
 
         let replay = Replay(topology: topology, logs: logs, checkpoints: checkpoints, findings: findings)
         replay.run(firstCut: firstCut, progress: input.progress)
-        RefundCheck(replay: replay, findings: findings).run()
+        replay.checkProducts(findings)
         if let journal {
             var check = JournalCheck(journal, replay: replay, findings: findings)
             check.run()
@@ -80,7 +80,6 @@ package enum Auditor {
             var check = NotificationCheck(notifications, replay: replay, findings: findings)
             check.run()
         }
-        ExchangeCheck(replay: replay, findings: findings).run()
         sum(replay, findings)
         findings.report.nodesRead = readers.count
         return findings.report
@@ -119,18 +118,22 @@ package enum Auditor {
                     shard: ShardID(UInt16(shard.log.shard)), replicas: shard.log.holders.count,
                     committed: LogIndex(shard.index), records: shard.model?.records ?? 0,
                     accepted: shard.model?.payments ?? 0, isComplete: shard.isComplete))
+            findings.report.payments += shard.model?.payments ?? 0
+            findings.report.records += shard.model?.records ?? 0
             findings.report.repeated += shard.model?.repeated ?? 0
             findings.report.reserved += UInt64(shard.model?.reservations.count ?? 0)
         }
         let models = replay.shards.compactMap(\.model)
-        findings.report.windows = replay.windows.state
-        findings.report.closedThrough = models.map(\.closedThrough).min() ?? .zero
+        findings.report.openWindow = replay.windows.state.open
+        findings.report.settledWindow = replay.windows.state.settled
+        findings.report.closedWindow = models.map(\.closedThrough).min() ?? .zero
         if replay.directory.isComplete, let fault = replay.windows.fault { findings.problem(fault) }
         // Without the complete replay of all shards these sums mean nothing.
         guard replay.shards.allSatisfy(\.isComplete) else { return }
         findings.report.balances = replay.streams.balances(of: models)
         findings.report.cash = replay.windows.cash(of: models)
         for balance in findings.report.balances {
+            findings.report.imbalance += balance.difference
             guard let fault = balance.fault else { continue }
             if balance.first > WindowID(1), balance.window <= replay.streams.joinedThrough {
                 findings.unchecked("\(fault). A restart of credits may have booked the difference in an earlier window")

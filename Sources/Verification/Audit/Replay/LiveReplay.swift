@@ -52,19 +52,15 @@ package final class LiveReplay {
     private var entries: [EntriesInMemory] = []
     private var models: [ShardModel] = []
 
-    /// - Parameters:
-    ///   - fingerprintMask: the bits of fingerprints that the ledgers keep. Tests use it to force collisions.
-    ///   - refundDays: number of business days on which a payment can be refunded. Tests use fewer than usual.
-    package init(
-        topology: ClusterTopology, fingerprintMask: UInt64 = .max, refundDays: Int = Limits.refundDays
-    ) {
+    /// - Parameter fingerprintMask: the bits of fingerprints that the ledgers keep. Tests use it to force collisions.
+    package init(topology: ClusterTopology, fingerprintMask: UInt64 = .max, limits: ProductLimits = ProductLimits()) {
         streams = StreamBook(shardCount: topology.shardCount)
         directory = DirectoryModel(topology: topology, findings: findings)
         for shard in 1..<max(topology.shardCount, 0) + 1 {
             let source = EntriesInMemory()
             let model = ShardModel(
                 shard: shard, topology: topology, directory: directory, streams: streams, entries: source,
-                findings: findings, refundDays: refundDays)
+                findings: findings, limits: limits)
             if fingerprintMask != .max { model.collisions = MaskedFingerprints(mask: fingerprintMask) }
             entries.append(source)
             models.append(model)

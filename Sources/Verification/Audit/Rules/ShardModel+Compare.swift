@@ -60,7 +60,7 @@ extension ShardModel {
         } catch {
             return "it cannot be decoded: \(error)"
         }
-        return differenceOfPosition(other) ?? differenceOfReservations(other) ?? differenceOfRefunds(other)
+        return differenceOfPosition(other) ?? differenceOfReservations(other) ?? products.difference(to: other.products)
             ?? differenceOfMoney(other) ?? differenceOfStreams(other)
     }
 

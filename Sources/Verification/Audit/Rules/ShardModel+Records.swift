@@ -20,7 +20,7 @@ extension ShardModel {
             let outcome: Outcome
             var cell = -1
             // Only records with an act can end a reservation.
-            if record.act != 0, let ended = end(record, ordinal: ordinal) {
+            if record.act != .payment, let ended = end(record, ordinal: ordinal) {
                 outcome = ended.outcome
                 cell = outcomes.cell(of: ended.reserved, fingerprint: fingerprint)
             } else {
@@ -75,7 +75,7 @@ extension ShardModel {
 
     /// Rule 8: why the accounts in these rows may not take part in a payment now; `nil` if they may.
     @inline(__always)
-    func missingRight(_ debtor: Int, _ creditor: Int, _ instructing: Int, kind: UInt64) -> Outcome? {
+    func missingRight(_ debtor: Int, _ creditor: Int, _ instructing: Int, kind: UInt8) -> Outcome? {
         if instructing != debtor {
             guard let row = permission(of: instructing, over: debtor)?.row, permissions.base[row].isActive,
                 permissions.base[row].kinds >> kind & 1 == 1
@@ -91,7 +91,7 @@ extension ShardModel {
     func missingRight(of payment: Instruction) -> Outcome? {
         missingRight(
             row(payment.id.debtor), row(payment.creditor), row(payment.id.instructing),
-            kind: UInt64(payment.kindCode & 31))
+            kind: payment.with(.payment).kindCode)
     }
 
     /// Moves the money of an accepted payment, in the open window.
@@ -149,14 +149,14 @@ struct RecordRule {
         }
         // Rules 3 and 4
         guard let day else { return id.day <= model.newestDay ? .dayClosed : .dayNotOpen }
-        if record.act == 1 { return record.isNote ? model.decideNote(record) : .voided }
-        if record.act != 0 { return .notReserved }
+        if record.act == .note { return record.isNote ? model.decideNote(record) : .voided }
+        if record.act != .payment { return .notReserved }
         if record.isCash { return model.decideCash(record) }
         // Rule 5
         if record.acceptBy != 0, model.ledgerTime > model.acceptBy(record, day: day) { return .acceptByPassed }
-        if record.flags != 0, id.day < firstDay { return .acceptByPassed }
+        if record.authorisedBy != .nobody, id.day < firstDay { return .acceptByPassed }
         // Rule 6
-        if record.amount == 0, record.kind != 9 { return .amountZero }
+        if record.amount == 0, record.kind != RecordBytes.Kind.signing { return .amountZero }
         if record.amount > 1_000_000_000_000 { return .amountOverLimit }
         return decideParties(record, debtor, ordinal, day)
     }
@@ -165,25 +165,24 @@ struct RecordRule {
     @inline(__always)
     private func isSupported(_ record: RecordBytes) -> Bool {
         guard record.debtor != 0, record.instructing != 0 else { return false }
-        if record.act == 1 { return record.isQueryOrVoid || record.isNote }
+        if record.act == .note { return record.isQueryOrVoid || record.isNote }
         guard record.hasRightOwnFields else { return false }
-        guard Self.payments >> record.kind & 1 == 1 else {
-            return record.isCash
-                && record.act | record.flags | record.timeoutOrReason | record.acceptBy | record.creditor == 0
-        }
-        if record.act | record.flags == 0 { return record.timeoutOrReason == 0 }
-        guard record.flags == 1 || record.flags == 2 else { return false }
+        guard Self.payments >> record.kind & 1 == 1 else { return record.isCash && record.isRightCash }
+        if record.act == .payment, record.authorisedBy == .nobody { return record.timeoutOrReason == 0 }
+        guard record.authorisedBy == .debtor || record.authorisedBy == .creditor else { return false }
         switch record.act {
-        case 0: return (1...6_000).contains(record.timeoutOrReason)
-        case 2, 6: return true
-        case 3: return record.flags == 2
-        case 4: return ShardModel.bankReason(record) != nil
+        case .payment: return (1...6_000).contains(record.timeoutOrReason)
+        case .approval, .expiry: return true
+        case .cancellation: return record.authorisedBy == .creditor
+        case .decline: return ShardModel.bankReason(record) != nil
         default: return false
         }
     }
 
     /// Whether a record is a valid approval or decline.
-    func isResponse(_ record: RecordBytes) -> Bool { (record.act == 2 || record.act == 4) && isSupported(record) }
+    func isResponse(_ record: RecordBytes) -> Bool {
+        (record.act == .approval || record.act == .decline) && isSupported(record)
+    }
 
     private func routesHere(_ id: IDWords) -> Bool {
         Int(model.topology.slots.route(TransactionID(id)).rawValue) == model.shard
@@ -206,7 +205,7 @@ struct RecordRule {
         if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
             let (permission, amount) = (model.permissions.base[row], record.amount)
             if amount > permission.maximum { return .permissionLimitExceeded }
-            if amount > permission.floorLimit, record.flags != 1 { return .authorisationRequired }
+            if amount > permission.floorLimit, record.authorisedBy != .debtor { return .authorisationRequired }
             if permission.cap > 0 {
                 let key = ShardModel.CapKey(day: model.openDays[day].day, permission: row, debtor: debtor)
                 if UInt128(model.capSums[key] ?? 0) + UInt128(amount) > UInt128(permission.cap) {
@@ -218,8 +217,8 @@ struct RecordRule {
         return pay(record, debtor, creditor, cap, ordinal, day)
     }
 
-    /// Rules 12 to 17: whether the debtor has enough money, what was refunded before, and whether it needs
-    /// authorisation.
+    /// Rules 12 to 17: whether the debtor has enough money, whether the product allows the payment, and whether it
+    /// needs authorisation.
     @inline(__always)
     private func pay(
         _ record: RecordBytes, _ debtor: Int, _ creditor: Int, _ cap: Cap?, _ ordinal: UInt64, _ day: Int
@@ -229,17 +228,14 @@ struct RecordRule {
         let sponsor = Int(accounts[debtor].sponsorRow)
         if accounts[debtor].available < money { return .insufficientFunds }
         if sponsor >= 0, accounts[sponsor].available < money { return .insufficientFunds }
-        if record.kind == 8 {
-            let refusal = model.refunds.refusal(of: record.instruction, newestDay: model.newestDay)
-            if let refusal { return refusal }
-        }
-        if record.flags == 0 {
+        if let refusal = model.products.refusal(of: record, newestDay: model.newestDay) { return refusal }
+        if record.authorisedBy == .nobody {
             model.post(record.amount, from: debtor, to: creditor)
         } else if let refusal = model.reserve(record, ordinal: ordinal, day: day, cap: cap?.scope ?? 0) {
             return refusal
         }
-        if record.kind == 8 { model.refunds.add(record.instruction) }
+        model.products.taken(record)
         if let cap { model.capSums[cap.key, default: 0] += record.amount }
-        return record.flags == 0 ? .accepted : .reserved
+        return record.authorisedBy == .nobody ? .accepted : .reserved
     }
 }

@@ -55,7 +55,7 @@ extension ShardModel {
     /// Rules 15 to 17: reserves a payment that needs authorisation. Returns `nil`, or why the authoriser is
     /// unavailable.
     func reserve(_ record: RecordBytes, ordinal: UInt64, day: Int, cap: UInt8) -> Outcome? {
-        let authoriser = accountRows.find(record.flags == 1 ? record.debtor : record.creditor)
+        let authoriser = accountRows.find(record.authoriser)
         let authorisations = accounts[authoriser].authorisations
         let latest = record.acceptBy == 0 ? UInt64.max : acceptBy(record, day: day)
         if latest < ledgerTime &+ UInt64(authorisations.responseTimeout) * 100_000 { return .acceptByPassed }
@@ -68,7 +68,7 @@ extension ShardModel {
         let waiting = accounts[group(of: authoriser)].authorisations.waiting
         let asking = accounts[group(of: instructing)].authorisations.asking
         guard authorisations.next <= ledgerTime, waiting + asking < Self.room - reservations.count else {
-            return record.flags == 1 ? .debtorOffline : .creditorOffline
+            return record.authorisedBy == .debtor ? .debtorOffline : .creditorOffline
         }
         if authorisations.next != 0 { accounts.base[authoriser].authorisations.next = ledgerTime &+ Self.pause }
         let time = max(record.timeoutOrReason, UInt64(authorisations.responseTimeout))
@@ -107,21 +107,20 @@ extension ShardModel {
         reservations[record.id] = nil
         count(reservation, -1)
         let payment = reservation.payment
-        if outcome != .accepted, payment.kind == .refund { refunds.takeBack(payment) }
+        products.ended(payment, as: outcome)
         if outcome == .accepted {
             // A signing may have no first payment.
             if payment.amount > 0 { post(payment.amount, from: row(payment.id.debtor), to: row(payment.creditor)) }
-            if payment.order != nil { sourceLegs.append(payment) }
         } else if let key = capKey(of: reservation), let sum = capSums[key] {
             capSums[key] = sum - min(sum, payment.amount)
         }
         let authoriser = row(reservation.authoriser)
-        if record.act == 6 {
+        if record.act == .expiry {
             let authorisations = accounts[authoriser].authorisations
             if reservation.ordinal > authorisations.lastResponse, authorisations.next == 0 {
                 accounts.base[authoriser].authorisations.next = ledgerTime &+ Self.pause
             }
-        } else if record.act == 2 || record.act == 4, !isLate {
+        } else if record.act == .approval || record.act == .decline, !isLate {
             accounts.base[authoriser].authorisations.lastResponse = ordinal
             accounts.base[authoriser].authorisations.next = 0
         }
@@ -137,7 +136,7 @@ extension ShardModel {
 
     /// The authoriser responds to a voided payment. Nothing changes but what the shard knows of the authoriser.
     func noteResponse(_ answer: RecordBytes, _ ordinal: UInt64) {
-        let authoriser = accountRows.find(answer.flags == 1 ? answer.debtor : answer.creditor)
+        let authoriser = accountRows.find(answer.authoriser)
         guard authoriser >= 0 else { return }
         accounts.base[authoriser].authorisations.lastResponse = ordinal
         accounts.base[authoriser].authorisations.next = 0
@@ -150,10 +149,10 @@ extension ShardModel {
         // A signing's agreement number does not belong to the body, but it may be invalid.
         guard record.hasRightOwnFields, record.hasBody(of: reservation.payment) else { return nil }
         switch record.act {
-        case 2: return isLate ? timeout : .accepted
-        case 3 where !reservation.debtorAuthorises: return isLate ? timeout : .voided
-        case 4: return bankReason(record).map { isLate ? timeout : $0 }
-        case 6: return isLate ? timeout : nil
+        case .approval: return isLate ? timeout : .accepted
+        case .cancellation where !reservation.debtorAuthorises: return isLate ? timeout : .voided
+        case .decline: return bankReason(record).map { isLate ? timeout : $0 }
+        case .expiry: return isLate ? timeout : nil
         default: return nil
         }
     }

@@ -61,7 +61,7 @@ extension ShardModel {
         try restoreWindows(&reader)
         try restoreDays(&reader)
         try restoreReservations(&reader)
-        try restoreRefunds(&reader)
+        try products.restore(&reader)
         try restoreStreams(&reader)
         try reader.end("a state")
     }
@@ -170,7 +170,8 @@ extension ShardModel {
             let record = RecordBytes(try reader.take(EntryHead.recordSize, "a reservation").baseAddress!)
             let reservation = Reservation(payment: record.instruction, ordinal: ordinal, deadline: deadline, cap: cap)
             for id in [record.debtor, record.creditor, record.instructing] { _ = try known(UInt32(id)) }
-            guard record.act == 0, record.flags == 1 || record.flags == 2, reservations[record.id] == nil,
+            guard record.act == .payment, record.authorisedBy == .debtor || record.authorisedBy == .creditor,
+                reservations[record.id] == nil,
                 openDays.contains(where: { $0.day == record.id.day }), cap == 0 || capKey(of: reservation) != nil
             else { throw DecodeError("a reservation that cannot be: \(reservation.payment.id)") }
             hold(reservation)

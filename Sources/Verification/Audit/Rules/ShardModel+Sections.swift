@@ -23,7 +23,7 @@ extension ShardModel {
         guard secret != .none, day > newestDay, openDays.count < 3 else { return }
         newestDay = day
         openDays.append(Day(day: day, start: start(of: day)))
-        refunds.dayOpened(day)
+        products.dayOpened(day)
     }
 
     func start(of day: UInt16) -> UInt64 { calendar.start(of: BusinessDay(day)).rawValue }

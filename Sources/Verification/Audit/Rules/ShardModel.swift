@@ -169,8 +169,7 @@ final class ShardModel {
     var reservations: [IDWords: Reservation] = [:]
     /// Their sums, by the first eight bytes of their ids: debtor and instructing participant.
     var reservedSums: [UInt64: Int128] = [:]
-    /// What participants of this shard have refunded.
-    var refunds: RefundBook
+    var products: ProductBooks
 
     // Credits
     var cells: [Column<Cell>]
@@ -184,8 +183,6 @@ final class ShardModel {
     var firstWindow = WindowID(1)
     /// What has changed the money at the central bank, by currency.
     var cash: [AuditReport.Cash] = []
-    /// Accepted source legs of exchanges.
-    var sourceLegs: [Instruction] = []
     /// Deposits and withdrawals among the accepted records.
     var acceptedCash: UInt64 = 0
     var accepted: UInt64 = 0
@@ -197,10 +194,9 @@ final class ShardModel {
     /// Set if the ledgers keep only a part of each fingerprint.
     var collisions: MaskedFingerprints?
 
-    /// - Parameter refundDays: number of business days on which a payment can be refunded. Tests use fewer.
     init(
         shard: Int, topology: ClusterTopology, directory: DirectoryModel, streams: StreamBook,
-        entries: any EntrySource, findings: Findings, refundDays: Int = 30
+        entries: any EntrySource, findings: Findings, limits: ProductLimits = ProductLimits()
     ) {
         self.shard = shard
         self.directory = directory
@@ -208,7 +204,7 @@ final class ShardModel {
         self.topology = topology
         self.findings = findings
         outcomes = OutcomeStore(entries: entries)
-        refunds = RefundBook(days: refundDays)
+        products = ProductBooks(limits)
         shardCount = topology.shardCount
         calendar = topology.calendar
         key = SipKey(k0: topology.cluster.high, k1: topology.cluster.low)

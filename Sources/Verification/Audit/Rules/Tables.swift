@@ -83,21 +83,25 @@ struct IDWords: Hashable, BitwiseCopyable {
 
     @inline(__always)
     var day: UInt16 { UInt16(truncatingIfNeeded: dayAndSequence) }
+    @inline(__always) var debtor: UInt64 { parties & 0xFFFF_FFFF }
+    @inline(__always) var instructing: UInt64 { parties >> 32 }
+    /// Only notes have the highest bit of the sequence.
+    @inline(__always) var isNote: Bool { dayAndSequence >> 63 == 1 }
+    var withoutNoteBit: IDWords { IDWords(parties: parties, dayAndSequence: dayAndSequence & ~(1 << 63)) }
+    var isOfPayment: Bool { debtor != 0 && instructing != 0 && !isNote }
 }
 
 extension IDWords {
     init(_ id: TransactionID) {
-        self.init(
-            parties: UInt64(id.debtor.rawValue) | UInt64(id.instructing.rawValue) << 32,
-            dayAndSequence: id.dayAndSequence)
+        self.init(parties: id.parties, dayAndSequence: id.dayAndSequence)
     }
 }
 
 extension TransactionID {
     init(_ words: IDWords) {
         self.init(
-            debtor: ParticipantID(UInt32(truncatingIfNeeded: words.parties)),
-            instructing: ParticipantID(UInt32(truncatingIfNeeded: words.parties >> 32)),
+            debtor: ParticipantID(UInt32(words.debtor)),
+            instructing: ParticipantID(UInt32(words.instructing)),
             dayAndSequence: words.dayAndSequence)
     }
 }

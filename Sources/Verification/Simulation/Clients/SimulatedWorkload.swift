@@ -138,7 +138,8 @@ struct SimulatedWorkload {
     }
 
     private mutating func make(_ now: UInt64) -> PaymentRequest {
-        switch random.below(100) {
+        let dice = random.below(100)
+        switch dice {
         case 0..<4: if let again = recall() { return intent(.submit(again), now) }
         case 4..<6:
             if var altered = recall(), altered.kind?.isPayment == true {
@@ -152,8 +153,7 @@ struct SimulatedWorkload {
         case 12..<14: if let others = recent.sent.newest { return intent(.submit(others), now) }
         case 14..<16:
             return intent(.position(ParticipantID(UInt32(1 + random.below(UInt64(parameters.participants))))), now)
-        case 16..<20: if let refund = refund() { return intent(.submit(refund), now) }
-        case 20..<24: if let note = resumption() { return intent(.submit(note), now) }
+        case 16..<24: if let record = followUp(dice - 16) { return intent(.submit(record), now) }
         case 24..<26:
             if let known = recent.sent.newest, known.authorisedBy == .creditor {
                 return intent(.submit(known.cancelling), now)

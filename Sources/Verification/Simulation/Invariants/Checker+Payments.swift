@@ -11,25 +11,19 @@ extension Checker {
         var ordinal = first
         while ordinal < end, violation == nil {
             if let (record, decision) = replay.decided(ordinal, in: shard) {
-                if decision.outcome == .noted, let resumption = record.resumption { paidOnce.noted(resumption) }
                 if decision.outcome == .accepted {
                     report(RightsAtAcceptance.self, rightsAtAcceptance.accepted(record, shard, replay))
-                    accepted(record, in: window)
+                    let closed = reports.closedThrough
+                    report(ClosedWindows.self, closedWindows.accepted(record, in: window, closed: closed))
                 }
+                checkProduct(of: record, decision.outcome)
             }
             ordinal = ordinal.next
         }
     }
 
-    private func accepted(_ record: Instruction, in window: WindowID) {
-        report(ClosedWindows.self, closedWindows.accepted(record, in: window, closed: reports.closedThrough))
-        report(PaidOnce.self, paidOnce.accepted(record.id))
-        guard let original = record.refund?.original else { return }
-        report(RefundsWithinPayment.self, refundsWithinPayment.accepted(record, of: acceptedPayment(original)))
-    }
-
     /// The record with which a payment was accepted; `nil` if it is not accepted.
-    private func acceptedPayment(_ id: TransactionID) -> Instruction? {
+    func acceptedPayment(_ id: TransactionID) -> Instruction? {
         let shard = topology.slots.route(id)
         guard let decision = replay.decision(of: id, in: shard), decision.outcome == .accepted else { return nil }
         return replay.instruction(of: shard, at: decision.index, slot: decision.slot)

@@ -71,8 +71,7 @@ package final class Checker {
     var prefundedOnly = PrefundedOnly()
     var settledOnce = SettledOnce()
     var moneyAtCentralBank = MoneyAtCentralBank()
-    var refundsWithinPayment = RefundsWithinPayment()
-    var paidOnce = PaidOnce()
+    var products = ProductInvariants()
     var onlyPartiesLearn = OnlyPartiesLearn()
     var rightsAtAcceptance = RightsAtAcceptance()
     var identifiersStay = IdentifiersStay()
@@ -80,16 +79,16 @@ package final class Checker {
     /// - Parameters:
     ///   - fingerprintMask: the same as in the cluster's `LedgerOptions`.
     ///   - closedDays: how many closed business days the cluster keeps, or fewer.
-    ///   - refundDays: the same as in the cluster's `LedgerOptions`.
+    ///   - limits: the same as in the cluster's `LedgerOptions`.
     package init(
         topology: ClusterTopology, fingerprintMask: UInt64 = .max, closedDays: Int = 0,
-        refundDays: Int = Limits.refundDays
+        limits: ProductLimits = ProductLimits()
     ) {
         self.topology = topology
         collides = fingerprintMask != .max
         shards = topology.placements.map(\.shard)
         let count = shards.count
-        replay = LiveReplay(topology: topology, fingerprintMask: fingerprintMask, refundDays: refundDays)
+        replay = LiveReplay(topology: topology, fingerprintMask: fingerprintMask, limits: limits)
         tables = Array(repeating: RecordTable(), count: count)
         references = Array(repeating: ReferenceLog(), count: count)
         reports = ReportTable(shards: topology.shardCount)
@@ -108,10 +107,9 @@ package final class Checker {
             nothingGoesBack, voteOnce, durableRecords, keptOverRestarts, repairCompletes, recoveryHasCause, equalStates,
             ledgerModel, creditConservation, positionLimits, creditStreamOrder, acknowledgedOutcomes, refusedForGood,
             realTimeOrder, boundedMemory, notifiedPayments, equalReports, netPositions, closedWindows, prefundedOnly,
-            settledOnce, moneyAtCentralBank, refundsWithinPayment, paidOnce, onlyPartiesLearn, rightsAtAcceptance,
-            timeoutsRun, identifiersStay,
+            settledOnce, moneyAtCentralBank, onlyPartiesLearn, rightsAtAcceptance, timeoutsRun, identifiersStay,
         ]
-        return Coverage(rows: invariants.map { $0.coverage })
+        return Coverage(rows: (invariants + products.all).map { $0.coverage })
     }
 
     /// What the run has proved so far. After `finished` it is `unknown` if nothing was acknowledged, or if no replica

@@ -37,8 +37,7 @@ package struct WorldParameters: Sendable {
     var checkpointLagSegments: UInt64 = 4
     var fingerprintMask = UInt64.max
     var retainedClosedDays = 2
-    /// With 1, a payment cannot be refunded any more when the next business day opens.
-    var refundDays = Limits.refundDays
+    var products = ProductLimits()
     /// With a small number, entries have to wait for the pipeline, and shards can be overloaded.
     var entryRecords = Limits.maximumRecords
     /// Whether somebody subscribes to the payments.
@@ -122,7 +121,7 @@ package struct WorldParameters: Sendable {
         it.cutOffPace = random.pick(isLarge ? [20, 50] : [1, 5, 20])
         // With fingerprints of 12 bits, a day may have no free id left for a deposit.
         it.isPrefunded = random.below(3) == 0 && it.hasSettlement && it.fingerprintMask == .max
-        it.refundDays = random.pick([1, 2, Limits.refundDays])
+        it.products = ProductLimits(&random)
         it.hasTwoCurrencies = random.oneIn(5)
         it.restartsCredits = random.oneIn(4) && it.shards > 1
         it.hasHostile = random.oneIn(2)
@@ -158,7 +157,7 @@ package struct WorldParameters: Sendable {
     var ledgerOptions: LedgerOptions {
         LedgerOptions(
             retainedClosedDays: retainedClosedDays, checkpointIntervalBytes: checkpointBytes,
-            fingerprintMask: fingerprintMask, refundDays: refundDays)
+            fingerprintMask: fingerprintMask, products: products)
     }
 
     /// All properties in one line.

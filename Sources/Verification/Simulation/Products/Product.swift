@@ -13,56 +13,42 @@ extension SimulatedWorkload {
         }
     }
 
-    /// Gives back an accepted payment, or a part of it. Sometimes two refunds leave at the same time.
-    mutating func refund() -> Instruction? {
-        guard var payment = recent.accepted.recall(&random) else { return nil }
-        switch random.below(20) {
-        // The client is wrong about the amount. It never states too much, or it could give back more than was paid.
-        case 0: payment.amount -= 1
-        // The payment is too old.
-        case 1:
-            payment.id = TransactionID(
-                debtor: payment.id.debtor, instructing: payment.id.instructing, day: day.before(40),
-                sequence: payment.id.sequence)
-        default: break
-        }
-        if random.oneIn(3) {
-            let second = refund(of: payment)
-            companions.append(second)
-        }
-        return refund(of: payment)
-    }
-
-    private mutating func refund(of payment: Instruction) -> Instruction {
-        // Some want to give back everything, and some a little more.
-        let amount = random.oneIn(3) ? payment.amount + random.below(2) : 1 + random.below(payment.amount + 1)
-        let id = newID(debtor: payment.creditor, instructing: payment.creditor, day: day)
-        var refund = Instruction.refund(amount, of: payment, id: id)
-        ask(&refund)
-        return refund
-    }
-
     /// Makes a signing of a payment that the debtor's bank authorises. Half of them pay nothing yet.
     mutating func sign(_ payment: inout Instruction) {
         payment.makeSigning(maximumAmount: random.below(1_000_000), validUntil: day.next)
         if random.oneIn(2) { payment.amount = 0 }
     }
 
-    /// A note about a payment that has failed, and sometimes about one that has not. Sometimes two notes leave at the
-    /// same time. Each names another payment, often of another bank.
-    mutating func resumption() -> Instruction? {
-        let known = random.oneIn(10) ? recall() : recent.failed.recall(&random)
-        guard let known, known.kind?.isPayment == true else { return nil }
-        if random.oneIn(3) {
-            let second = note(about: known)
-            companions.append(second)
-        }
-        return note(about: known)
-    }
+    /// A record of a product that builds on an earlier payment; `nil` if the client remembers no such payment.
+    ///
+    /// - Parameter dice: 0 to 7.
+    mutating func followUp(_ dice: UInt64) -> Instruction? { dice < 4 ? refund() : resumption() }
+}
 
-    private mutating func note(about payment: Instruction) -> Instruction {
-        let successor = self.payment()
-        successors[successor.id] = successor
-        return .note(payment.id, resumedBy: successor.id)
+extension ProductLimits {
+    init(_ random: inout SeededRandom) {
+        // With 1, a payment cannot be refunded any more when the next business day opens.
+        self.init(refundDays: random.pick([1, 2, Limits.refundDays]))
+    }
+}
+
+/// The rest of the checker knows the invariants of products only through this.
+struct ProductInvariants {
+    fileprivate var refundsWithinPayment = RefundsWithinPayment()
+    fileprivate var paidOnce = PaidOnce()
+
+    var all: [any Invariant] { [refundsWithinPayment, paidOnce] }
+}
+
+extension Checker {
+    /// The log has decided a record.
+    func checkProduct(of record: Instruction, _ outcome: Outcome?) {
+        if outcome == .noted, let resumption = record.resumption { products.paidOnce.noted(resumption) }
+        guard outcome == .accepted else { return }
+        report(PaidOnce.self, products.paidOnce.accepted(record.id))
+        if let refund = record.refund {
+            let original = acceptedPayment(refund.original)
+            report(RefundsWithinPayment.self, products.refundsWithinPayment.accepted(record, of: original))
+        }
     }
 }

@@ -1,4 +1,36 @@
 import ClearingModel
+import DequeModule
+
+extension SimulatedWorkload {
+    /// Gives back an accepted payment, or a part of it. Sometimes two refunds leave at the same time.
+    mutating func refund() -> Instruction? {
+        guard var payment = recent.accepted.recall(&random) else { return nil }
+        switch random.below(20) {
+        // The client is wrong about the amount. It never states too much, or it could give back more than was paid.
+        case 0: payment.amount -= 1
+        // The payment is too old.
+        case 1:
+            payment.id = TransactionID(
+                debtor: payment.id.debtor, instructing: payment.id.instructing, day: day.before(40),
+                sequence: payment.id.sequence)
+        default: break
+        }
+        if random.oneIn(3) {
+            let second = refund(of: payment)
+            companions.append(second)
+        }
+        return refund(of: payment)
+    }
+
+    private mutating func refund(of payment: Instruction) -> Instruction {
+        // Some want to give back everything, and some a little more.
+        let amount = random.oneIn(3) ? payment.amount + random.below(2) : 1 + random.below(payment.amount + 1)
+        let id = newID(debtor: payment.creditor, instructing: payment.creditor, day: day)
+        var refund = Instruction.refund(amount, of: payment, id: id)
+        ask(&refund)
+        return refund
+    }
+}
 
 /// The simulated clients never state a higher amount than was paid. Otherwise only the audit could see the difference.
 struct RefundsWithinPayment: Invariant {

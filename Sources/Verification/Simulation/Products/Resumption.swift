@@ -1,4 +1,25 @@
 import ClearingModel
+import DequeModule
+
+extension SimulatedWorkload {
+    /// A note about a payment that has failed, and sometimes about one that has not. Sometimes two notes leave at the
+    /// same time. Each names another payment, often of another bank.
+    mutating func resumption() -> Instruction? {
+        let known = random.oneIn(10) ? recall() : recent.failed.recall(&random)
+        guard let known, known.kind?.isPayment == true else { return nil }
+        if random.oneIn(3) {
+            let second = note(about: known)
+            companions.append(second)
+        }
+        return note(about: known)
+    }
+
+    private mutating func note(about payment: Instruction) -> Instruction {
+        let successor = self.payment()
+        successors[successor.id] = successor
+        return .note(payment.id, resumedBy: successor.id)
+    }
+}
 
 /// A client resumes a failed payment only if a note has named the new payment.
 struct PaidOnce: Invariant {

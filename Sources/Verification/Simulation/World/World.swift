@@ -100,7 +100,7 @@ package final class World {
         }
         checker = Checker(
             topology: topology, fingerprintMask: parameters.fingerprintMask, closedDays: parameters.retainedClosedDays,
-            refundDays: parameters.refundDays)
+            limits: parameters.products)
         let start = topology.calendar.start(of: BusinessDay(20_780))
         wallStart = WallTime(start.rawValue + parameters.startMinute * 60_000_000 + 30_000_000)
         machines = (0..<parameters.nodes).map {
