@@ -82,7 +82,7 @@ struct PermissionTests {
         try expect("DCIXMAS.R.", Subscribe(shard: shard, cluster: cluster.topology.cluster))
         try expect(
             "D...M...R.", Subscribe(shard: shard, participant: debit.id.debtor, cluster: cluster.topology.cluster))
-        let ofCreditor = debit.withAuthorisation(Instruction.creditorAuthorises)
+        let ofCreditor = debit.withAuthorisation(.creditor)
         try expect("..I.......", submit: debit)
         try expect("..I.......", submit: .queryOrVoid(debit.id))
         try expect("D...M.....", submit: debit.withAuthorisation().accepting)

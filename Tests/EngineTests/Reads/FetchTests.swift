@@ -84,14 +84,14 @@ struct FetchTests {
 
     @Test(
         "follows a reservation to its end, and shows the creditor the records that its subscription would",
-        arguments: [Instruction.debtorAuthorises, Instruction.creditorAuthorises], [true, false])
-    func reserved(authoriser: UInt8, isApproved: Bool) throws {
+        arguments: [AuthorisingSide.debtor, AuthorisingSide.creditor], [true, false])
+    func reserved(authoriser: AuthorisingSide, isApproved: Bool) throws {
         let request = debit(1).withAuthorisation(authoriser, timeout: 6_000)
         let end = isApproved ? request.accepting : request.rejecting(.debitDeclined)
         for (record, outcome) in [(request, Outcome.reserved), (end, isApproved ? .accepted : .debitDeclined)] {
             let decision = try decide(record, as: outcome)
             #expect(try fetch(request.id, as: debtor) == FetchReply(decision, record))
-            let isNotified = authoriser == Instruction.creditorAuthorises || outcome == .accepted
+            let isNotified = authoriser == AuthorisingSide.creditor || outcome == .accepted
             #expect(try fetch(request.id, as: creditor) == FetchReply(decision, isNotified ? record : nil))
             try expectHidden(request.id, from: stranger)
         }

@@ -274,7 +274,7 @@ extension FeedLine {
     /// Whether a subscription of the creditor can get this line.
     var isShownToCreditor: Bool {
         recipients.contains(.credits)
-            || recipients.contains(.authorisations) && payment.flags == Instruction.creditorAuthorises
+            || recipients.contains(.authorisations) && payment.authorisedBy == .creditor
     }
 }
 
