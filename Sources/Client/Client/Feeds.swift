@@ -5,7 +5,7 @@ import Wire
 ///
 /// As text it is `CLUSTER:NUMBER.NUMBER.…`, with a number for each shard. `now` in place of a number means that only
 /// later payments of the shard are wanted.
-package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
+public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
     package let cluster: ClusterID
     private var next: [Ordinal]
 
@@ -14,6 +14,12 @@ package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
         cluster = topology.cluster
         self.next = Array(repeating: next, count: topology.shardCount)
     }
+
+    /// Before the oldest payment that the cluster keeps.
+    public static func start(of topology: ClusterTopology) -> FeedCursor { FeedCursor(topology, from: .zero) }
+
+    /// After the last payment, at the time of the subscription.
+    public static func now(of topology: ClusterTopology) -> FeedCursor { FeedCursor(topology, from: Subscribe.now) }
 
     /// The number of shards that the cursor knows.
     package var shardCount: Int { next.count }
@@ -30,12 +36,13 @@ package struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
         if next.indices.contains(position) { next[position] = part.next }
     }
 
-    package var description: String {
+    /// The text form, to store.
+    public var description: String {
         "\(cluster):" + next.map { $0 == Subscribe.now ? "now" : "\($0)" }.joined(separator: ".")
     }
 
-    /// Reads the text form.
-    package init?(_ text: String) {
+    /// Reads the text form; `nil` if the text is no cursor.
+    public init?(_ text: String) {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         guard parts.count == 2, let cluster = ClusterID(String(parts[0])) else { return nil }
         var next: [Ordinal] = []

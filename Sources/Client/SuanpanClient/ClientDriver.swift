@@ -41,6 +41,18 @@ package final class ClientDriver {
         core.readyConnections == core.connectionCount ? nil : identities.compactMap(\.refusal).first
     }
 
+    /// While it is set, the driver reads nothing and the core's time stands still. What the nodes send waits in the
+    /// sockets, so they stop sending. Only for a driver that has nothing but subscriptions.
+    var isPaused = false {
+        didSet {
+            guard oldValue, !isPaused else { return }
+            // The first connection may fill the reader's buffer again, so they take turns in being first.
+            firstToResume += 1
+            for step in links.indices { links[(firstToResume + step) % links.count]?.resume() }
+        }
+    }
+    private var firstToResume = 0
+
     /// - Parameter names: looks up the addresses of nodes that have a host name.
     package init(
         loop: any EventLoop, topology: ClusterTopology, identities: [ClientIdentity],
@@ -107,7 +119,7 @@ package final class ClientDriver {
 
     private func tick() {
         guard !isClosed else { return }
-        core.tick(now: Clocks.monotonic(), &out)
+        if !isPaused { core.tick(now: Clocks.monotonic(), &out) }
         iterate(isTick: true)
         let driver = NIOLoopBound(self, eventLoop: loop)
         loop.scheduleTask(in: .milliseconds(1)) { driver.value.tick() }
@@ -269,6 +281,8 @@ extension ClientDriver: SecureConnectionDelegate {
         dialEnded(id)
         scheduleIteration()
     }
+
+    package func mayReceive(_ connection: SecureConnection) -> Bool { !isPaused || isClosed }
 
     package func connection(_ connection: SecureConnection, received bytes: UnsafeRawBufferPointer) {
         guard isCurrent(connection) else { return }

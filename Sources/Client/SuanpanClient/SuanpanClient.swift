@@ -2,340 +2,130 @@ import ClearingModel
 import Client
 import NIOCore
 import NIOPosix
-import TLS
+import Synchronization
 import Wire
 
-/// Why a call of `SuanpanClient` has no result.
-package enum ClientError: Error, Sendable, CustomStringConvertible {
-    /// The cluster has refused the request. Nothing was decided or changed.
-    case refused(Refusal)
-    /// No reply came in time. The cluster may have carried out the request, so retry or query it.
-    case noReply([String])
-    case badReply(WireError)
-    /// The client has too many open requests, or it does not know the node.
-    case notTaken
+/// A connection to a Suanpan cluster, with one certificate.
+///
+/// Make one client with ``connect(to:authority:certificate:key:revocations:timeout:)``, and share it between all tasks.
+/// It sends each request to the leader of its shard, follows failovers, and reconnects by itself. Concurrent calls
+/// share writes to the sockets. Up to 65,536 calls may be open; further ones are refused as `overloaded`.
+///
+/// Cancelling a task ends its call at once, with ``ClientError/Cause/cancelled``. It does not cancel a payment.
+public final class SuanpanClient: Sendable {
+    /// The cluster's nodes, shards and calendar.
+    public let topology: ClusterTopology
+    /// How long a call retries before it throws, unless it is given a time of its own.
+    public let timeout: Duration
+    /// The participants that the certificate names, in ascending order. Operators and regulators have none.
+    public let participants: [ParticipantID]
 
-    package var description: String {
-        switch self {
-        case .refused(let refusal): "refused: \(refusal.message.isEmpty ? refusal.code.reason : refusal.message)"
-        case .noReply(let errors):
-            "timed out; the request may have been carried out" + (errors.last.map { " (\($0))" } ?? "")
-        case .badReply(let error): "a reply that cannot be read: \(error)"
-        case .notTaken: "the request was not taken"
-        }
-    }
-}
+    let identities: [ClientIdentity]
+    let session: Session.Bound
+    private let lastToken = Atomic<UInt64>(0)
 
-/// The nodes refuse the client, because its topology is not the cluster's. Unlike a `ClientError`, this never passes.
-package struct TopologyMismatch: Error, Sendable, CustomStringConvertible {
-    package let description: String
-}
-
-/// A client for commands, with its own event loop. Each call blocks until its result arrives.
-package final class SuanpanClient: Sendable {
-    private let group: MultiThreadedEventLoopGroup
-    private let worker: NIOLoopBound<Worker>
-    private let loop: any EventLoop
-    package let topology: ClusterTopology
-    /// The longest time that a call may take.
-    package let timeoutSeconds: Double
-
-    package convenience init(
-        topology: ClusterTopology, credentials: TLSCredentials, timeoutSeconds: Double = 10
-    ) throws {
-        try self.init(
-            topology: topology, identities: [ClientIdentity(credentials: credentials)], timeoutSeconds: timeoutSeconds)
-    }
-
-    /// - Parameter identities: certificates for subscriptions. All other calls use the first one.
-    package init(topology: ClusterTopology, identities: [ClientIdentity], timeoutSeconds: Double = 10) throws {
-        self.timeoutSeconds = timeoutSeconds
+    /// Connects only when a call needs it.
+    ///
+    /// - Parameter identities: certificates for `subscribe`. All other calls use the first one.
+    package init(
+        topology: ClusterTopology, identities: [ClientIdentity], timeout: Duration = .seconds(10)
+    ) throws(ClientError) {
         self.topology = topology
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        let loop = group.next()
+        self.identities = identities
+        self.timeout = timeout
+        let roles = identities[0].credentials.uris.compactMap { CertificateHolder(uri: $0, cluster: topology.cluster) }
+        participants = Authority(roles: roles).participants
+        // This group never ends, so a call after `close` still finds its event loop.
+        let loop = MultiThreadedEventLoopGroup.singleton.next()
+        session = try Session.start(on: loop, topology: topology, identities: identities)
+    }
+
+    deinit {
+        let session = session
+        session.eventLoop.execute { session.value.close() }
+    }
+
+    /// Says goodbye to the nodes, and ends all event streams. Open and later calls throw
+    /// ``ClientError/Cause/cancelled``. It does not wait for the network. A client that nobody holds closes itself.
+    public func close() {
+        let session = session
+        let closed = session.eventLoop.submit { session.value.close() }
+        // The program may end next, and the goodbye should have left by then.
+        if MultiThreadedEventLoopGroup.currentEventLoop == nil { try? closed.wait() }
+    }
+
+    /// Sends a request to its target, and again after a failover if it is idempotent.
+    ///
+    /// - Parameter time: `nil` = the client's timeout.
+    @discardableResult
+    package func send<Sent: Request>(
+        _ request: Sent, within time: Duration? = nil
+    ) async throws(ClientError) -> Sent.Reply {
+        let span = MonotonicTime.Span(time ?? timeout)
+        let body: [UInt8] = try await wait { $0.call(request, within: span, token: $1, $2) }
         do {
-            worker = try loop.submit {
-                let worker = Worker()
-                var configuration = ClientConfiguration()
-                configuration.keepAllConnected = false
-                configuration.maximumPending = 65_536
-                worker.driver = try ClientDriver(
-                    loop: loop, topology: topology, identities: identities, configuration: configuration, owner: worker)
-                worker.driver.start()
-                return NIOLoopBound(worker, eventLoop: loop)
-            }.wait()
+            return try Sent.Reply.decode(body)
         } catch {
-            try? group.syncShutdownGracefully()
-            throw error
-        }
-        self.group = group
-        self.loop = loop
-    }
-
-    /// Says goodbye to the nodes and ends the event loop. Call once, after all other calls.
-    package func close() {
-        let worker = worker
-        try? loop.submit { worker.value.driver.close() }.wait()
-        try? group.syncShutdownGracefully()
-    }
-
-    // MARK: - Payments
-
-    /// Submits payments. Returns one result for each, in the same order.
-    package func submit(_ instructions: [Instruction]) throws -> [Completion] {
-        if instructions.isEmpty { return [] }
-        let (worker, span) = (worker, timeout())
-        return try loop.flatSubmit { worker.value.submit(instructions, within: span) }.wait()
-    }
-
-    /// Queries the outcomes of payments. Returns them in the order of the ids. The ids may belong to different shards.
-    ///
-    /// - Parameter seconds: the longest time for each shard; `nil` = `timeoutSeconds`.
-    package func query(_ ids: [TransactionID], within seconds: Double? = nil) throws -> [Decision] {
-        var replies = [Decision?](repeating: nil, count: ids.count)
-        let byShard = Dictionary(grouping: ids.indices) { topology.slots.route(ids[$0]) }
-        for (shard, positions) in byShard.sorted(by: { $0.key < $1.key }) {
-            for start in stride(from: 0, to: positions.count, by: Limits.maximumRecords) {
-                let part = positions[start..<min(start + Limits.maximumRecords, positions.count)]
-                let decisions = try send(Query(shard: shard, ids: part.map { ids[$0] }), within: seconds).decisions
-                guard decisions.count == part.count else {
-                    throw ClientError.badReply(.invalid(field: "decision count", value: UInt64(decisions.count)))
-                }
-                for (position, id) in part.enumerated() { replies[id] = decisions[position] }
-            }
-        }
-        return replies.map { $0! }
-    }
-
-    package func position(of participant: ParticipantID) throws -> PositionReply {
-        try send(PositionRequest(participant: participant))
-    }
-
-    // MARK: - Windows
-
-    /// Applies an operation to the settlement windows; without one, only queries their state. Operations are
-    /// idempotent: a retry gets `done` again.
-    package func windows(_ operation: WindowOperation? = nil) throws -> WindowReply {
-        try send(WindowRequest(operation))
-    }
-
-    /// A shard's report of a window, with all rows that the certificate may see. Window 0 only queries the shard's
-    /// window state.
-    package func report(of shard: ShardID, window: WindowID) throws -> ReportReply {
-        var whole: ReportReply = try send(ReportRequest(shard: shard, window: window))
-        while whole.hasMore, let last = whole.rows.last {
-            let page: ReportReply = try send(ReportRequest(shard: shard, window: window, after: last.participant))
-            // Meanwhile the shard may have forgotten the report.
-            guard page.result == .found else { return page }
-            whole.rows += page.rows
-            whole.hasMore = page.hasMore
-        }
-        return whole
-    }
-
-    /// The window state of each clearing shard, in the order of the shards. `nil` = no leader has replied within two
-    /// seconds. All shards are queried at once.
-    ///
-    /// - Throws: `ClientError.refused` if a node has too many connections to take this client.
-    package func windowStatuses() throws -> [(shard: ShardID, reply: ReportReply?)] {
-        let shards = topology.placements.map(\.shard).filter { !$0.isDirectory }
-        let replies = shards.map { start(ReportRequest(shard: $0, window: .zero), within: 2) }
-        return try zip(shards, replies).map { shard, reply -> (shard: ShardID, reply: ReportReply?) in
-            do {
-                return (shard, try ReportReply.decode(try reply.wait()))
-            } catch ClientError.refused(let refusal) where refusal.code == .tooManyConnections {
-                throw ClientError.refused(refusal)
-            } catch {
-                return (shard, nil)
-            }
+            throw .outcomeUnknown(.noReply("a reply that cannot be read: \(error)"))
         }
     }
 
-    // MARK: - Subscriptions
+    /// Submits records. Returns one result for each, in the same order.
+    package func submit(
+        _ records: [Instruction], within time: Duration? = nil
+    ) async throws(ClientError) -> [Completion] {
+        if records.isEmpty { return [] }
+        let span = MonotonicTime.Span(time ?? timeout)
+        return try await wait { $0.submit(records, within: span, token: $1, $2) }
+    }
 
-    /// Subscribes to a participant's notifications, until `close`.
+    /// Subscribes until `close`, without backpressure and without connections of its own. So one client can carry
+    /// hundreds of subscribers.
     ///
     /// - Parameters:
-    ///   - participant: `none` = all participants that the certificate names; for a regulator, everybody.
     ///   - identity: the position of the certificate with which to subscribe.
-    ///   - handler: is called on the client's event loop. While it works, the client reads nothing more.
+    ///   - handler: is called on an event loop that other clients use too, so it must not block.
     package func subscribe(
         to participant: ParticipantID, filter: FeedFilter = .results, from cursor: FeedCursor, identity: Int = 0,
         _ handler: @escaping @Sendable (FeedEvent) -> Void
     ) {
-        let worker = worker
-        loop.execute {
-            worker.value.subscribe(to: participant, filter: filter, from: cursor, identity: identity, handler)
+        let (session, token) = (session, newToken())
+        session.eventLoop.execute {
+            session.value.subscribe(
+                to: participant, filter: filter, from: cursor, identity: identity, token: token, handler)
         }
     }
 
-    // MARK: - The cluster
+    func newToken() -> UInt64 { lastToken.add(1, ordering: .relaxed).newValue }
 
-    /// Fetches one node's view of the cluster. Any node can reply; the client tries the leader of the directory first.
-    package func cluster() throws -> ClusterReply { try send(ClusterRequest()) }
-
-    package func openDays(of shard: ShardID) throws -> ClosedRange<BusinessDay>? {
-        let reply: ClusterReply = try send(ClusterRequest(to: .leader(shard)))
-        return reply.groups.first { $0.shard == shard }?.openDays
-    }
-
-    /// The business day for a new payment in this shard: today, or the first open day if today was closed early.
-    package func payableDay(of shard: ShardID) throws -> BusinessDay {
-        let today = topology.calendar.day(at: Clocks.wall())
-        return max(today, try openDays(of: shard)?.lowerBound ?? today)
-    }
-
-    package func cluster(node: NodeID) throws -> ClusterReply { try send(ClusterRequest(to: .node(node))) }
-
-    /// Sends changes to the directory, in order. Many changes need several requests, each of which is atomic. Nothing
-    /// is sent after a refused one.
-    ///
-    /// - Returns: the last reply, whose failures have their positions in `changes`; and how many changes were applied.
-    package func change(_ changes: [DirectoryChange]) throws -> (reply: DirectoryChangeReply, applied: Int) {
-        var reply = DirectoryChangeReply(version: .zero)
-        var applied = 0
-        for request in DirectoryChangeRequest.requests(for: changes) where reply.failures.isEmpty {
-            reply = try send(request)
-            reply.failures = reply.failures.map { .init(change: $0.change + applied, error: $0.error) }
-            if reply.failures.isEmpty { applied += request.changes.count }
+    /// Starts a request on the event loop, and suspends until its result is there or the task is cancelled.
+    private func wait<Value: Sendable>(
+        _ start: @escaping @Sendable (Session, _ token: UInt64, @escaping Session.Handler<Value>) -> Void
+    ) async throws(ClientError) -> Value {
+        let (session, token) = (session, newToken())
+        let cancelled = ClientError.outcomeUnknown(.cancelled)
+        guard !Task.isCancelled else { throw cancelled }
+        let promise = session.eventLoop.makePromise(of: Result<Value, ClientError>.self)
+        // The request is queued first, so a cancellation cannot overtake it on the event loop.
+        session.eventLoop.execute {
+            guard !session.value.isClosed else { return promise.succeed(.failure(cancelled)) }
+            start(session.value, token) { promise.succeed($0) }
         }
-        return (reply, applied)
-    }
-
-    /// Returns all items of one subject.
-    package func list(_ subject: DirectoryListRequest.Subject) throws -> [DirectoryChange] {
-        var items: [DirectoryChange] = []
-        var cursor: UInt64 = 0
-        repeat {
-            let reply: DirectoryListReply = try send(DirectoryListRequest(subject, cursor: cursor))
-            items += reply.items
-            cursor = reply.next
-        } while cursor != 0
-        return items
-    }
-
-    /// All profiles, in ascending order of their participants.
-    package func profiles() throws -> [ParticipantProfile] {
-        try list(.profiles).compactMap { if case .profile(let one) = $0 { one } else { nil } }
-    }
-
-    /// The participant's profile; `nil` if the directory has none.
-    package func profile(of id: ParticipantID) throws -> ParticipantProfile? {
-        guard id != .none else { return nil }
-        let reply: DirectoryListReply = try send(
-            DirectoryListRequest(.profiles, cursor: UInt64(id.rawValue) - 1, maximumItems: 1))
-        guard case .profile(let profile)? = reply.items.first, profile.participant == id else { return nil }
-        return profile
-    }
-
-    /// All merchants, in ascending order of their ids.
-    package func merchants() throws -> [Merchant] {
-        try list(.merchants).compactMap { if case .merchant(let one) = $0 { one } else { nil } }
-    }
-
-    /// The merchant with this number; `nil` if the directory has none.
-    package func merchant(_ id: MerchantID) throws -> Merchant? {
-        guard id != .zero else { return nil }
-        let reply: DirectoryListReply = try send(
-            DirectoryListRequest(.merchants, cursor: id.rawValue - 1, maximumItems: 1))
-        guard case .merchant(let merchant)? = reply.items.first, merchant.id == id else { return nil }
-        return merchant
-    }
-
-    /// Sends an operator's command. If the reply is lost, the command is not sent again.
-    package func operate(_ operation: Operation, at target: RequestTarget) throws -> OperateReply {
-        guard case .node(let node) = target else { return try send(OperateRequest(operation)) }
-        return try send(OperateRequest(operation, at: node))
-    }
-
-    // MARK: - Calls
-
-    private func timeout(_ seconds: Double? = nil) -> MonotonicTime.Span {
-        .milliseconds(UInt64(max(seconds ?? timeoutSeconds, 0.001) * 1_000))
-    }
-
-    package func send<R: Request>(_ request: R, within seconds: Double? = nil) throws -> R.Reply {
-        let body = try start(request, within: seconds).wait()
-        do { return try R.Reply.decode(body) } catch { throw ClientError.badReply(error) }
-    }
-
-    private func start(_ request: some Request, within seconds: Double?) -> EventLoopFuture<[UInt8]> {
-        let (worker, span) = (worker, timeout(seconds))
-        return loop.flatSubmit { worker.value.call(request, within: span) }
+        let result = await withTaskCancellationHandler {
+            await withCheckedContinuation { waiter in promise.futureResult.whenSuccess { waiter.resume(returning: $0) }
+            }
+        } onCancel: {
+            session.eventLoop.execute { session.value.cancel(token) }
+        }
+        // A client that was released meanwhile would have closed itself.
+        return try withExtendedLifetime(self) { result }.get()
     }
 }
 
-/// The part of a `SuanpanClient` that runs on its event loop.
-private final class Worker: ClientDriverOwner {
-    var driver: ClientDriver!
-    private var submits: [UInt64: (left: Int, completions: [Completion], promise: EventLoopPromise<[Completion]>)] = [:]
-    private var calls: [UInt64: EventLoopPromise<[UInt8]>] = [:]
-    private var listeners: [UInt64: @Sendable (FeedEvent) -> Void] = [:]
-    private var lastToken: UInt64 = 0
-
-    func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
-
-    func submit(_ instructions: [Instruction], within span: MonotonicTime.Span) -> EventLoopFuture<[Completion]> {
-        let promise = driver.loop.makePromise(of: [Completion].self)
-        lastToken += 1
-        let now = Clocks.monotonic()
-        let taken = driver.submit(instructions, identity: 0, deadline: now + span, token: lastToken, now: now)
-        if taken == instructions.count {
-            submits[lastToken] = (taken, [], promise)
-        } else {
-            promise.fail(ClientError.notTaken)
-        }
-        driver.scheduleIteration()
-        return promise.futureResult
-    }
-
-    func call(_ request: some Request, within span: MonotonicTime.Span) -> EventLoopFuture<[UInt8]> {
-        let promise = driver.loop.makePromise(of: [UInt8].self)
-        lastToken += 1
-        let now = Clocks.monotonic()
-        let taken = driver.call(request, deadline: now + span, token: lastToken, now: now)
-        if taken { calls[lastToken] = promise } else { promise.fail(ClientError.notTaken) }
-        driver.scheduleIteration()
-        return promise.futureResult
-    }
-
-    func subscribe(
-        to participant: ParticipantID, filter: FeedFilter, from cursor: FeedCursor, identity: Int,
-        _ handler: @escaping @Sendable (FeedEvent) -> Void
-    ) {
-        lastToken += 1
-        listeners[lastToken] = handler
-        driver.subscribe(
-            to: participant, filter: filter, from: cursor, identity: identity, token: lastToken,
-            now: Clocks.monotonic())
-        driver.scheduleIteration()
-    }
-
-    func driver(_ driver: ClientDriver, ended output: ClientOutput) {
-        for (token, event) in output.feeds { listeners[token]?(event) }
-        for completion in output.completions {
-            guard var submit = submits.removeValue(forKey: completion.token) else { continue }
-            submit.completions.append(completion)
-            submit.left -= 1
-            if submit.left == 0, submit.completions.allSatisfy({ $0.result == .refused(.wrongCluster) }),
-                let refusal = driver.core.topologyMismatch
-            {
-                submit.promise.fail(TopologyMismatch(description: refusal.message))
-            } else if submit.left == 0 {
-                submit.promise.succeed(submit.completions.sorted { $0.position < $1.position })
-            } else {
-                submits[completion.token] = submit
-            }
-        }
-        for call in output.calls {
-            guard let promise = calls.removeValue(forKey: call.token) else { continue }
-            switch call.result {
-            case .reply(_, let body): promise.succeed(body)
-            case .refused(let refusal) where refusal.code == .wrongCluster:
-                promise.fail(TopologyMismatch(description: refusal.message))
-            case .refused(let refusal): promise.fail(ClientError.refused(refusal))
-            case .unknown: promise.fail(ClientError.noReply(driver.errors))
-            }
-        }
+extension MonotonicTime.Span {
+    /// At least a millisecond, and at most a year.
+    init(_ duration: Duration) {
+        let bounded = min(max(duration, .milliseconds(1)), .seconds(365 * 86_400))
+        self.init(nanoseconds: UInt64(bounded / .nanoseconds(1)))
     }
 }

@@ -38,10 +38,12 @@ extension TLSCredentials {
         throw .unusable(detail: String(cString: X509_verify_cert_error_string(Int(error))) + hint, mayPass: isTime)
     }
 
+    /// The roles that the certificate names; none if it cannot be read.
+    package var uris: [String] { (try? Certificate.read(pem: certificatePEM, what: "certificate"))?.first?.uris ?? [] }
+
     /// Also checks that the certificate names `role` in `cluster`.
     package func check(_ role: CertificateHolder, in cluster: ClusterID) throws(TLSError) {
         try check()
-        let uris = try Certificate.read(pem: certificatePEM, what: "certificate")[0].uris
         let wanted = role.uri(cluster: cluster)
         guard uris.contains(wanted) else {
             throw .unusable(detail: "it names \(uris.joined(separator: ", ")), not \(wanted)")
@@ -71,6 +73,10 @@ package final class TLSContext {
     package let role: TLSRole
     private var trust: Trust
     private var current: OpaquePointer
+
+    /// OpenSSL frees its tables in `exit`, while an event loop may still use them. Call this before anything else uses
+    /// OpenSSL, in a program that ends without stopping its event loops.
+    package static func keepLibraryAtExit() { OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) }
 
     /// - Throws: `badMaterial`, `foreignRevocationList` or `keyMismatch` if the PEM texts cannot be used.
     package init(role: TLSRole, credentials: TLSCredentials) throws(TLSError) {

@@ -8,12 +8,14 @@ import LocalCluster
 import Node
 import Settlement
 import SuanpanClient
+import TLS
 import Workload
 
 /// Reads the command line and runs the command. Every error becomes one message and one exit code.
 package enum Program {
     package static func main() -> Never {
         Limits.check()
+        TLSContext.keepLibraryAtExit()
         do {
             let arguments = Array(CommandLine.arguments.dropFirst())
             try CommandNames.check(arguments)
@@ -65,7 +67,8 @@ package enum Program {
         // The node has written it to its log, which is standard error.
         case let error as NodeFailure: return error.isConfiguration ? ExitStatus.configuration : ExitStatus.failed
         case let error as LaunchError: code = error.exitCode
-        case is ConfigurationError, is TopologyMismatch: code = ExitStatus.configuration
+        case ClientError.outcomeUnknown(.cancelled): return report(LaunchError.interrupted)
+        case is ConfigurationError, ClientError.misconfigured: code = ExitStatus.configuration
         case is FlagError: code = ExitStatus.usage
         case is LoadError, is ClientError, is SettlementError, is DirectoryFile.ImportError, is CodeError:
             code = ExitStatus.failed

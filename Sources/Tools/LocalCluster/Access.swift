@@ -1,33 +1,31 @@
 import ClearingModel
 import CommandSupport
-import Glibc
-import LocalCluster
 import SuanpanClient
 import TLS
 import Wire
 
-/// Makes clients for the commands. Each command uses the certificate that its work needs, from the workspace.
-enum Access {
+/// Makes clients for the tools. Each one uses the certificate that its work needs, from the workspace.
+package enum Access {
     /// For changes to the directory, and for operations on nodes.
-    static func asOperator(_ workspace: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
-        try client(workspace, "operator", timeoutSeconds)
+    package static func asOperator(_ workspace: Workspace, timeout: Duration = .seconds(10)) throws -> SuanpanClient {
+        try client(workspace, "operator", timeout)
     }
 
     /// For reading the data of any participant.
-    static func asRegulator(_ workspace: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
-        try client(workspace, "regulator", timeoutSeconds)
+    package static func asRegulator(_ workspace: Workspace, timeout: Duration = .seconds(10)) throws -> SuanpanClient {
+        try client(workspace, "regulator", timeout)
     }
 
     /// For what everybody may read. A participant's own workspace has only its own certificate.
-    static func asAnybody(_ workspace: Workspace, timeoutSeconds: Double = 10) throws -> SuanpanClient {
+    package static func asAnybody(_ workspace: Workspace, timeout: Duration = .seconds(10)) throws -> SuanpanClient {
         let certificates = workspace.certificates
         let names = ["regulator", "operator"] + certificates.participants.map { Certificates.name(of: $0) }
         let usable = names.first { (try? identity($0, workspace)) != nil }
-        return try client(workspace, usable ?? names[0], timeoutSeconds)
+        return try client(workspace, usable ?? names[0], timeout)
     }
 
-    static func asParticipant(
-        _ participant: ParticipantID, _ workspace: Workspace, timeoutSeconds: Double = 10
+    package static func asParticipant(
+        _ participant: ParticipantID, _ workspace: Workspace, timeout: Duration = .seconds(10)
     ) throws -> SuanpanClient {
         guard workspace.hasCluster else { throw LaunchError.noCluster(workspace: workspace.root) }
         let certificates = workspace.certificates
@@ -38,11 +36,11 @@ enum Access {
                     + (known.isEmpty ? "no participant has one" : "those of \(known) are there")
                     + ". 'suanpan participants set \(participant) --certificate\(workspace.flag)' issues one")
         }
-        return try client(workspace, Certificates.name(of: participant), timeoutSeconds)
+        return try client(workspace, Certificates.name(of: participant), timeout)
     }
 
     /// The participant that moves money between the others and the central bank.
-    static func settlementAgent(
+    package static func settlementAgent(
         of participants: [Participant], in workspace: Workspace
     ) throws(LaunchError) -> ParticipantID {
         let agents = participants.filter { $0.kind == .settlementAgent && $0.status == .active }.map(\.id)
@@ -56,7 +54,7 @@ enum Access {
 
     /// The certificates of these participants, as far as they are in the workspace and valid. For a
     /// load.
-    static func identities(_ participants: [ParticipantID], _ workspace: Workspace) -> [ClientIdentity] {
+    package static func identities(_ participants: [ParticipantID], _ workspace: Workspace) -> [ClientIdentity] {
         var identities: [ClientIdentity] = []
         for participant in workspace.certificates.participants where participants.contains(participant) {
             let name = Certificates.name(of: participant)
@@ -70,20 +68,20 @@ enum Access {
     }
 
     /// The same participants, but with one certificate for all of them.
-    static func bureau(_ workspace: Workspace) throws -> [ClientIdentity] {
+    package static func bureau(_ workspace: Workspace) throws -> [ClientIdentity] {
         let participants = workspace.certificates.participants
         return participants.isEmpty ? [] : [try bureau(for: participants, workspace)]
     }
 
     /// One certificate that names all these participants, like the certificate of a service bureau.
-    static func bureau(for participants: [ParticipantID], _ workspace: Workspace) throws -> ClientIdentity {
+    package static func bureau(for participants: [ParticipantID], _ workspace: Workspace) throws -> ClientIdentity {
         let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
         let issue = { @Sendable in try certificates.bureau(participants, cluster: cluster) }
         return ClientIdentity(credentials: try issue(), participants: participants, renew: issue)
     }
 
     /// The certificates of a service bureau for any number of participants. A certificate has room for some 1,600.
-    static func bureaus(for participants: [ParticipantID], _ workspace: Workspace) throws -> [ClientIdentity] {
+    package static func bureaus(for participants: [ParticipantID], _ workspace: Workspace) throws -> [ClientIdentity] {
         let size = 1_500
         return try stride(from: 0, to: participants.count, by: size).map { first in
             try bureau(for: Array(participants[first...].prefix(size)), workspace)
@@ -109,29 +107,26 @@ enum Access {
     }
 
     private static func client(
-        _ workspace: Workspace, _ name: String, _ timeoutSeconds: Double
+        _ workspace: Workspace, _ name: String, _ timeout: Duration
     ) throws -> SuanpanClient {
-        guard timeoutSeconds > 0, timeoutSeconds <= 86_400 else {
+        guard timeout > .zero, timeout <= .seconds(86_400) else {
             throw FlagError("--timeout is out of range: give 1ms to 24h")
         }
         let topology = try workspace.topology()
         try workspace.requireRunning()
-        // Writing to a closed connection raises SIGPIPE, which would end the command. When the signal is ignored, only
-        // that connection fails.
-        signal(SIGPIPE, SIG_IGN)
         return try SuanpanClient(
-            topology: topology, identities: [identity(name, workspace)], timeoutSeconds: timeoutSeconds)
+            topology: topology, identities: [identity(name, workspace)], timeout: timeout)
     }
 }
 
 extension Workspace {
     /// Runs a query, which changes nothing. If the cluster is unavailable, the error says where to look.
-    func query<Reply>(_ request: () throws -> Reply) throws -> Reply {
+    package nonisolated(nonsending) func query<Reply>(_ request: () async throws -> Reply) async throws -> Reply {
         do {
-            return try request()
+            return try await request()
         } catch ClientError.refused(let refusal) where refusal.code.isTransient {
             throw LaunchError.unavailable(refusal.message, in: self)
-        } catch ClientError.noReply {
+        } catch ClientError.outcomeUnknown(.noReply) {
             throw LaunchError.unavailable("no reply in time", in: self)
         }
     }
@@ -139,7 +134,7 @@ extension Workspace {
 
 extension LaunchError {
     /// - Parameter reason: what the cluster lacks, as in `no leader in shard 1`.
-    static func unavailable(_ reason: String, in workspace: Workspace) -> LaunchError {
+    package static func unavailable(_ reason: String, in workspace: Workspace) -> LaunchError {
         .failed("the cluster is unavailable: \(reason): see 'suanpan cluster status\(workspace.flag)'")
     }
 }

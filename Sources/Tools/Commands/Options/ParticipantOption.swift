@@ -18,13 +18,13 @@ struct ParticipantOption: ExpressibleByArgument {
     /// A plain number is an id, and needs no cluster. Anything else is looked up in the directory.
     ///
     /// - Parameter flag: the option's name, for errors.
-    func id(in workspace: Workspace, flag: String = "participant") throws -> ParticipantID {
+    func id(in workspace: Workspace, flag: String = "participant") async throws -> ParticipantID {
         if let id = try ParticipantNames.id(in: text, flag: flag) { return id }
         let client = try Access.asAnybody(workspace)
         defer { client.close() }
         let profiles: [ParticipantProfile]
         do {
-            profiles = try client.profiles()
+            profiles = try await client.profiles()
         } catch {
             // A usage error, because exit code 1 would say that an earlier try of the same payment was rejected too.
             throw FlagError("\(flag) '\(text)' cannot be looked up in the directory (\(error)): give the id")
@@ -36,10 +36,22 @@ struct ParticipantOption: ExpressibleByArgument {
 extension ParticipantNames {
     /// The names of these participants, to show them. There are none if the directory does not reply soon: payments
     /// do not depend on it.
-    init(of ids: [ParticipantID], in workspace: Workspace) {
-        let client = ids.isEmpty ? nil : try? Access.asAnybody(workspace, timeoutSeconds: 2)
-        defer { client?.close() }
+    init(of ids: [ParticipantID], in workspace: Workspace) async {
+        guard !ids.isEmpty, let client = try? Access.asAnybody(workspace, timeout: .seconds(2)) else {
+            self.init([])
+            return
+        }
+        defer { client.close() }
         let ids = Set(ids)
-        self.init((try? ids.count > 8 ? client?.profiles() : ids.compactMap { try client?.profile(of: $0) }) ?? [])
+        var profiles: [ParticipantProfile] = []
+        do {
+            if ids.count > 8 { profiles = try await client.profiles() }
+            for id in ids where ids.count <= 8 {
+                if let profile = try await client.profile(of: id) { profiles.append(profile) }
+            }
+        } catch {
+            // The ids are shown without names.
+        }
+        self.init(profiles)
     }
 }

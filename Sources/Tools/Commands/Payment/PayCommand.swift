@@ -161,14 +161,6 @@ func parseWait(_ text: String) throws(FlagError) -> Double {
 }
 
 extension SuanpanClient {
-    /// An id for a new payment, with the present business day.
-    func newID(debtor: ParticipantID, instructing: ParticipantID) throws -> TransactionID {
-        let day = try payableDay(of: topology.slots.home(of: debtor))
-        // The microseconds since midnight UTC. So two commands practically never use the same id.
-        let sequence = Clocks.wall().rawValue % 86_400_000_000
-        return TransactionID(debtor: debtor, instructing: instructing, day: day, sequence: sequence)
-    }
-
     /// The id of a payment that the user can type again with `--id`. Then it is paid only once.
     ///
     /// - Parameter given: the id of the first try; `nil` = this is the first try, so it gets a new id.
@@ -218,6 +210,7 @@ extension SuanpanClient {
             // An expired payment may have been accepted, so its outcome is unknown.
             return decision.status == .expired ? .expired : .decided(decision)
         } catch let error as ClientError {
+            if case .misconfigured = error { throw error }
             // The cluster has not replied to the query. That says nothing about the payment.
             if case .refused(let refusal) = error { return .refused(refusal.code) }
             return .unknown

@@ -98,6 +98,7 @@ struct SettleCommand: ParsableCommand {
 
     /// A shard may have no leader for a while, all nodes may be down, and a disk may be full.
     private static func isTransient(_ error: any Error) -> Bool {
+        if case ClientError.misconfigured = error { return false }
         if error is ClientError { return true }
         switch error as? LaunchError {
         case .file?, .notRunning?: return true

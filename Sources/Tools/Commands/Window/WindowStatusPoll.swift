@@ -51,8 +51,6 @@ struct WindowStatusPoll {
 }
 
 extension SuanpanClient {
-    var clearingShards: [ShardID] { topology.placements.map(\.shard).filter { !$0.isDirectory } }
-
     /// Joins the reports of all shards for a window.
     ///
     /// - Throws: `SettlementError.notClosed` if a shard has not closed the window yet.
