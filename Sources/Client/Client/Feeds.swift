@@ -26,15 +26,12 @@ public struct FeedCursor: Hashable, Sendable, CustomStringConvertible {
 
     /// For a shard that the cursor does not know, the start.
     package subscript(shard: ShardID) -> Ordinal {
-        let position = Int(shard.rawValue) - 1
-        return next.indices.contains(position) ? next[position] : .zero
+        get { next.indices.contains(Int(shard.rawValue) - 1) ? next[Int(shard.rawValue) - 1] : .zero }
+        set { if next.indices.contains(Int(shard.rawValue) - 1) { next[Int(shard.rawValue) - 1] = newValue } }
     }
 
     /// Moves the cursor past what was received. Keep it together with what you have booked.
-    package mutating func pass(_ part: FeedPart) {
-        let position = Int(part.shard.rawValue) - 1
-        if next.indices.contains(position) { next[position] = part.next }
-    }
+    package mutating func pass(_ part: FeedPart) { self[part.shard] = part.next }
 
     /// The text form, to store.
     public var description: String {

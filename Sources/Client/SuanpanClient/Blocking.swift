@@ -76,4 +76,8 @@ extension SuanpanClient {
     }
     package func merchants() throws -> [Merchant] { try blocking { try await self.merchants() } }
     package func merchant(_ id: MerchantID) throws -> Merchant? { try blocking { try await self.merchant(id) } }
+    package func operate(_ operation: Operation, at target: RequestTarget) throws -> OperateReply {
+        guard case .node(let node) = target else { return try send(OperateRequest(operation)) }
+        return try send(OperateRequest(operation, at: node))
+    }
 }

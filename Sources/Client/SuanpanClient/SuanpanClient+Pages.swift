@@ -122,6 +122,11 @@ extension SuanpanClient {
         return items
     }
 
+    /// All participants of the directory, in ascending order of their ids.
+    package func allParticipants() async throws(ClientError) -> [Participant] {
+        try await list(.participants).compactMap { if case .participant(let one) = $0 { one } else { nil } }
+    }
+
     /// All profiles, in ascending order of their participants.
     package func profiles() async throws(ClientError) -> [ParticipantProfile] {
         try await list(.profiles).compactMap { if case .profile(let one) = $0 { one } else { nil } }

@@ -133,6 +133,10 @@ extension Workspace {
 }
 
 extension LaunchError {
+    package static func unknownParticipant(_ id: ParticipantID, in workspace: Workspace) -> LaunchError {
+        .failed("there is no participant \(id): 'suanpan participants list\(workspace.flag)' shows all of them")
+    }
+
     /// - Parameter reason: what the cluster lacks, as in `no leader in shard 1`.
     package static func unavailable(_ reason: String, in workspace: Workspace) -> LaunchError {
         .failed("the cluster is unavailable: \(reason): see 'suanpan cluster status\(workspace.flag)'")

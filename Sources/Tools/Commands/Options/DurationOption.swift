@@ -20,6 +20,10 @@ struct DurationOption: ExpressibleByArgument, CustomStringConvertible, Comparabl
 
     /// What a command may wait for.
     static let timeouts = DurationOption(argument: "1ms")!...DurationOption(argument: "24h")!
+    /// The same, or no wait at all.
+    static let waits = DurationOption(seconds: 0)...timeouts.upperBound
+    /// What an authoriser may take.
+    static let responseTimeouts = DurationOption(argument: "100ms")!...DurationOption(argument: "10m")!
 
     static func < (a: Self, b: Self) -> Bool { a.seconds < b.seconds }
     static func == (a: Self, b: Self) -> Bool { a.seconds == b.seconds }

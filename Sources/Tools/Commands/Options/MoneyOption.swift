@@ -78,9 +78,3 @@ extension Access {
         }
     }
 }
-
-extension LaunchError {
-    static func unknownParticipant(_ id: ParticipantID, in workspace: Workspace) -> LaunchError {
-        .failed("there is no participant \(id): 'suanpan participants list\(workspace.flag)' shows all of them")
-    }
-}

@@ -1,0 +1,74 @@
+import AsyncAlgorithms
+import ClearingModel
+import Client
+import CommandSupport
+import SuanpanClient
+import Text
+
+extension SuanpanClient {
+    /// Replays the notifications of shards, from the oldest payment that they keep to where their logs end now. That
+    /// takes seconds for millions of payments, so look up a single one with `payment`.
+    ///
+    /// - Parameters:
+    ///   - participant: whose payments to receive; `none` = all that the certificate may see.
+    ///   - isComplete: whether nothing more is wanted; `nil` = everything is wanted.
+    /// - Returns: `isExpired` says that payments may be missing, because the cluster no longer keeps their day. Later
+    ///   payments follow from `cursor` on.
+    /// - Throws: `LaunchError` if a shard has no leader, or `CancellationError`.
+    package func pastPayments<Collected>(
+        of participant: ParticipantID, _ filter: FeedFilter, from shards: [ShardID], in workspace: Workspace,
+        into start: Collected, until isComplete: ((Collected) -> Bool)? = nil,
+        _ collect: (inout Collected, [FeedLine]) -> Void
+    ) async throws -> (collected: Collected, isExpired: Bool, cursor: FeedCursor) {
+        var (collected, isExpired, cursor) = (start, false, FeedCursor.now(of: topology))
+        for shard in shards { cursor[shard] = .zero }
+        if isComplete?(collected) == true { return (collected, isExpired, cursor) }
+
+        // The first batch of a subscription from now on says where the shard's log ends.
+        var ends: [ShardID: Ordinal] = [:]
+        try await read(events(of: participant, filter: filter), from: shards, in: workspace) { batch in
+            if let batch, ends[batch.shard] == nil { ends[batch.shard] = batch.cursor[batch.shard] }
+            return shards.allSatisfy { ends[$0] != nil }
+        }
+        var grace: ContinuousClock.Instant?
+        try await read(events(of: participant, filter: filter, from: cursor), from: shards, in: workspace) { batch in
+            guard let batch else {
+                let all = shards.reduce(0) { $0 + ends[$1]!.rawValue }
+                let read = shards.reduce(0) { $0 + min(ends[$1]!, cursor[$1]).rawValue }
+                Terminal.note("reading the payments that the cluster keeps: \(read * 100 / max(all, 1))%")
+                return false
+            }
+            collect(&collected, batch.events)
+            (isExpired, cursor) = (isExpired || batch.mayHaveGaps, batch.cursor)
+            let isAtEnd = shards.allSatisfy { cursor[$0] >= ends[$0]! }
+            guard let isComplete else { return isAtEnd }
+            // The replica that has reported where its log ends may lag a little.
+            if isAtEnd, grace == nil { grace = .now + .seconds(3) }
+            return isComplete(collected) || grace.map { $0 < .now } == true
+        }
+        return (collected, isExpired, cursor)
+    }
+
+    /// Passes each batch to `isDone`, and `nil` every three seconds, until it returns `true`.
+    private func read(
+        _ stream: EventStream, from shards: [ShardID], in workspace: Workspace, until isDone: (EventBatch?) -> Bool
+    ) async throws {
+        // A node that serves a subscription sends a batch every second.
+        var silent = Set(shards)
+        let ticks = AsyncTimerSequence(interval: .seconds(3), clock: .continuous).map { _ in EventBatch?.none }
+        for try await batch in merge(stream.map { Optional($0) }, ticks) {
+            if let batch {
+                silent.remove(batch.shard)
+            } else {
+                let statuses = silent.isEmpty ? [] : try await windowStatuses()
+                let leaderless = statuses.filter { $0.reply == nil && silent.contains($0.shard) }.map(\.shard)
+                guard leaderless.isEmpty else {
+                    throw LaunchError.unavailable("no leader in \(leaderless.named)", in: workspace)
+                }
+                silent = Set(shards)
+            }
+            if isDone(batch) { return }
+        }
+        throw CancellationError()
+    }
+}
