@@ -70,6 +70,13 @@ package struct Completion: Hashable, Sendable {
     package var position: UInt32
     package var id: TransactionID
     package var result: RecordResult
+
+    package init(token: UInt64, position: UInt32, id: TransactionID, result: RecordResult) {
+        self.token = token
+        self.position = position
+        self.id = id
+        self.result = result
+    }
 }
 
 package enum CallResult: Sendable {

@@ -14,7 +14,8 @@ private final class Elsewhere: TaskExecutor {
 
 /// For callers that are not `async` yet.
 package func blocking<Value: Sendable>(_ work: @escaping @Sendable () async throws -> Value) throws -> Value {
-    let (result, done) = (Mutex<Result<Value, any Error>?>(nil), DispatchSemaphore(value: 0))
+    let result = Mutex<Result<Value, any Error>?>(nil)
+    let done = DispatchSemaphore(value: 0)
     Task.detached(executorPreference: Elsewhere()) {
         let value: Result<Value, any Error>
         do { value = .success(try await work()) } catch { value = .failure(error) }
