@@ -166,11 +166,9 @@ extension RealProcesses {
         #expect(cluster.processes.isEmpty)
         try cluster.upAgain()
         try expectNewBanks()
+        // They outlive a crash and a restart of the only node.
         try cluster.kill(.all)
-        #expect(cluster.processes.isEmpty)
         try cluster.restart(.all)
-        try expectNewBanks()
-        // They outlive a restart of the only node.
         try cluster.restart(.all)
         #expect(try cluster.status().banks?.pid == last)
     }

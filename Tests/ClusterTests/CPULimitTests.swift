@@ -3,7 +3,7 @@ import Testing
 
 extension TimedProcesses {
     /// Whether the kernel lets this test make a control group that can limit CPU time.
-    private static let canLimitCPU = ["/sys/fs/cgroup/cpu", "/sys/fs/cgroup"].contains { top in
+    static let canLimitCPU = ["/sys/fs/cgroup/cpu", "/sys/fs/cgroup"].contains { top in
         let group = "\(top)/suanpan-test-\(getpid())"
         guard mkdir(group, 0o755) == 0 else { return false }
         defer { rmdir(group) }

@@ -48,7 +48,7 @@ extension RealProcesses {
             #expect(try (cluster.node(2).pid == before) == (fault == "pause"))
         }
         let banks = try cluster.mustRun(["cluster", "kill", "banks", "--for", "100ms"])
-        #expect(banks.out.hasSuffix("restarted: the simulated banks\n"), "\(banks)")
+        #expect(banks.out.hasSuffix("ended: outage of all banks\n"), "\(banks)")
         #expect(try cluster.mustRun(["cluster", "faults", "--json"]).out == "[]\n")
     }
 
@@ -77,9 +77,7 @@ extension RealProcesses {
         #expect(try cluster.node(2).state == "paused")
         command.signal(SIGKILL)
         _ = try command.wait()
-        let faults = try cluster.mustRun(["cluster", "faults"])
-        #expect(faults.out.contains("cluster heal  power-off of node 2"), "\(faults)")
-        try cluster.mustRun(["cluster", "heal"])
+        try eventually("the end of the fault") { try cluster.run("cluster", "faults").out == "no injected faults\n" }
         try cluster.awaitCaughtUp()
         #expect(try cluster.node(2).pid != before)
 
@@ -91,16 +89,21 @@ extension RealProcesses {
         try cluster.mustRun(["cluster", "disk", "3", "--stall"])
         let other = try cluster.run("cluster", "clock", "1", "--ahead", "3s")
         #expect(other.error.contains("fault injection is disabled on node 1"), "\(other)")
+    }
 
-        /// The watchdog of a process that writes this before it ends.
-        func watch(_ lastWords: String) throws {
-            let line = "echo \(lastWords) | \"$0\" cluster heal --after-parent --dir \"$1\""
-            let watchdog = try cluster.launch(["sh", "-c", line, LocalCluster.binary(), cluster.directory]).wait()
-            #expect(watchdog.code == 0, "\(watchdog)")
+    @Test func oneBankFailsAndReturns() throws {
+        let cluster = try LocalCluster.up(nodes: 1, shards: 1, banksAuthorise: true, "--replicas", "1")
+        defer { cluster.end() }
+        func pay(debtor: Int) throws -> Outcome {
+            try cluster.run(
+                "pay", "--debtor", "\(debtor)", "--creditor", "2", "--amount", "1.00", "--currency", "CNY",
+                "--authorise")
         }
-        try watch("done")
-        #expect(try cluster.mustRun(["cluster", "faults"]).out.contains("stalled disk of node 3"))
-        try watch("")
-        #expect(try cluster.mustRun(["cluster", "faults"]).out == "no injected faults\n")
+        try cluster.mustRun(["cluster", "kill", "bank:17"])
+        #expect(try cluster.status().banks?.authorising == 29)
+        try eventually("a timeout at bank 17") { try pay(debtor: 17).out.contains("AB05") }
+        try eventually("an approval by bank 18") { try pay(debtor: 18).code == 0 }
+        try cluster.mustRun(["cluster", "heal"])
+        try eventually("an approval by bank 17") { try pay(debtor: 17).code == 0 }
     }
 }

@@ -45,7 +45,7 @@ extension RealProcesses {
         #expect(log.contains("shards=\"directory 1 2\" unreachable=\"node 1: ") && log.contains("; node 2: "), "\(log)")
 
         // Two nodes are the last quorum.
-        let warning = "the directory and shards 1 2 will have no quorum: payments wait until a node is back"
+        let warning = "the directory and shards 1 2 will have no quorum: payments wait until the fault is over"
         let paused = try cluster.run("cluster", "pause", "2")
         #expect(paused.code == 0 && paused.error.contains(warning), "\(paused)")
         try cluster.resume(.node(2))

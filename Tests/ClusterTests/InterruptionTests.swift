@@ -25,11 +25,12 @@ extension RealProcesses {
         try cluster.mustRun(up + ["--detach"])
         #expect(try cluster.submit(Payment(sequence: 1)).code == 0)
 
-        // The command needs this lock after it has stopped node 1, in order to start that node again.
-        let restart = try cluster.holding("faults.lock") {
+        let restart = try blocking(1, of: cluster) {
             let restart = try cluster.start("cluster", "restart", "1,2")
-            try restart.awaitOpening("faults.lock")
+            try restart.awaitWhileRunning("the stop of node 1") { restart.error.contains("node 1: stopping") }
             restart.signal(SIGINT)
+            // The signal must reach the supervisor before the node is back.
+            usleep(500_000)
             return restart
         }
         let restarted = try restart.wait()
@@ -49,7 +50,7 @@ extension RealProcesses {
         let halves = "stopped: nodes 1, 3\nstill stopping: node 2\n"
         #expect(stopped.code == 130 && stopped.error.contains(halves), "\(stopped)")
         try goOn(cluster, after: stopped)
-        #expect(cluster.processes.isEmpty)
+        try eventually("no process is left") { cluster.processes.isEmpty }
 
         try cluster.expectValidAudit()
         for node in [2, 3] {
@@ -68,14 +69,14 @@ extension RealProcesses {
         defer { cluster.end() }
         let first = try cluster.upInForeground(
             ["cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "30", "--no-authorisation"])
-        let restart = try cluster.holding("faults.lock") {
+        let (restart, down) = try blocking(1, of: cluster) {
             let restart = try cluster.start("cluster", "restart", "all")
-            try restart.awaitOpening("faults.lock")
-            try restart.suspend()
-            return restart
+            try restart.awaitWhileRunning("the stop of node 1") { restart.error.contains("node 1: stopping") }
+            let down = try cluster.start("cluster", "down")
+            try down.awaitWhileRunning("the stop of node 2") { try cluster.node(2).state == "stopped" }
+            return (restart, down)
         }
-        try cluster.down()
-        restart.signal(SIGCONT)
+        #expect(try down.wait().code == 0)
         let restarted = try restart.wait()
         #expect(restarted.code == 69 && restarted.error.contains("does not run"), "\(restarted)")
         let left = try first.wait()
@@ -84,7 +85,7 @@ extension RealProcesses {
     }
 
     /// Keeps a node from ending meanwhile: the node reads its certificate again, and finds a pipe that stays silent.
-    private func blocking(_ node: Int, of cluster: LocalCluster, _ body: () throws -> Outcome) throws -> Outcome {
+    func blocking<Result>(_ node: Int, of cluster: LocalCluster, _ body: () throws -> Result) throws -> Result {
         let pid = try #require(try cluster.node(node).pid)
         let path = "\(cluster.path)/certificates/node-\(node).pem"
         try #require(rename(path, path + ".kept") == 0 && mkfifo(path, 0o600) == 0)

@@ -71,6 +71,7 @@ final class LocalCluster {
             echo held
             cat >/dev/null
             "$0" cluster kill all --dir "$1/cluster" >/dev/null 2>&1
+            "$0" cluster down --dir "$1/cluster" >/dev/null 2>&1
             if [ -n "$2" ]; then umount -l "$1/cluster"; fi
             rm -rf "$1"
             """
@@ -200,19 +201,6 @@ final class LocalCluster {
         let up = try start(arguments)
         try up.awaitWhileRunning("the cluster") { up.error.contains("running in the foreground") }
         return up
-    }
-
-    /// Holds a lock of the workspace meanwhile. A command that needs the lock waits at that step.
-    func holding<Result>(_ lock: String, _ body: () throws -> Result) throws -> Result {
-        let descriptor = open("\(path)/\(lock)", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw Failure("cannot open \(lock): \(String(cString: strerror(errno)))") }
-        defer {
-            // A child that another test starts at this moment still has a copy of the descriptor.
-            flock(descriptor, LOCK_UN)
-            close(descriptor)
-        }
-        try eventually("the lock \(lock)") { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }
-        return try body()
     }
 
     // MARK: - Processes

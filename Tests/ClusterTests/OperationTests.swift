@@ -47,7 +47,7 @@ extension RealProcesses {
         #expect(mistyped.code == 1 && mistyped.error.contains("connected as incarnation 2"), "\(mistyped)")
         let taken = try cluster.run("cluster", "rejoin", "3", "--incarnation", "2")
         #expect(taken.code == 0 && taken.out.contains("3.2"), "\(taken)")
-        // The launcher does not know the number that was given by hand; it never gives one twice.
+        // The supervisor does not know the number that was given by hand; it never gives one twice.
         let runs = try cluster.run("cluster", "rejoin", "3")
         #expect(runs.code != 0, "\(runs)")
         let absent = try cluster.run("cluster", "rejoin", "3", "--incarnation", "1")

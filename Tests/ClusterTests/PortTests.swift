@@ -17,33 +17,7 @@ extension RealProcesses {
             #expect(lines.contains { $0.hasPrefix("1/1 ") && $0.hasSuffix(" \(cluster.directory)") }, "\(list)")
         }
         let json = try first.launch([LocalCluster.binary(), "cluster", "list", "--json"]).wait()
-        #expect(json.out.contains("{\"workspace\": \"\(first.directory)\", \"running\": 1, "), "\(json)")
-    }
-
-    @Test func aNewClusterWaitsForItsPorts() throws {
-        let cluster = try LocalCluster()
-        defer { cluster.end() }
-        try interruptWaitForPorts { try cluster.start("cluster", "up") }
-        #expect(!FileManager.default.fileExists(atPath: cluster.path))
-    }
-
-    @Test(arguments: [["demo"], ["bench", "--case", "lone", "--commit", "this"]])
-    func aCommandWithItsOwnClusterWaitsForPorts(command: [String]) throws {
-        let place = try DiskPlace()
-        defer { place.end() }
-        try interruptWaitForPorts { try place.launch(command + ["--dir", place.clusters]) }
-        #expect(try place.leftovers.isEmpty)
-    }
-
-    @Test func aStoppedClusterWaitsOnlyForNewPorts() throws {
-        let cluster = try LocalCluster.small()
-        defer { cluster.end() }
-        try cluster.down()
-        let topology = cluster.text("topology.yaml")
-        try interruptWaitForPorts { try cluster.start("cluster", "up", "--ports", "7000") }
-        #expect(cluster.text("topology.yaml") == topology)
-        let up = try withPortLock { try cluster.mustRun(["cluster", "up", "--detach"]) }
-        #expect(!up.error.contains("waiting"), "\(up)")
+        #expect(json.out.contains("\"running\":1,\"workspace\":\"\(first.directory)\"}"), "\(json)")
     }
 
     /// Ctrl-C removes a new cluster. A cluster that only gets new ports has payments, and must stay.
@@ -66,25 +40,6 @@ extension RealProcesses {
         #expect(try cluster.submit(payment).json["status"] as? String == "duplicate")
     }
 
-    /// Starts a command while another cluster chooses its ports. Expects that it waits, says so, and ends at Ctrl-C.
-    private func interruptWaitForPorts(of start: () throws -> Child) throws {
-        try withPortLock {
-            let command = try start()
-            try eventually("the reason of the wait") { command.error.contains("waiting until another cluster") }
-            command.signal(SIGINT)
-            let outcome = try command.wait()
-            #expect(outcome.code == 130, "\(outcome)")
-        }
-    }
-
-    private func withPortLock<Result>(_ body: () throws -> Result) throws -> Result {
-        let lock = open("/tmp/suanpan-ports.lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0o666)
-        defer { close(lock) }
-        let isLocked = flock(lock, LOCK_EX) == 0
-        try #require(isLocked)
-        return try body()
-    }
-
     @Test func aClusterThatCannotBeRememberedStarts() throws {
         // The command knows no stopped cluster. In the network of the other tests, it could take the ports of one.
         let cluster = try LocalCluster(ownNetwork: true)
@@ -93,8 +48,6 @@ extension RealProcesses {
         let flags = ["--nodes", "1", "--shards", "1", "--replicas", "1", "--participants", "0"]
         let up = try cluster.launch(program + ["up", "--detach", "--dir", cluster.directory] + flags).wait()
         #expect(up.code == 0, "\(up)")
-        let list = try cluster.launch(program + ["list"]).wait()
-        #expect(list.out.contains(cluster.directory), "it runs: \(list)")
     }
 
     @Test func filesForOtherMachines() throws {

@@ -15,7 +15,7 @@ struct RealProcesses {
         let status = try cluster.status()
         #expect(status.nodes.map(\.id) == [1, 2, 3])
         #expect(status.nodes.allSatisfy { $0.state == "running" && !$0.city.isEmpty && !$0.dataCentre.isEmpty })
-        #expect(Set(status.nodes.compactMap(\.pid)) == Set(cluster.processes))
+        #expect(Set(status.nodes.compactMap(\.pid) + [try cluster.supervisor()]) == Set(cluster.processes))
         #expect(status.shards.map(\.id) == [1, 2, 3, 4])
         #expect(status.shards.allSatisfy { $0.term > 0 && Set($0.replicas) == [1, 2, 3] })
         try cluster.awaitLeaders()

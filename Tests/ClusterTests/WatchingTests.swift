@@ -127,7 +127,7 @@ extension RealProcesses {
             guard up.isRunning else { throw Failure("\(try up.wait())") }
             return up.out.contains("\"shards\"")
         }
-        // A node that another terminal restarts belongs to the launcher again.
+        // A node that another terminal restarts belongs to the supervisor too.
         try cluster.restart(.node(1))
         let load = try Load(cluster, rate: 500, seconds: 30)
         try load.awaitSecond(1)
@@ -144,7 +144,7 @@ extension RealProcesses {
         #expect(cluster.processes.isEmpty)
     }
 
-    @Test func aLauncherWithoutNodes() throws {
+    @Test func aSupervisorWithoutNodes() throws {
         let cluster = try LocalCluster()
         defer { cluster.end() }
         let up = try cluster.start(
@@ -154,16 +154,5 @@ extension RealProcesses {
         let ended = try up.wait()
         #expect(ended.code == 1 && ended.error.contains("no node runs any more"), "\(ended)")
         #expect(cluster.processes.isEmpty)
-    }
-
-    @Test func aLauncherThatIsKilled() throws {
-        let cluster = try LocalCluster()
-        defer { cluster.end() }
-        let up = try cluster.start("cluster", "up", "--nodes", "3", "--shards", "1", "--participants", "0", "--json")
-        try eventually("the cluster", seconds: 30) { up.out.contains("\"shards\"") }
-        #expect(try cluster.status().banks?.pid != nil)
-        up.signal(SIGKILL)
-        #expect(try up.wait().code == 128 + SIGKILL)
-        try eventually("the end of its nodes and banks") { cluster.processes.isEmpty }
     }
 }

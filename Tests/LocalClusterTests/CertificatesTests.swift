@@ -1,6 +1,7 @@
 import ClearingModel
 import Foundation
 import LocalCluster
+import Synchronization
 import TLS
 import Testing
 
@@ -9,17 +10,15 @@ struct CertificatesTests {
     private let temporary: TemporaryDirectory
     private let directory: Workspace
 
-    init() throws {
+    init() async throws {
         temporary = try TemporaryDirectory()
         directory = Workspace(path: temporary.path + "/cluster")
         var plan = try TopologyPlan(nodes: 3, shards: 1, replicas: 3)
         for place in plan.nodes.indices { plan.nodes[place].address = "192.0.2.\(place + 1)" }
-        try launcher().create(Launcher.Request(plan: plan, participants: 0), isForHere: false)
+        try await directory.create(NewCluster(plan: plan, participants: 0))
     }
 
-    private func launcher(_ progress: @escaping (String) -> Void = { _ in }) -> Launcher {
-        Launcher(workspace: directory, format: { _, _, _ in }, progress: progress)
-    }
+    private var changes: CertificateChanges { CertificateChanges(directory) { _ in } }
 
     private func certificate(_ name: String) throws -> [UInt8] {
         try FileStore.bytes(directory.certificates.certificate(name))
@@ -43,61 +42,61 @@ struct CertificatesTests {
         ("regulatr", "did you mean 'regulator'?"), ("nodes-2", "did you mean 'node-2'?"),
         ("node-22", "'suanpan cluster certificates --dir "), ("3", "'suanpan cluster certificates --dir "),
     ])
-    func aNameThatIsNotThere(name: String, advice: String) throws {
-        let error = #expect(throws: LaunchError.self) { try launcher().revokeCertificates([name]) }
+    func aNameThatIsNotThere(name: String, advice: String) async throws {
+        let error = await #expect(throws: LaunchError.self) { try await changes.revoke([name]) }
         #expect(error?.exitCode == 64 && error?.description.contains(advice) == true, "\(error as Any)")
     }
 
     /// Somebody has stolen a key, and the operator has renewed the certificate before revoking it.
-    @Test func formerCertificatesAreRevokedToo() throws {
-        let launcher = launcher()
+    @Test func formerCertificatesAreRevokedToo() async throws {
         let names = directory.certificates.names
         let first = try certificate("regulator")
-        _ = try launcher.renewCertificates(["regulator"])
+        _ = try await changes.renew(["regulator"])
         let second = try certificate("regulator")
         #expect(try statuses(first, second) == [.valid, .valid])
-        try launcher.revokeCertificates(["regulator"])
+        try await changes.revoke(["regulator"])
         #expect(try statuses(first, second) == [.revoked, .revoked])
-        _ = try launcher.renewCertificates(["regulator"])
+        _ = try await changes.renew(["regulator"])
         #expect(try statuses(first, second, certificate("regulator")) == [.revoked, .revoked, .valid])
         #expect(directory.certificates.names == names)
     }
 
-    @Test func formerCertificatesOfTwoAuthorities() throws {
-        var notes: [String] = []
-        let launcher = launcher { notes.append($0) }
+    @Test func formerCertificatesOfTwoAuthorities() async throws {
+        let heard = Mutex<[String]>([])
+        var notes: [String] { heard.withLock { $0 } }
+        let changes = CertificateChanges(directory) { note in heard.withLock { $0.append(note) } }
         let old = try certificate("regulator")
         // After each step, the files have to be copied.
-        for _ in 1...2 { try launcher.replaceAuthority() }
+        for _ in 1...2 { try await changes.replaceAuthority() }
         let new = try certificate("regulator")
-        _ = try launcher.renewCertificates(["regulator"])
+        _ = try await changes.renew(["regulator"])
         #expect(try statuses(old, new) == [.valid, .valid])
 
-        notes = []
-        try launcher.revokeCertificates(["operator"])
+        heard.withLock { $0 = [] }
+        try await changes.revoke(["operator"])
         #expect(notes.contains { $0.contains("certificates of the old authority cannot be revoked") }, "\(notes)")
-        let next = try #require(try launcher.unfinishedReplacement())
+        let next = try #require(try changes.unfinishedReplacement())
         #expect(next.contains("--new-authority --dir \(directory.root)' continues with step 3 of 3"), "\(next)")
-        notes = []
-        try launcher.replaceAuthority()
+        heard.withLock { $0 = [] }
+        try await changes.replaceAuthority()
         #expect(notes.contains { $0.hasPrefix("copy revoked.pem and then ca.pem") }, "\(notes)")
         #expect(temporary.read("cluster/certificates/former-node-1") == nil, "nobody accepts it any more")
-        #expect(try launcher.unfinishedReplacement() == nil)
+        #expect(try changes.unfinishedReplacement() == nil)
 
-        notes = []
-        try launcher.revokeCertificates(["regulator"])
+        heard.withLock { $0 = [] }
+        try await changes.revoke(["regulator"])
         #expect(try statuses(old, new, certificate("regulator")) == [.refused, .revoked, .revoked])
         #expect(!notes.contains { $0.contains("old authority") }, "\(notes)")
     }
 
     /// Their files have no line for the revocation list. With that line, they do not start without the list.
-    @Test func nodesOfAnOlderProgramGetAnEmptyList() throws {
+    @Test func nodesWithoutARevocationListGetAnEmptyOne() async throws {
         let (file, line) = (directory.nodeFile(NodeID(1)), "revoked: ../certificates/revoked.pem\n")
         let text = try String(contentsOfFile: file, encoding: .utf8)
         #expect(text.contains(line))
         try text.replacingOccurrences(of: line, with: "").write(toFile: file, atomically: true, encoding: .utf8)
         try FileManager.default.removeItem(atPath: directory.certificates.revoked)
-        let error = #expect(throws: LaunchError.self) { try launcher().revokeCertificates(["regulator"]) }
+        let error = await #expect(throws: LaunchError.self) { try await changes.revoke(["regulator"]) }
         #expect(error?.exitCode == 78 && error?.description.hasPrefix("node 1 would not read") == true)
         #expect(try statuses(certificate("regulator")) == [.valid])
     }

@@ -25,8 +25,9 @@ struct TargetTests {
             .complete(cluster: ClusterID(high: 1, low: 1), base: 7_400)
         let state = ClusterState(
             cluster: "", nodes: topology.nodes.map { ClusterState.Node($0) }, allowFaults: false, participants: 0)
+        let status = ClusterStatus.of(state, topology, nil, reports: [])
         func nodes(_ text: String) throws -> [UInt32] {
-            try #require(Target(text)).nodes(state: state, topology: topology).map(\.rawValue)
+            try #require(Target(text)).nodes(in: status).map(\.rawValue)
         }
         #expect(try nodes("site:shanghai") == [3, 4])
         #expect(try nodes("site:Shanghai-B") == [4])
@@ -39,12 +40,11 @@ struct TargetTests {
         #expect(throws: LaunchError.self) { try nodes("leader:3") }
         // Nobody runs, so nobody leads.
         #expect(throws: LaunchError.self) { try nodes("leader:1") }
-        let status = ClusterStatus.take(state: state, topology: topology)
         #expect(status.leaderless.count == 3)
         #expect(status.nodes.allSatisfy { $0.state == .stopped && $0.pid == nil })
-        #expect(status.json.contains("\"admin\":\"http://127.0.0.1:7411\""))
-        #expect(status.json.contains("\"leader\":null") && status.json.contains("\"pid\":null"))
-        #expect(status.json.contains("127.77.3.1:7403") && status.table(in: Workspace()).contains("Beijing-A"))
+        #expect(JSON.text(status).contains("\"admin\":\"http://127.0.0.1:7411\""))
+        #expect(JSON.text(status).contains("\"leader\":null") && JSON.text(status).contains("\"pid\":null"))
+        #expect(JSON.text(status).contains("127.77.3.1:7403") && status.table(in: Workspace()).contains("Beijing-A"))
     }
 
     @Test func columns() {

@@ -105,7 +105,7 @@ struct TopologyFileTests {
     @Test func aDataCentreThatStopsPaymentsIsToldInWords() throws {
         func warning(_ nodes: Int, _ replicas: Int, _ sites: String? = nil) throws -> String? {
             let plan = try TopologyPlan(nodes: nodes, shards: 4, replicas: replicas, sites: sites)
-            return try Launcher.Request(plan: plan, participants: 0).topology().warning
+            return try NewCluster(plan: plan, participants: 0).topology().warning
         }
         #expect(try warning(3, 3, "1x1")?.hasPrefix("3 nodes in one data centre: ") == true)
         #expect(try warning(4, 3, "2x1")?.hasPrefix("4 of 4 shards have a quorum of their replicas in one") == true)
@@ -241,7 +241,7 @@ struct TopologyFileTests {
     func portsWithTwoUses(first: String, second: String, problem: String) throws {
         let text = Self.three.replacing("Beijing-A", with: "Beijing-A, \(first)")
             .replacing("Shanghai-A", with: "Shanghai-A, \(second)")
-        let request = try Launcher.Request(plan: TopologyFile.plan(text: text, file: "t.yaml"), participants: 0)
+        let request = try NewCluster(plan: TopologyFile.plan(text: text, file: "t.yaml"), participants: 0)
         let error = #expect(throws: LaunchError.self) { try request.topology() }
         #expect(error?.exitCode == 78 && error?.description.contains(problem) == true, "\(error as Any)")
     }
@@ -252,7 +252,7 @@ struct TopologyFileTests {
             plan.nodes[place].address = "10.0.0.\(place + 1)"
             (plan.nodes[place].port, plan.nodes[place].adminPort) = (7_401, 7_411)
         }
-        let topology = try Launcher.Request(plan: plan, participants: 0).topology()
+        let topology = try NewCluster(plan: plan, participants: 0).topology()
         #expect(topology.nodes.map(\.port) == [7_401, 7_401, 7_401])
     }
 

@@ -34,3 +34,8 @@ func interruptible<Result: Sendable>(
     for await result in results { return result }
     throw CancellationError()
 }
+
+/// Like `interruptible`, for work that Ctrl-C simply cancels.
+func untilInterrupted<Result: Sendable>(_ work: @escaping @Sendable () async throws -> Result) async throws -> Result {
+    try await interruptible { try await cancelWhenGracefulShutdown(work) }
+}

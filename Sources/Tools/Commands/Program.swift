@@ -14,6 +14,7 @@ import Workload
 /// Reads the command line and runs the command. Every error becomes one message and one exit code.
 package enum Program {
     package static func main() -> Never {
+        Supervisor.attachIfChild()
         Limits.check()
         TLSContext.keepLibraryAtExit()
         do {

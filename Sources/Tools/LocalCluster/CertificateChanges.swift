@@ -4,12 +4,20 @@ import TLS
 import Wire
 
 /// Changes certificates while the cluster runs. After each change, the nodes reload their files.
-extension Launcher {
+package struct CertificateChanges: Sendable {
+    private let workspace: Workspace
+    private let progress: @Sendable (String) -> Void
+
+    package init(_ workspace: Workspace, progress: @escaping @Sendable (String) -> Void) {
+        self.workspace = workspace
+        self.progress = progress
+    }
+
     /// Issues new certificates with new keys.
     ///
     /// - Parameter names: empty = all certificates that the nodes accept.
     /// - Returns: the names of the new certificates.
-    package func renewCertificates(_ names: [String]) throws(LaunchError) -> [String] {
+    package func renew(_ names: [String]) async throws -> [String] {
         let lock = try lockCertificates()
         defer { close(lock) }
         let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
@@ -18,12 +26,12 @@ extension Launcher {
             ? certificates.renewable(certificates.entries(cluster: cluster))
             : certificates.entries(names, cluster: cluster)
         try certificates.renew(entries, cluster: cluster)
-        try activate(files: "the new certificates and their keys")
+        try await activate(files: "the new certificates and their keys")
         return entries.map(\.name)
     }
 
     /// Puts certificates on the revocation list. Their holders can connect again when they have new ones.
-    package func revokeCertificates(_ names: [String]) throws(LaunchError) {
+    package func revoke(_ names: [String]) async throws {
         let lock = try lockCertificates()
         defer { close(lock) }
         try requireLists()
@@ -31,18 +39,18 @@ extension Launcher {
         let entries = try certificates.entries(names, cluster: cluster)
         try certificates.revoke(entries)
         let all = try certificates.entries(cluster: cluster)
-        try reportConsequences(of: entries, in: all)
+        try await reportConsequences(of: entries, in: all)
         if certificates.hasAuthorityWithoutKey(all) {
             progress(
                 "certificates of the old authority cannot be revoked any more. The nodes accept them until "
                     + "'\(certificates.replacement)' is complete")
         }
-        try activate(files: "revoked.pem")
+        try await activate(files: "revoked.pem")
     }
 
     /// Replaces the certificate authority, and with it all certificates. An interrupted replacement continues where it
     /// has stopped.
-    package func replaceAuthority() throws(LaunchError) {
+    package func replaceAuthority() async throws {
         let lock = try lockCertificates()
         defer { close(lock) }
         let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
@@ -51,7 +59,7 @@ extension Launcher {
             try workspace.update { $0.newAuthority = step }
             progress(step.progress)
             try certificates.carryOut(step, cluster: cluster)
-            let isElsewhere = try activate(files: step.files)
+            let isElsewhere = try await activate(files: step.files)
             try workspace.update { $0.newAuthority = step.next }
             guard let next = step.next else { return }
             if isElsewhere {
@@ -68,7 +76,7 @@ extension Launcher {
             + step.progress
     }
 
-    /// Only one command changes certificates at a time.
+    /// Only one command changes certificates at a time. That needs no supervisor: the nodes may be elsewhere.
     private func lockCertificates() throws(LaunchError) -> Int32 {
         guard workspace.hasCluster else { throw .noCluster(workspace: workspace.root) }
         return try workspace.lock("\(workspace.certificates.directory)/lock")
@@ -76,7 +84,7 @@ extension Launcher {
 
     // MARK: - Revoked certificates
 
-    /// Throws an error if nodes would not read the revocation list. An older program has made their files.
+    /// Throws an error if nodes would not read the revocation list. Their files may have been written by hand.
     private func requireLists() throws(LaunchError) {
         let nodes = try workspace.state().nodes.map(\.nodeID).filter { node in
             guard let file = try? NodeFile(path: workspace.nodeFile(node)) else { return false }
@@ -100,7 +108,7 @@ extension Launcher {
     /// - Parameter all: all certificates, as they are now.
     private func reportConsequences(
         of revoked: [Certificates.Entry], in all: [Certificates.Entry]
-    ) throws(LaunchError) {
+    ) async throws {
         func remedy(_ entries: [Certificates.Entry]) -> String {
             let names = entries.map(\.name).joined(separator: " ")
             return "'suanpan cluster certificates --renew \(names)\(workspace.flag)' changes this"
@@ -112,7 +120,7 @@ extension Launcher {
             progress(
                 "\(nodes.named) \(nodes.count == 1 ? "is" : "are") cut off from the other nodes and from new clients. "
                     + "Clients that run already keep their connections. \(remedy(isolated))")
-            let status = try workspace.status(workspace.topology())
+            let status = try await workspace.status()
             if let warning = status.warning(without: nodes) { progress(warning) }
         }
         let operators = revoked.filter(\.isOperator)
@@ -128,56 +136,51 @@ extension Launcher {
     /// - Parameter files: what other machines need, for people.
     /// - Returns: whether the nodes run on other machines.
     @discardableResult
-    private func activate(files: String) throws(LaunchError) -> Bool {
+    private func activate(files: String) async throws -> Bool {
         guard try !workspace.isElsewhere() else {
             progress(
                 "copy \(files) from \(workspace.certificates.directory) to the machines that use them, and have all "
                     + "nodes reload them: systemctl reload 'suanpan-node@*'")
             return true
         }
-        try reloadNodes()
+        try await reloadNodes()
         return false
     }
 
-    private func reloadNodes() throws(LaunchError) {
-        let state = try workspace.state()
-        let stopped = state.nodes.filter { !$0.isRunning }.map(\.nodeID)
+    private func reloadNodes() async throws {
+        let (nodes, running) = (try workspace.state().nodes.map(\.nodeID), try workspace.supervision()?.runningNodes)
+        var waiting = running ?? []
+        let stopped = nodes.filter { !waiting.contains($0) }
         if !stopped.isEmpty { progress("not running: \(stopped.named). Every node reads the files when it starts") }
         // They refuse to load such a certificate.
-        let refused = state.nodes.map(\.nodeID).filter { workspace.certificates.refusal(of: $0) != nil }
+        let refused = nodes.filter { workspace.certificates.refusal(of: $0) != nil }
         if !refused.isEmpty { progress("\(refused.named): nobody accepts the certificate, so the old files stay") }
-        var waiting = state.running.filter { !refused.contains($0.nodeID) }
+        waiting.removeAll(where: refused.contains)
         var reloads: [NodeID: Int] = [:]
         var errors: [String] = []
-        let deadline = Deadline(seconds: startSeconds)
-        while true {
-            waiting.removeAll { node in
-                guard let process = node.process, process.isAlive else { return true }
-                guard let status = NodeStatus.fetch(node) else { return false }
-                guard let certificates = status.certificates else {
-                    let command = "suanpan cluster restart \(node.id)\(workspace.flag)"
-                    errors.append("node \(node.id) runs an older program: '\(command)' gives it this one")
-                    return true
-                }
-                guard let before = reloads[node.nodeID] else {
+        try await waitUntil(every: .milliseconds(5), for: Supervisor.startTimeout) {
+            waiting = waiting.filter((try workspace.supervision()?.runningNodes ?? []).contains)
+            for report in try await workspace.reports() where waiting.contains(NodeID(report.node)) {
+                guard let certificates = report.certificates else { continue }
+                let node = NodeID(report.node)
+                guard let before = reloads[node] else {
                     // A node that responds also handles the signal. It would end a node that has only begun to start.
-                    reloads[node.nodeID] = certificates.reloads
-                    _ = process.signal(SIGHUP)
-                    return false
+                    reloads[node] = certificates.reloads
+                    try await SupervisorClient(workspace).reloadCertificates(on: node)
+                    continue
                 }
-                guard certificates.reloads > before else { return false }
-                if let error = certificates.error { errors.append("node \(node.id) keeps the old files: \(error)") }
-                return true
+                guard certificates.reloads > before else { continue }
+                if let error = certificates.error { errors.append("node \(node) keeps the old files: \(error)") }
+                waiting.removeAll { $0 == node }
             }
-            if waiting.isEmpty { break }
-            try keepWaiting(
-                milliseconds: 5, deadline,
-                orThrow: .timeout(
-                    waitingFor: "the reload of the certificates on \(waiting.map(\.nodeID).named)",
-                    seconds: startSeconds,
-                    state: "see 'suanpan cluster status\(workspace.flag)', then type the same command again"))
+            return waiting.isEmpty
         }
-        guard errors.isEmpty else { throw .failed(errors.joined(separator: "\n")) }
+        guard waiting.isEmpty else {
+            throw LaunchError.timeout(
+                waitingFor: "the reload of the certificates on \(waiting.named)", Supervisor.startTimeout,
+                state: "see 'suanpan cluster status\(workspace.flag)', then type the same command again")
+        }
+        guard errors.isEmpty else { throw LaunchError.failed(errors.joined(separator: "\n")) }
     }
 }
 

@@ -1,10 +1,9 @@
 import ClearingModel
 import Foundation
 
-/// The content of `DIR/cluster.json`: what the launcher knows about the nodes and their processes. Version 1, mode
-/// 0600.
+/// The content of `DIR/cluster.json`: what must be known about a cluster also while it does not run. Mode 0600.
 package struct ClusterState: Codable, Hashable, Sendable {
-    package static let currentVersion = 1
+    package static let currentVersion = 2
 
     package struct Node: Codable, Hashable, Sendable {
         package var id: UInt32
@@ -17,10 +16,6 @@ package struct ClusterState: Codable, Hashable, Sendable {
         package var incarnation: UInt32
         /// Set while the node has to get new replicas on an empty disk; otherwise `nil`.
         package var rejoin: Rejoin?
-        /// The process that was started last; `nil` after the whole cluster was stopped.
-        package var process: ProcessIdentity?
-        /// The size of the node's log in bytes when this process was started.
-        package var logOffset: Int?
 
         package enum Rejoin: String, Codable, Sendable {
             /// The node's shards continued without it after `cluster recover`. Its data no longer agrees with theirs,
@@ -44,28 +39,10 @@ package struct ClusterState: Codable, Hashable, Sendable {
         }
 
         package var nodeID: NodeID { NodeID(id) }
-        package var isRunning: Bool { process?.isAlive ?? false }
-        var site: Site { Site(city: city, dataCentre: dataCentre) }
         /// The addresses on which the node listens: for other nodes and clients, and for the admin port.
         var listeners: [Listener] {
             [Listener(address: address, port: port), Listener(address: "127.0.0.1", port: admin)]
         }
-    }
-
-    /// The process that simulates the banks.
-    package struct Banks: Codable, Hashable, Sendable {
-        /// The process that was started last; `nil` after the whole cluster was stopped.
-        package var process: ProcessIdentity?
-        /// How many participants it simulates. `nil` until the process has reported it.
-        package var authorising: Int?
-
-        package var isRunning: Bool { process?.isAlive ?? false }
-    }
-
-    /// The `cluster restart` that runs, and the node that it stops or starts at the moment.
-    struct Restart: Codable, Hashable, Sendable {
-        var process: ProcessIdentity
-        var node: UInt32
     }
 
     package struct Listener: Hashable, Sendable, CustomStringConvertible {
@@ -73,6 +50,7 @@ package struct ClusterState: Codable, Hashable, Sendable {
         package let port: UInt16
 
         package var description: String { "\(address):\(port)" }
+        var isTaken: Bool { PortProbe.blocker(address, port) == EADDRINUSE }
     }
 
     package var version = currentVersion
@@ -82,22 +60,10 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package var allowFaults: Bool
     /// The number of participants that were generated for this cluster; 0 if they come from a file.
     package var participants: Int
-    /// The version of the directory after the import of the generated participants; `nil` before the import.
-    package var importedVersion: UInt64?
-    /// `nil` for a cluster without simulated banks (`--no-authorisation`).
-    package var banks: Banks?
-    /// The command that has created the cluster, or has claimed it in order to start it. `nil` after another command
-    /// has begun to stop the whole cluster, or has started it without a claim.
-    package var owner: ProcessIdentity?
-    /// The `cluster up` that runs in the foreground. The nodes and the banks are its child processes and end with it.
-    package var launcher: ProcessIdentity?
-    /// The console that `cluster up --detach --console` has started last.
-    var console: ProcessIdentity?
-    /// The CPU limit of each node in cores; `nil` = none.
-    package var cpus: Double?
-    var restart: Restart?
-    /// How often the whole cluster was stopped, or was claimed for a new start; `nil` = never.
-    package internal(set) var stops: Int?
+    /// Whether they are in the directory.
+    var isImported = false
+    /// Whether simulated banks run beside the nodes.
+    package var hasBanks = false
     /// The next step of a rotation of the certificate authority; `nil` = none is under way.
     var newAuthority: AuthorityStep?
 
@@ -114,35 +80,6 @@ package struct ClusterState: Codable, Hashable, Sendable {
         guard let index = nodes.firstIndex(where: { $0.nodeID == id }) else { return }
         change(&nodes[index])
     }
-
-    package var running: [Node] { nodes.filter(\.isRunning) }
-
-    var programs: [ClusterProgram] { nodes.map { ClusterProgram.node($0.nodeID) } + (banks == nil ? [] : [.banks]) }
-
-    /// The process of a program that was started last.
-    subscript(program: ClusterProgram) -> ProcessIdentity? {
-        get {
-            switch program {
-            case .node(let id): node(id)?.process
-            case .banks: banks?.process
-            }
-        }
-        set {
-            switch program {
-            case .node(let id): update(id) { $0.process = newValue }
-            case .banks: banks = Banks(process: newValue)
-            }
-        }
-    }
-
-    /// Whether a command restarts this node now. Then the node comes back, although it may not run at the moment.
-    func isRestarting(_ node: Node) -> Bool {
-        guard let restart, restart.node == node.id else { return false }
-        return restart.process.isAlive
-    }
-
-    /// Whether a command has stopped a node now, and will start it again.
-    package var isRestarting: Bool { nodes.contains { isRestarting($0) } }
 
     func encoded() -> String {
         let encoder = JSONEncoder()

@@ -1,9 +1,8 @@
 import ClearingModel
-import Foundation
+import Text
 import Wire
 
-/// The state of the whole cluster at one moment, from the reports of its nodes. Scripts may rely on the fields of
-/// `json`.
+/// The state of the whole cluster at one moment, from the reports of its nodes. Scripts may rely on its JSON.
 package struct ClusterStatus: Codable, Hashable, Sendable {
     package enum NodeState: String, Codable, Sendable {
         case running
@@ -97,8 +96,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         package var throttledSeconds: Double
     }
 
-    /// A new process may take this many seconds until it responds.
-    private static let timeout: UInt64 = 10
+    /// A new process may take this many nanoseconds until it responds.
+    private static let timeout: UInt64 = 10_000_000_000
 
     package var nodes: [Node]
     package var shards: [Group]
@@ -118,23 +117,24 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// The last settled window; `nil` = no node responds.
     package var settledWindow: UInt32?
 
-    /// Queries every node whose process is alive. Does not inspect the disks: `Workspace.status` does.
-    package static func take(state: ClusterState, topology: ClusterTopology) -> ClusterStatus {
-        var reports: [NodeStatus] = []
+    /// - Parameters:
+    ///   - supervision: `nil` = no process runs.
+    ///   - reports: of the nodes that have responded.
+    package static func of(
+        _ state: ClusterState, _ topology: ClusterTopology, _ supervision: Supervision?, reports: [NodeStatus]
+    ) -> ClusterStatus {
         var nodes = state.nodes.map { node -> Node in
-            let process = node.process.flatMap { $0.isAlive ? $0 : nil }
-            let isPaused = process?.isPaused ?? false
-            let report = process == nil || isPaused ? nil : NodeStatus.fetch(node)
-            if let report { reports.append(report) }
+            let process = supervision?[node.nodeID].flatMap { $0.isRunning ? $0 : nil }
+            let report = reports.first { $0.node == node.id }
             let nodeState: NodeState =
-                if isPaused {
+                if process?.isPaused == true {
                     .paused
                 } else if let report, report.ready {
                     .running
-                } else if state.isRestarting(node) || report != nil {
+                } else if supervision?.restarting == node.nodeID || report != nil {
                     .starting
                 } else if let process {
-                    process.age < timeout ? .starting : .unresponsive
+                    Deadline.now() - process.started < timeout ? .starting : .unresponsive
                 } else {
                     .stopped
                 }
@@ -151,9 +151,14 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
         let lags = lags(groups, reports: reports)
         for index in nodes.indices { nodes[index].lag = lags[nodes[index].id] }
         var status = ClusterStatus(nodes: nodes, shards: Array(groups.dropFirst()), directory: groups[0])
-        if let banks = state.banks, nodes.contains(where: { $0.state != .stopped }) {
-            let process = banks.isRunning ? banks.process : nil
-            status.banks = Banks(pid: process?.pid, authorising: process == nil ? 0 : banks.authorising)
+        if state.hasBanks, nodes.contains(where: { $0.state != .stopped }) {
+            let process = supervision?[Child.banks().name].flatMap { $0.isRunning ? $0 : nil }
+            status.banks = Banks(pid: process?.pid, authorising: process == nil ? 0 : process?.report?.participants)
+        }
+        if let faults = supervision?.faults, !faults.isEmpty { status.faults = faults.map(\.text) }
+        if let supervision, let cpus = supervision.cpus {
+            let seconds = CPULimits.throttledSeconds(of: state.nodes.map(\.nodeID), supervisor: supervision.pid)
+            status.cpuLimit = CPULimit(cpus: cpus, throttledSeconds: seconds)
         }
         let stopped = reports.stoppedCredits
         if !stopped.isEmpty { status.stoppedCredits = stopped.map(\.text) }
@@ -237,11 +242,8 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
     /// The shards that have a leader, and still cannot clear payments.
     var withoutDay: [Group] { shards.filter { $0.leader != nil && $0.openDays == nil } }
 
-    /// One line of JSON.
-    package var json: String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        guard let data = try? encoder.encode(self) else { preconditionFailure("numbers and texts always encode") }
-        return String(decoding: data, as: UTF8.self)
+    /// The groups that do not use this version of the directory yet.
+    package func groups(behind version: DirectoryVersion) -> [Group] {
+        groups.filter { $0.leader == nil || $0.directoryVersion < version.rawValue }
     }
 }

@@ -1,15 +1,16 @@
 import ClearingModel
 import Glibc
-import LocalCluster
 import LogStore
 
 /// Reads and writes the identity file of a node's data directory, and its `OriginalTopology`. Both are written once for
 /// each new disk. The node checks them at every start.
-enum DataFormat {
+package enum DataFormat {
     private static func path(_ directory: String) -> String { "\(directory)/\(FileName.identity)" }
 
     /// Writes the identity into a directory that has no identity yet.
-    static func write(_ directory: String, _ topology: ClusterTopology, _ replica: ReplicaID) throws {
+    package static func write(_ directory: String, _ topology: ClusterTopology, _ replica: ReplicaID)
+        throws(LaunchError)
+    {
         mkdir(directory, 0o700)
         let path = path(directory)
         // The identity comes last, because it marks the directory as complete.
@@ -40,7 +41,7 @@ enum DataFormat {
 
     /// Reads the identity and checks that the directory belongs to this node. Returns the replica with the incarnation
     /// from the file.
-    static func read(_ directory: String, cluster: ClusterID, node: NodeID) throws -> ReplicaID {
+    package static func read(_ directory: String, cluster: ClusterID, node: NodeID) throws -> ReplicaID {
         let path = path(directory)
         guard access(path, F_OK) == 0 || errno != ENOENT else {
             let isEmpty = (FileStore.names(directory) ?? []).isEmpty

@@ -30,6 +30,16 @@ package enum FileStore {
         return bytes
     }
 
+    /// The last lines of a log, for an error. Those before the offset are left out.
+    static func lastLines(of path: String, after offset: Int) -> [Substring] {
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return [] }
+        defer { close(descriptor) }
+        var buffer = [UInt8](repeating: 0, count: 16_384)
+        let count = pread(descriptor, &buffer, buffer.count, max(offset, lseek(descriptor, 0, SEEK_END) - buffer.count))
+        return String(decoding: buffer.prefix(max(count, 0)), as: UTF8.self).split(separator: "\n").suffix(12)
+    }
+
     /// Replaces a file in one step. Readers see either the whole old text or the whole new text. The new text stays,
     /// also if the machine loses its power.
     package static func replace(_ path: String, with text: String, mode: mode_t = 0o644) throws(LaunchError) {

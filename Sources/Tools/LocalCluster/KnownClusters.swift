@@ -1,7 +1,7 @@
 import ClearingModel
 import Glibc
 
-/// The clusters on this machine: those that the user has made, and those whose nodes run.
+/// The clusters that the user has made or started on this machine.
 ///
 /// For each cluster that the user makes, `~/.local/state/suanpan/clusters` has a small file with the path of the
 /// cluster's directory. These files only help to choose ports and to find clusters again. So it is no error if they
@@ -26,7 +26,7 @@ package enum KnownClusters {
     /// Sorted by path.
     package static var all: [Workspace] {
         var roots: Set<String> = []
-        for path in made + running {
+        for path in made {
             // The same directory may be known by several paths.
             guard let buffer = realpath(path, nil) else { continue }
             defer { free(buffer) }
@@ -53,11 +53,5 @@ package enum KnownClusters {
             if Workspace(path: root).hasCluster { roots.append(root) } else { unlink("\(folder)/\(name)") }
         }
         return roots
-    }
-
-    /// The directories of all running nodes. A node's file is `DIR/node-N/node.yaml`.
-    private static var running: [String] {
-        ClusterProgram.nodeFiles.filter { $0.hasPrefix("/") }
-            .map { "/" + $0.split(separator: "/").dropLast(2).joined(separator: "/") }
     }
 }

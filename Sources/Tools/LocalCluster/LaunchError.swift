@@ -2,23 +2,21 @@ import ClearingModel
 import Glibc
 
 /// Why a command on a local cluster failed. The text says what the user can do next.
-package enum LaunchError: Error, Sendable, CustomStringConvertible {
+package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {
     /// The workspace contains no cluster (exit code 69).
     case noCluster(workspace: String)
     /// The command needs a running cluster, and the cluster does not run (exit code 69).
     case notRunning(workspace: String)
-    /// This command has created or started the cluster, but another command has stopped or claimed it since then.
+    /// Another command has stopped the cluster that this one supervises.
     case takenOver(workspace: String)
     /// A file is wrong, or the flags contradict the existing cluster (exit code 78).
     case configuration(String)
     /// A target or flag is not possible (exit code 64).
     case usage(String)
     case file(path: String, action: String, code: Int32)
-    /// A node process ended while the launcher waited for the node. The end of the node's log says why.
-    case nodeDied(NodeID, how: String, log: String, tail: [String])
     /// One error for each node.
     case several([LaunchError])
-    /// The launcher waited for something that did not happen in time.
+    /// Something did not happen in time.
     case timeout(waitingFor: String, seconds: Int, state: String)
     case failed(String)
     /// The node cannot start with what is on its disk. The command brings it back with an empty one (exit code 78).
@@ -33,20 +31,19 @@ package enum LaunchError: Error, Sendable, CustomStringConvertible {
                 + "'suanpan cluster list' shows the clusters of this machine, and --dir names one"
         case .notRunning(let workspace):
             "the cluster in \(workspace) does not run: start it with 'suanpan cluster up\(Self.flag(workspace))'"
-        case .takenOver(let workspace):
-            "another command has stopped or started the cluster in \(workspace), so this command leaves it alone: "
-                + "'suanpan cluster status\(Self.flag(workspace))' shows it"
+        case .takenOver(let workspace): "another command has stopped the cluster in \(workspace)"
         case .configuration(let text), .usage(let text), .failed(let text): text
         case .file(let path, let action, let code): "cannot \(action) \(path): \(String(cString: strerror(code)))"
-        case .nodeDied(let node, let how, let log, let tail):
-            "node \(node) \(how) while starting; the end of \(log):\n"
-                + (tail.isEmpty ? "    (empty)" : tail.map { "    \($0)" }.joined(separator: "\n"))
         case .mustRejoin(let node, let why, let command):
             "node \(node) cannot start, because \(why): '\(command)' brings it back"
         case .several(let errors): errors.map(\.description).joined(separator: "\n")
         case .interrupted: "interrupted"
         case .timeout(let what, let seconds, let state): "timed out after \(seconds) s waiting for \(what): \(state)"
         }
+    }
+
+    package static func timeout(waitingFor what: String, _ time: Duration, state: String) -> LaunchError {
+        .timeout(waitingFor: what, seconds: Int(time.components.seconds), state: state)
     }
 
     private static func flag(_ workspace: String) -> String { Workspace(path: workspace).flag }
@@ -58,7 +55,6 @@ package enum LaunchError: Error, Sendable, CustomStringConvertible {
         case .configuration, .mustRejoin: 78
         case .usage: 64
         case .interrupted: 130
-        case .nodeDied(_, let how, _, _) where how == ChildProcess.Ending.exited(78).description: 78
         case .several(let errors): errors.map(\.exitCode).max() ?? 1
         default: 1
         }

@@ -1,58 +1,56 @@
 import ClearingModel
 import Text
 
-extension Launcher {
-    /// The settings for a new cluster.
-    package struct Request {
-        let plan: TopologyPlan
-        let allowFaults: Bool
-        let logLevel: String
-        let logFormat: LogFormat
-        /// The participants that will be generated; `nil` for an empty directory. The same number always gives the same
-        /// participants. So the launcher, the import and the load agree without a file.
-        let population: Population?
-        /// Whether the cluster has simulated banks, and larger payments of generated participants need their
-        /// authorisation.
-        let banksAuthorise: Bool
+/// The settings for a new cluster.
+package struct NewCluster: Sendable {
+    let plan: TopologyPlan
+    let allowFaults: Bool
+    let logLevel: String
+    let logFormat: LogFormat
+    /// The participants that will be generated; `nil` for an empty directory. The same number always gives the same
+    /// participants. So the certificates, the import and the load agree without a file.
+    let population: Population?
+    /// Whether the cluster has simulated banks, and larger payments of generated participants need their
+    /// authorisation.
+    let banksAuthorise: Bool
 
-        package init(
-            plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text,
-            participants: Int,
-            banksAuthorise: Bool = false
-        ) throws(FlagError) {
-            let possible = Population.minimumCount...Limits.maximumParticipants
-            guard participants == 0 || possible.contains(participants) else {
-                throw FlagError(
-                    "--participants \(participants): give 0, or \(possible.lowerBound) to \(possible.upperBound)")
-            }
-            self.plan = plan
-            self.allowFaults = allowFaults
-            self.logLevel = logLevel
-            self.logFormat = logFormat
-            self.banksAuthorise = banksAuthorise
-            population = participants == 0 ? nil : Population.generate(count: participants)
+    package init(
+        plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text,
+        participants: Int,
+        banksAuthorise: Bool = false
+    ) throws(FlagError) {
+        let possible = Population.minimumCount...Limits.maximumParticipants
+        guard participants == 0 || possible.contains(participants) else {
+            throw FlagError(
+                "--participants \(participants): give 0, or \(possible.lowerBound) to \(possible.upperBound)")
         }
+        self.plan = plan
+        self.allowFaults = allowFaults
+        self.logLevel = logLevel
+        self.logFormat = logFormat
+        self.banksAuthorise = banksAuthorise
+        population = participants == 0 ? nil : Population.generate(count: participants)
+    }
 
-        /// The complete topology of the new cluster, with a new cluster id if the plan has none.
-        ///
-        /// - Parameter base: the first port of a free block, for nodes without ports. `nil` if nobody will start the
-        ///   cluster.
-        package func topology(base: UInt16? = nil) throws(LaunchError) -> ClusterTopology {
-            var random = SystemRandomNumberGenerator()
-            let topology: ClusterTopology
-            do {
-                // The participants with the most payments are spread over different shards.
-                topology = try plan.complete(
-                    cluster: ClusterID(high: random.next(), low: random.next()), base: base ?? PortBlock.firstBase,
-                    largest: population?.largest ?? [])
-                try topology.check(participants: population?.participants.count ?? 0)
-            } catch {
-                throw .configuration("\(error)")
-            }
-            if let conflict = topology.portConflict {
-                throw .configuration("\(conflict): give one of them another port")
-            }
-            return topology
+    /// The complete topology of the new cluster, with a new cluster id if the plan has none.
+    ///
+    /// - Parameter base: the first port of a free block, for nodes without ports. `nil` if nobody will start the
+    ///   cluster.
+    package func topology(base: UInt16? = nil) throws(LaunchError) -> ClusterTopology {
+        var random = SystemRandomNumberGenerator()
+        let topology: ClusterTopology
+        do {
+            // The participants with the most payments are spread over different shards.
+            topology = try plan.complete(
+                cluster: ClusterID(high: random.next(), low: random.next()), base: base ?? PortBlock.firstBase,
+                largest: population?.largest ?? [])
+            try topology.check(participants: population?.participants.count ?? 0)
+        } catch {
+            throw .configuration("\(error)")
         }
+        if let conflict = topology.portConflict {
+            throw .configuration("\(conflict): give one of them another port")
+        }
+        return topology
     }
 }

@@ -1,32 +1,36 @@
 import ClearingModel
-import Foundation
+import HTTP
+import Text
 import Wire
 
 extension NodeStatus {
-    /// Asks one node for its status. Returns `nil` if the node does not answer in time.
-    package static func fetch(_ node: ClusterState.Node) -> NodeStatus? {
-        guard let reply = AdminClient.get("/status", port: node.admin, timeoutMilliseconds: 300), reply.status == 200,
-            let status = try? JSONDecoder().decode(NodeStatus.self, from: Data(reply.body.utf8)),
+    /// `nil` = the node does not respond in time.
+    package static func fetch(_ node: ClusterState.Node) async -> NodeStatus? {
+        guard let reply = try? await HTTPClient.get("/status", port: node.admin, timeout: .milliseconds(300)),
+            let status = try? JSON.decode(NodeStatus.self, from: reply.bytes),
             // A node of another cluster may use this port now.
             status.node == node.id
         else { return nil }
         return status
+    }
+
+    /// Queries all these nodes at once. Returns the reports of those that respond in time, in the order of their ids.
+    static func fetch(_ nodes: [ClusterState.Node]) async -> [NodeStatus] {
+        await withTaskGroup(of: NodeStatus?.self) { group in
+            for node in nodes { group.addTask { await fetch(node) } }
+            var reports: [NodeStatus] = []
+            for await case let report? in group { reports.append(report) }
+            return reports.sorted { $0.node < $1.node }
+        }
     }
 }
 
 extension [NodeStatus] {
     /// Credits between shards that have stopped, ascending by shards. Only the leaders know: another replica may have
     /// missed that they began again.
-    var stoppedCredits: [NodeStatus.StoppedCredits] {
+    package var stoppedCredits: [NodeStatus.StoppedCredits] {
         let stopped = flatMap(\.shards).filter(\.isLeader).flatMap { $0.windows?.halted ?? [] }
         return Set(stopped).sorted { ($0.source, $0.destination, $0.why) < ($1.source, $1.destination, $1.why) }
-    }
-}
-
-extension Workspace {
-    /// Asks all nodes on this machine which credits between shards have stopped.
-    package func stoppedCredits() throws(LaunchError) -> [NodeStatus.StoppedCredits] {
-        try state().running.compactMap { NodeStatus.fetch($0) }.stoppedCredits
     }
 }
 

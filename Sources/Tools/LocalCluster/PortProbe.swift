@@ -1,6 +1,7 @@
 import Glibc
+import Synchronization
 
-/// Finds free ports.
+/// Tests ports.
 package enum PortProbe {
     /// Tests whether this process can listen on an IPv4 address and port now. Returns 0, or the `errno` that says why
     /// not.
@@ -15,10 +16,18 @@ package enum PortProbe {
         // would find its port in use, and end.
         return withSocketAddress(address, port) { bind(descriptor, $0, $1) } == 0 ? 0 : errno
     }
+}
+
+/// Keeps two new clusters from choosing the same ports. It holds a name in the abstract namespace of Unix sockets for
+/// each of its ports. So nobody waits for a lock, and the reservation ends with the process.
+final class PortReservation: Sendable {
+    private let sockets = Mutex<[Int32]>([])
+
+    deinit { release() }
 
     /// Returns the first base, from 7400 on, whose whole block of ports is free on every address that the nodes will
     /// use, and belongs to no other cluster that this machine knows.
-    static func freeBase(nodes: Int) throws(LaunchError) -> UInt16 {
+    func reserveBlock(nodes: Int) throws(LaunchError) -> UInt16 {
         let known = KnownClusters.ports
         let step = PortBlock(base: PortBlock.firstBase, nodes: nodes).length
         for base in stride(from: Int(PortBlock.firstBase), to: 32_000, by: step) {
@@ -26,10 +35,28 @@ package enum PortProbe {
             // Binding to 0.0.0.0 fails if any address of this machine uses the port. So one test for each port covers
             // all addresses.
             let ports = (0..<nodes).flatMap { [block.port($0), block.adminPort($0)] }
-            if ports.allSatisfy({ !known.contains($0) && blocker("0.0.0.0", $0) == 0 }) { return UInt16(base) }
+            let isFree = ports.allSatisfy {
+                !known.contains($0) && reserve($0) && PortProbe.blocker("0.0.0.0", $0) == 0
+            }
+            // Another command may have finished its cluster meanwhile, and ended.
+            if isFree, KnownClusters.ports.isDisjoint(with: ports) { return UInt16(base) }
+            release()
         }
         throw .failed(
             "no block of \(step) ports is free from \(PortBlock.firstBase) to 32000: 'suanpan cluster list' shows the "
                 + "clusters that have them, and 'suanpan cluster purge --dir DIR' removes one")
+    }
+
+    private func reserve(_ port: UInt16) -> Bool {
+        let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+        sockets.withLock { $0.append(descriptor) }
+        return withAbstractAddress("suanpan-port-\(port)") { bind(descriptor, $0, $1) } == 0
+    }
+
+    private func release() {
+        sockets.withLock { sockets in
+            for descriptor in sockets { close(descriptor) }
+            sockets = []
+        }
     }
 }

@@ -3,45 +3,44 @@ import Faults
 
 extension Target {
     /// The nodes that the target means now. The list is never empty.
-    ///
-    /// - Parameter status: who leads now. With `nil`, the nodes are queried.
-    package func nodes(
-        state: ClusterState, topology: ClusterTopology, status: ClusterStatus? = nil
-    ) throws(LaunchError) -> [NodeID] {
+    package func nodes(in status: ClusterStatus) throws(LaunchError) -> [NodeID] {
+        let all = status.nodes.map { NodeID($0.id) }
         switch self {
-        case .all: return state.nodes.map(\.nodeID)
-        case .node(let id): return try Target.list([id]).nodes(state: state, topology: topology)
+        case .all: return all
+        case .node(let id): return try Target.list([id]).nodes(in: status)
         case .list(let ids):
-            if let id = ids.first(where: { state.node($0) == nil }) {
-                throw .usage("there is no node \(id): nodes are 1 to \(state.nodes.count)")
+            if let id = ids.first(where: { !all.contains($0) }) {
+                throw .usage("there is no node \(id): nodes are 1 to \(all.count)")
             }
             return ids
         case .site(let name):
-            let sites = Site.distinct(state.nodes.map(\.site))
+            let sites = Site.distinct(status.nodes.map(\.site))
             let wanted = name.lowercased()
             let byNumber = Int(name).flatMap { sites.indices.contains($0 - 1) ? sites[$0 - 1] : nil }
-            let nodes = state.nodes.filter { node in
+            let nodes = status.nodes.filter { node in
                 node.city.lowercased() == wanted || node.dataCentre.lowercased() == wanted || node.site == byNumber
             }
             guard !nodes.isEmpty else {
                 throw .usage("there is no site '\(name)': sites are \(sites.map(\.dataCentre).joined(separator: ", "))")
             }
-            return nodes.map(\.nodeID)
+            return nodes.map { NodeID($0.id) }
         case .leader(let shard):
-            guard topology.placement(of: shard) != nil else {
-                throw .usage("there is no shard \(shard): shards are 1 to \(topology.shardCount), or directory")
+            guard let group = status.groups.first(where: { $0.id == shard.rawValue }) else {
+                throw .usage("there is no shard \(shard): shards are 1 to \(status.shards.count), or directory")
             }
-            let status = status ?? ClusterStatus.take(state: state, topology: topology)
-            guard let leader = status.groups.first(where: { $0.id == shard.rawValue })?.leader else {
+            guard let leader = group.leader else {
                 throw .failed("\(ShardList([shard.rawValue]).named) has no leader now: give a node id")
             }
             return [NodeID(leader)]
         case .busiest:
-            let status = status ?? ClusterStatus.take(state: state, topology: topology)
             guard let busiest = status.busiest else { throw .failed("no node leads a shard now") }
             return [NodeID(busiest.id)]
         }
     }
+}
+
+extension ClusterStatus.Node {
+    fileprivate var site: Site { Site(city: city, dataCentre: dataCentre) }
 }
 
 extension ClusterStatus {

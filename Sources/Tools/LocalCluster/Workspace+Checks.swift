@@ -2,7 +2,7 @@ import ClearingModel
 import Glibc
 
 /// What is checked before the first process starts, so that the user does not wait for nodes that cannot work.
-extension Launcher {
+extension Workspace {
     /// Throws an error that names every node whose ports cannot be used.
     func checkPorts(of nodes: [ClusterState.Node]) throws(LaunchError) {
         var errors: [String] = []
@@ -18,8 +18,6 @@ extension Launcher {
                 switch PortProbe.blocker(listener.address, listener.port) {
                 case 0: continue
                 case EADDRNOTAVAIL: elsewhere.append("\(listener.address) of node \(node.id)")
-                // The node runs already, but the launcher was killed before it could save the process id.
-                case EADDRINUSE where ClusterProgram.node(node.nodeID).find(in: workspace) != nil: continue
                 case EADDRINUSE: taken.append(TakenPort(node: node.id, listener: listener))
                 case let code:
                     errors.append("node \(node.id) cannot listen on \(listener): \(String(cString: strerror(code)))")
@@ -45,8 +43,8 @@ extension Launcher {
     private func explain(_ taken: [TakenPort], nodes: Int) -> [String] {
         var lines: [String] = []
         var unexplained = taken
-        for other in KnownClusters.all {
-            let listeners = ((try? other.state())?.running ?? []).flatMap { $0.listeners }
+        for other in KnownClusters.all where other != self && other.isRunning {
+            let listeners = ((try? other.state())?.nodes ?? []).flatMap { $0.listeners }
             guard let first = unexplained.first(where: { listeners.contains($0.listener) }) else { continue }
             unexplained.removeAll { listeners.contains($0.listener) }
             lines.append(
@@ -58,7 +56,7 @@ extension Launcher {
                 "node \(one.node) cannot listen on \(one.listener), another process does: end it "
                     + "('ss -ltnp sport = :\(one.listener.port)' shows it)")
         }
-        if let base = try? PortProbe.freeBase(nodes: nodes) {
+        if let base = try? PortReservation().reserveBlock(nodes: nodes) {
             lines.append("or take other ports: add --ports \(base) to your command")
         }
         return lines
@@ -68,22 +66,22 @@ extension Launcher {
     /// that has logs already can start on a full disk.
     func checkSpace(for nodes: [ClusterState.Node]) throws(LaunchError) {
         let nodes = nodes.map(\.nodeID)
-        guard !nodes.contains(where: workspace.hasLog) else { return }
+        guard !nodes.contains(where: hasLog) else { return }
         var disks: [dev_t: [NodeID]] = [:]
         for node in nodes {
             var status = stat()
-            if stat(workspace.dataDirectory(node), &status) == 0 { disks[status.st_dev, default: []].append(node) }
+            if stat(dataDirectory(node), &status) == 0 { disks[status.st_dev, default: []].append(node) }
         }
         var errors: [String] = []
         for nodes in disks.values {
             // Each log begins with one segment, and one in reserve.
             let needed = UInt64(Limits.diskReserveBytes + 2 * Limits.segmentBytes * nodes.count)
-            guard let free = FileStore.freeBytes(workspace.dataDirectory(nodes[0])), free < needed else { continue }
+            guard let free = FileStore.freeBytes(dataDirectory(nodes[0])), free < needed else { continue }
             errors.append(
                 "the disk of \(nodes.named) is too small: \(free >> 20) MiB are free, \(needed >> 20) MiB are needed")
         }
         guard !errors.isEmpty else { return }
-        errors.append("free space, then start the cluster with 'suanpan cluster up\(workspace.flag)'")
+        errors.append("free space, then start the cluster with 'suanpan cluster up\(flag)'")
         throw .configuration(errors.joined(separator: "\n"))
     }
 }

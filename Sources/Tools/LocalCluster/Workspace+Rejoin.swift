@@ -10,21 +10,24 @@ import Wire
 /// ```
 /// If the check fails, nothing has changed. If the command is interrupted later, the next attempt continues where it
 /// stopped.
-extension Launcher {
-    /// Waits until all these Raft groups have a quorum without a node whose process has ended.
+extension Workspace {
+    /// Waits until all Raft groups of a node whose process has ended have a quorum without it.
     ///
     /// A leader without a quorum steps down within `Limits.electionTimeoutMaximum`. So a leader that leads for longer
     /// has a quorum, and the ended node is not part of it.
-    package func awaitQuorum(without node: NodeID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
-        let maximumWait = Deadline(seconds: min(10, deadline.seconds))
+    func awaitQuorum(without node: NodeID, _ timeout: Duration, progress: (String) -> Void) async throws {
+        let maximumWait = min(.seconds(10), timeout)
         progress(
-            "checking that every shard has a quorum without node \(node); this takes up to \(maximumWait.seconds) s")
-        let topology = try workspace.topology()
+            "checking that every shard has a quorum without node \(node); this takes up to "
+                + "\(maximumWait.components.seconds) s")
+        let topology = try topology()
+        let shards = topology.shards(on: node)
         var since: [ShardID: (term: UInt64, at: UInt64)] = [:]
-        while true {
-            let status = try workspace.status(topology)
+        var waiting: [ShardID] = []
+        try await waitUntil(for: maximumWait) {
+            let status = try await survey(topology)
             let now = Deadline.now()
-            var waiting: [ShardID] = []
+            waiting = []
             for group in status.groups where shards.contains(ShardID(group.id)) {
                 let shard = ShardID(group.id)
                 guard let leader = group.leader, leader != node.rawValue else {
@@ -35,19 +38,16 @@ extension Launcher {
                 if since[shard]?.term != group.term { since[shard] = (group.term, now) }
                 if now - since[shard]!.at <= Limits.electionTimeoutMaximum.nanoseconds * 2 { waiting.append(shard) }
             }
-            if waiting.isEmpty { return }
-            if shouldStop() { throw .interrupted }
-            if maximumWait.hasPassed {
-                let down = status.nodes.filter { $0.state != .running && $0.id != node.rawValue }
-                    .map { "node \($0.id) is \($0.state.rawValue)" }
-                throw .failed(
-                    "no quorum for \(ShardList(waiting.map(\.rawValue)).named) without node \(node)"
-                        + (down.isEmpty ? "" : " (\(down.joined(separator: ", ")))")
-                        + ". Nothing was changed. Bring the other nodes back first. If their data is lost for good, "
-                        + "see 'suanpan cluster recover\(workspace.flag)'")
-            }
-            Deadline.pause(milliseconds: 50)
+            return waiting.isEmpty
         }
+        guard !waiting.isEmpty else { return }
+        let down = try await survey(topology).nodes.filter { $0.state != .running && $0.id != node.rawValue }
+            .map { "node \($0.id) is \($0.state.rawValue)" }
+        throw LaunchError.failed(
+            "no quorum for \(waiting.named) without node \(node)"
+                + (down.isEmpty ? "" : " (\(down.joined(separator: ", ")))")
+                + ". Nothing was changed. Bring the other nodes back first. If their data is lost for good, "
+                + "see 'suanpan cluster recover\(flag)'")
     }
 
     /// Checks whether a node may get an empty disk. Changes nothing. Every error names a command that works.
@@ -55,17 +55,16 @@ extension Launcher {
     /// - Parameter wipe: whether the data of the node may be removed. Without it, existing data is an error.
     /// - Returns: whether an earlier attempt was interrupted after it had set the old data aside. Then this attempt
     ///   continues it.
-    package func checkRejoin(_ node: NodeID, wipe: Bool) throws(LaunchError) -> Bool {
-        let state = try workspace.state()
+    package func checkRejoin(_ node: NodeID, wipe: Bool) async throws -> Bool {
+        let (state, running) = (try state(), try supervision()?.runningNodes ?? [])
         guard let entry = state.node(node) else {
-            throw .usage("there is no node \(node): nodes are 1 to \(state.nodes.count)")
+            throw LaunchError.usage("there is no node \(node): nodes are 1 to \(state.nodes.count)")
         }
-        let (hasData, hasIdentity) = (workspace.hasData(node), workspace.hasIdentity(node))
-        if workspace.isReturning(entry) { return true }
-        let flag = workspace.flag
-        guard !entry.isRunning else {
-            let number = NodeStatus.fetch(entry)?.incarnation ?? entry.incarnation
-            throw .failed(
+        let (hasData, hasIdentity) = (hasData(node), hasIdentity(node))
+        if isReturning(entry) { return true }
+        guard !running.contains(node) else {
+            let number = await NodeStatus.fetch(entry)?.incarnation ?? entry.incarnation
+            throw LaunchError.failed(
                 "node \(node) runs, as incarnation \(number). If its disk was formatted by hand, 'suanpan cluster "
                     + "rejoin \(node) --incarnation \(number)\(flag)' adds it to its shards. If its disk is lost "
                     + "or useless, type 'suanpan cluster kill \(node)\(flag)', then this command again")
@@ -79,11 +78,11 @@ extension Launcher {
                 } else {
                     "the file 'identity' is lost, so the node cannot start with this data. Add --wipe to delete it"
                 }
-            throw .configuration("\(workspace.dataDirectory(node)) holds data: \(remedy)")
+            throw LaunchError.configuration("\(dataDirectory(node)) holds data: \(remedy)")
         }
         let others = state.nodes.filter { $0.nodeID != node }
-        guard others.contains(where: { $0.isRunning || workspace.hasIdentity($0.nodeID) }) else {
-            throw .failed(
+        guard others.contains(where: { running.contains($0.nodeID) || self.hasIdentity($0.nodeID) }) else {
+            throw LaunchError.failed(
                 "no other node has data that could fill the new disk of node \(node). If no disk can be brought back, "
                     + "the payments are lost, and 'suanpan cluster purge\(flag)' removes the cluster")
         }
@@ -92,51 +91,47 @@ extension Launcher {
 
     /// Gives a stopped node an empty disk and a new incarnation, or continues an interrupted earlier attempt.
     /// Afterwards the caller starts the node, replaces its replicas in every group, and calls `endRejoin`.
-    package func beginRejoin(_ node: NodeID) throws(LaunchError) -> ReplicaID {
-        let state = try workspace.state()
+    package func beginRejoin(_ node: NodeID) async throws -> ReplicaID {
+        let state = try state()
         guard let entry = state.node(node) else {
-            throw .configuration("\(workspace.stateFile) has no node \(node): restore it")
+            throw LaunchError.configuration("\(stateFile) has no node \(node): restore it")
         }
         // The new disk would keep a changed topology for good.
-        let topology = try workspace.topology()
+        let topology = try topology()
         for other in state.nodes where other.nodeID != node {
-            try OriginalTopology(in: workspace.dataDirectory(other.nodeID))
-                .checkIfReadable(topology, from: workspace.topologyFile)
+            try OriginalTopology(in: dataDirectory(other.nodeID))
+                .checkIfReadable(topology, from: topologyFile)
         }
-        let data = workspace.dataDirectory(node)
-        if entry.rejoin == .formatted, workspace.hasIdentity(node) {
+        // The other nodes may know a higher incarnation than the state, if an operator has prepared a disk by hand.
+        let members = try await reports().flatMap(\.shards).flatMap(\.replicas).filter { $0.node == entry.id }
+        let newest = members.map(\.incarnation).reduce(entry.incarnation, max)
+        let data = dataDirectory(node)
+        if entry.rejoin == .formatted, hasIdentity(node) {
             return ReplicaID(node: node, incarnation: Incarnation(entry.incarnation))
         }
         if entry.rejoin == .begun || entry.rejoin == .formatted {
             // An earlier attempt has moved the old data away. Without an identity no node can use what is here now.
             try FileStore.removeAll(data)
-        } else if workspace.hasData(node) {
+        } else if hasData(node) {
             try setAside(node)
         }
         // Save the new incarnation before the disk is prepared, so that no incarnation is ever used twice.
-        let replica = ReplicaID(node: node, incarnation: Incarnation(newestIncarnation(of: entry, in: state) + 1))
+        let replica = ReplicaID(node: node, incarnation: Incarnation(newest + 1))
         try note(.begun, of: replica)
-        try formatData(node, topology: topology, incarnation: replica.incarnation)
+        try DataFormat.write(data, topology, replica)
         try note(.formatted, of: replica)
         return replica
     }
 
     /// Moves the data of a node away. It is kept until the node is back.
     func setAside(_ node: NodeID) throws(LaunchError) {
-        let data = workspace.dataDirectory(node)
+        let data = dataDirectory(node)
         try FileStore.removeAll(formerData(node))
         guard rename(data, formerData(node)) == 0 else { throw .file(path: data, action: "set aside", code: errno) }
     }
 
-    /// The highest known incarnation of a node. The other nodes may know a higher one than the launcher, if an operator
-    /// prepared a disk by hand.
-    private func newestIncarnation(of node: ClusterState.Node, in state: ClusterState) -> UInt32 {
-        let members = state.running.compactMap { NodeStatus.fetch($0) }.flatMap(\.shards).flatMap(\.replicas)
-        return members.filter { $0.node == node.id }.map(\.incarnation).reduce(node.incarnation, max)
-    }
-
     private func note(_ step: ClusterState.Node.Rejoin, of replica: ReplicaID) throws(LaunchError) {
-        try workspace.update { state in
+        try update { state in
             state.update(replica.node) {
                 $0.incarnation = replica.incarnation.rawValue
                 $0.rejoin = step
@@ -147,30 +142,32 @@ extension Launcher {
     /// Removes the old data. Call this when the new replicas vote in every group.
     package func endRejoin(_ node: NodeID) throws(LaunchError) {
         try FileStore.removeAll(formerData(node))
-        try workspace.update { state in state.update(node) { $0.rejoin = nil } }
+        try update { state in state.update(node) { $0.rejoin = nil } }
     }
 
     /// The directory that keeps the node's old data until the node is back.
-    private func formerData(_ node: NodeID) -> String { "\(workspace.nodeDirectory(node))/former-data" }
+    private func formerData(_ node: NodeID) -> String { "\(nodeDirectory(node))/former-data" }
 
     /// Waits until the new replica votes in every group, no older replica of the same node is a member, and the new
     /// replica has caught up.
-    package func awaitReplica(_ replica: ReplicaID, in shards: [ShardID], _ deadline: Deadline) throws(LaunchError) {
-        var catchUp = CatchUp(node: replica.node)
-        while true {
-            var waiting = shards
-            for report in try workspace.state().running.compactMap({ NodeStatus.fetch($0) }) {
-                for shard in report.shards where shard.isLeader && shard.holds(replica) {
-                    waiting.removeAll { $0.rawValue == shard.id }
-                }
-            }
-            if waiting.isEmpty, try catchUp.poll(workspace) != nil { return }
-            let missing = ShardList((waiting.isEmpty ? shards : waiting).map(\.rawValue)).named
-            try keepWaiting(
-                milliseconds: 200, deadline,
-                orThrow: .timeout(
-                    waitingFor: "node \(replica.node) as a voter of every shard", seconds: deadline.seconds,
-                    state: "not yet in \(missing); to continue, type the same command again"))
+    package func awaitReplica(_ replica: ReplicaID, timeout: Duration) async throws {
+        let shards = try topology().shards(on: replica.node)
+        var waiting = shards
+        // The replica has caught up when it has applied what a leader had committed when it first had that replica.
+        var goals: [UInt16: UInt64] = [:]
+        let isBack = try await waitUntil(every: .milliseconds(200), for: timeout) {
+            let reports = try await reports()
+            let led = reports.flatMap(\.shards).filter { $0.isLeader && $0.holds(replica) }
+            goals.merge(led.map { ($0.id, $0.commit) }) { first, _ in first }
+            let own = reports.first { $0.node == replica.node.rawValue }?.shards ?? []
+            let done = own.filter { shard in led.contains { $0.id == shard.id } && shard.applied >= goals[shard.id]! }
+            waiting = shards.filter { shard in !done.contains { $0.id == shard.rawValue } }
+            return waiting.isEmpty
+        }
+        guard isBack else {
+            throw LaunchError.timeout(
+                waitingFor: "node \(replica.node) as a voter of every shard", timeout,
+                state: "not yet in \(waiting.named); to continue, type the same command again")
         }
     }
 
@@ -180,8 +177,8 @@ extension Launcher {
     /// - Returns: the nodes as they were before, for `unmarkLost`.
     @discardableResult
     package func markLost(_ nodes: [NodeID]) throws(LaunchError) -> [ClusterState.Node] {
-        let before = try workspace.state().nodes.filter { nodes.contains($0.nodeID) }
-        try workspace.update { state in
+        let before = try state().nodes.filter { nodes.contains($0.nodeID) }
+        try update { state in
             for node in nodes { state.update(node) { $0.rejoin = .needed } }
         }
         return before
@@ -189,19 +186,25 @@ extension Launcher {
 
     /// Undoes `markLost`, if no shard has continued without these nodes.
     package func unmarkLost(_ nodes: [ClusterState.Node]) throws(LaunchError) {
-        try workspace.update { state in
+        try update { state in
             for node in nodes { state.update(node.nodeID) { $0.rejoin = node.rejoin } }
         }
     }
 
     /// How to rejoin the nodes that are marked as lost: one sentence for each.
     package func rejoinAdvice() throws(LaunchError) -> [String] {
-        try workspace.state().nodes.filter { $0.rejoin == .needed }.compactMap { workspace.mustRejoin($0)?.description }
+        try state().nodes.filter { $0.rejoin == .needed }.compactMap { mustRejoin($0)?.description }
     }
 
     /// Nodes that do not run, and whose data their shards may still need.
     package func stoppedWithData() throws(LaunchError) -> [NodeID] {
-        try workspace.state().nodes.filter { !$0.isRunning && $0.rejoin != .needed && workspace.hasData($0.nodeID) }
-            .map(\.nodeID)
+        let running = try supervision()?.runningNodes ?? []
+        return try state().nodes.filter { $0.rejoin != .needed }.map(\.nodeID)
+            .filter { !running.contains($0) && hasData($0) }
     }
+}
+
+extension ClusterTopology {
+    /// The groups that have a replica on a node.
+    package func shards(on node: NodeID) -> [ShardID] { placements.filter { $0.nodes.contains(node) }.map(\.shard) }
 }

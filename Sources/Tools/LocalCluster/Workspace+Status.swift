@@ -2,10 +2,26 @@ import ClearingModel
 import Wire
 
 extension Workspace {
-    /// Queries every node. Inspects the disks of stopped nodes, and the certificates of nodes that are not in sync.
-    package func status(_ topology: ClusterTopology) throws(LaunchError) -> ClusterStatus {
+    /// Queries every node that runs. This is cheap enough for a wait.
+    ///
+    /// - Parameter topology: saves reading it again.
+    package func survey(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
+        let (known, now) = (try state(), try supervision())
+        let reports = await NodeStatus.fetch(known.nodes.filter { now?[$0.nodeID]?.isAwake ?? false })
+        try Task.checkCancellation()
+        return ClusterStatus.of(known, try topology ?? self.topology(), now, reports: reports)
+    }
+
+    /// What the nodes that run say about themselves.
+    package func reports() async throws -> [NodeStatus] {
+        let now = try supervision()
+        return await NodeStatus.fetch(try state().nodes.filter { now?[$0.nodeID]?.isAwake ?? false })
+    }
+
+    /// Like `survey`. Also inspects the disks of stopped nodes, and the certificates of nodes that are not in sync.
+    package func status(_ topology: ClusterTopology? = nil) async throws -> ClusterStatus {
         let known = try state()
-        var status = ClusterStatus.take(state: known, topology: topology)
+        var status = try await survey(topology)
         for (index, node) in known.nodes.enumerated() where status.nodes[index].state == .stopped {
             status.nodes[index].disk = diskProblem(of: node)
         }
@@ -15,26 +31,19 @@ extension Workspace {
         if let settled = status.settledWindow, let refusal = settlementRefusal(after: settled) {
             status.blockers = (status.blockers ?? []) + [ClusterStatus.Blocked(refusal)]
         }
-        let faults = try activeFaults().map(\.text)
-        if !faults.isEmpty { status.faults = faults }
-        if let limits = CPULimits(known) {
-            status.cpuLimit = ClusterStatus.CPULimit(cpus: limits.cpus, throttledSeconds: limits.throttledSeconds)
-        }
         return status
     }
 
-    /// Throws an error with the end of its log if a node has exited unexpectedly.
-    ///
-    /// - Parameters:
-    ///   - stopped: nodes that were stopped deliberately.
-    ///   - work: what the node should have survived, for the error.
-    package func requireNodes(except stopped: [NodeID] = [], during work: String) throws(LaunchError) {
-        for node in try state().nodes where !stopped.contains(node.nodeID) {
-            guard let process = node.process, !process.isAlive else { continue }
-            throw .failed(
-                "node \(node.id) ended during \(work); the end of \(logFile(node.nodeID)):\n"
-                    + logTail(node.nodeID).map { "    \($0)" }.joined(separator: "\n"))
+    /// Waits until every shard has applied a version of the directory, for 10 s at most. Nodes may be down meanwhile.
+    /// Names the shards that have not, as in `shard 2`; `nil` = all have.
+    package func shards(behind version: DirectoryVersion) async throws -> String? {
+        let topology = try topology()
+        var behind: [UInt16] = []
+        try await waitUntil(for: .seconds(10)) {
+            behind = try await survey(topology).groups(behind: version).map(\.id)
+            return behind.isEmpty
         }
+        return behind.isEmpty ? nil : ShardList(behind).named
     }
 
     /// Why a node cannot start with what is on its disk, and the command that brings it back. `nil` = it can start.

@@ -5,15 +5,13 @@ import Text
 /// The workspace of one local cluster: its folder, with the names of its files.
 ///
 /// ```
-/// DIR/cluster.json                 processes, addresses, ports (ClusterState)
+/// DIR/cluster.json                 nodes, addresses, ports (ClusterState)
 /// DIR/topology.yaml                nodes and shards; nodes and clients read this file
 /// DIR/certificates/ca.pem …        CA, nodes, participants, operator, regulator
-/// DIR/node-N/node.yaml, data/, node.log
-/// DIR/banks.log                    what the simulated banks print
-/// DIR/agreements.csv               the agreements that they keep
+/// DIR/node-N/node.yaml, data/, node.log, faults.json
+/// DIR/logs/NAME.log                what the other children print, and a detached supervisor
+/// DIR/agreements.csv               the agreements that the simulated banks keep
 /// DIR/codes/                       the QR codes that the simulated wallets have issued to payers
-/// DIR/console.log                  the address of the console that 'cluster up' has started, and what it prints
-/// DIR/faults.json                  the injected faults; node-N/faults.json has the part of one node
 /// DIR/central-bank.json            the books of the simulated central bank
 /// DIR/settlement-refused.txt       why 'settle' has last failed to settle a window
 /// DIR/prometheus-targets.json      where Prometheus finds the metrics of the nodes
@@ -44,17 +42,19 @@ package struct Workspace: Hashable, Sendable {
     /// Whether the node can start with its data. The file `identity` says to which node a data directory belongs.
     func hasIdentity(_ node: NodeID) -> Bool { FileStore.exists("\(dataDirectory(node))/identity") }
     package func logFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/node.log" }
-    package var bankLog: String { "\(root)/banks.log" }
+    var logDirectory: String { "\(root)/logs" }
+    /// The log of a process that is no node.
+    package func logFile(of name: String) -> String { "\(logDirectory)/\(name).log" }
+    package var bankLog: String { logFile(of: Child.banks().name) }
     package var agreementFile: String { "\(root)/agreements.csv" }
-    package var consoleLog: String { "\(root)/console.log" }
     var targetFile: String { "\(root)/prometheus-targets.json" }
     var lockFile: String { "\(root)/cluster.lock" }
-    var requestDirectory: String { "\(root)/requests" }
-    /// With this file, a command requests the launcher in the foreground to start a program.
-    func request(_ program: ClusterProgram) -> String { "\(requestDirectory)/start-\(program.name)" }
+
+    /// While a supervisor serves a command: the root of that command's default workspace.
+    @TaskLocal static var usualRoot: String?
 
     /// What a command needs in order to find this workspace; empty if it is the default.
-    package var flag: String { self == Workspace() ? "" : flagForOthers }
+    package var flag: String { root == Self.usualRoot ?? Workspace().root ? "" : flagForOthers }
     /// The same for people who may have another default.
     package var flagForOthers: String { " --dir \(root.shellWord)" }
 
@@ -80,8 +80,7 @@ package struct Workspace: Hashable, Sendable {
     /// Whether the nodes run on other machines. Then this machine knows them only through their replies
     /// (docs/operating/deployment.md, "Several machines").
     package func isElsewhere() throws(LaunchError) -> Bool {
-        let isOneMachine = try topology().isOneMachine
-        return try state().running.isEmpty && !isOneMachine
+        try !topology().isOneMachine && !isRunning
     }
 
     /// Throws an error if there is no cluster, or if its nodes run on other machines. If a command started such a node
@@ -99,7 +98,8 @@ package struct Workspace: Hashable, Sendable {
 
     /// Throws an error if the cluster does not run.
     package func requireRunning() throws(LaunchError) {
-        if try state().running.isEmpty, try !isElsewhere() { throw .notRunning(workspace: root) }
+        guard hasCluster else { throw .noCluster(workspace: root) }
+        if !isRunning, try topology().isOneMachine { throw .notRunning(workspace: root) }
     }
 
     /// Reads, changes and writes the state in one step. Other commands on the same workspace wait until the step is
@@ -129,24 +129,6 @@ package struct Workspace: Hashable, Sendable {
 
     func write(_ state: ClusterState) throws(LaunchError) {
         try FileStore.replace(stateFile, with: state.encoded(), mode: 0o600)
-    }
-
-    /// The last lines in the node's log. Lines from before the last start are left out.
-    package func logTail(_ node: NodeID) -> [String] {
-        let descriptor = open(logFile(node), O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return [] }
-        defer { close(descriptor) }
-        let start = (try? state())?.node(node)?.logOffset ?? 0
-        lseek(descriptor, max(start, logSize(node) - 16_384), SEEK_SET)
-        var buffer = [UInt8](repeating: 0, count: 16_384)
-        let count = read(descriptor, &buffer, buffer.count)
-        let text = String(decoding: buffer.prefix(max(count, 0)), as: UTF8.self)
-        return text.split(separator: "\n").suffix(12).map(String.init)
-    }
-
-    func logSize(_ node: NodeID) -> Int {
-        var status = stat()
-        return stat(logFile(node), &status) == 0 ? Int(status.st_size) : 0
     }
 
     static func absolute(_ path: String) -> String {

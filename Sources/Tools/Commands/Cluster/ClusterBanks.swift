@@ -1,123 +1,91 @@
 import ClearingModel
 import CommandSupport
-import Foundation
 import LocalCluster
 import Participants
 import SuanpanClient
 import Synchronization
 import Text
-import Workload
 
-/// The simulated banks that belong to a cluster. They are there as long as one of its nodes runs.
+/// The simulated banks of a supervisor. They respond for all participants of the directory, except those that a fault
+/// stops.
 ///
-/// Participants may be added at any time. Then banks that know them begin to respond, and after that the old banks end.
-/// So no authorisation request is missed. For a moment both respond, but a second response changes nothing.
+/// Both may change at any time. Then new banks begin to respond, and after that the old banks end. So no authorisation
+/// request is missed. For a moment both respond, but a second response changes nothing.
 struct ClusterBanks {
-    /// A restart of the only node takes less time than this.
-    private static let secondsWithoutNodes = 20
-
     let workspace: Workspace
-    let behaviour: BankBehaviour
+    /// The settings of banks for these participants.
+    let configuration: ([ParticipantID]) throws -> BankConfiguration
 
-    func run() -> Never {
-        var status = ExitStatus.ok
-        do {
-            try serve()
-            Terminal.note("the banks end, because their cluster does not run any more")
-        } catch {
-            Terminal.note("suanpan: \(error)")
-            status = ExitStatus.failed
-        }
-        // The threads of the banks still run. A normal exit would clear away what they use.
-        _exit(status)
-    }
-
-    /// Responds to authorisation requests as long as the cluster runs.
-    private func serve() throws {
-        let cluster = try workspace.state().cluster
-        let client = try Access.asRegulator(workspace, timeoutSeconds: 2)
-        var version: DirectoryVersion?
-        var shift: BankShift?
-        var authorising: Int?
-        var timeout = Deadline(seconds: Self.secondsWithoutNodes)
-        // If the cluster was removed, the workspace may already have another one.
-        while !timeout.hasPassed, let state = try? workspace.state(), state.cluster == cluster {
-            if !state.running.isEmpty { timeout = Deadline(seconds: Self.secondsWithoutNodes) }
-            if let participants = participants(client, changedSince: &version) {
-                // No participant is ever removed.
-                if participants.count > authorising ?? 0 {
-                    let next = try begin(participants)
-                    shift?.end()
-                    shift = next
-                }
-                authorising = participants.count
+    /// Runs until the supervisor ends this process.
+    func run() async throws {
+        let generated = try workspace.state().participants
+        // The banks start together with the nodes.
+        try await waitUntil(for: .seconds(30)) { workspace.isRunning }
+        let client = try Access.asRegulator(workspace, timeout: .seconds(2))
+        var (version, known): (DirectoryVersion?, [ParticipantID]?) = (nil, nil)
+        var (shift, reported): (BankShift?, ChildReport?) = (nil, nil)
+        for round in 0... {
+            // A new cluster waits for the banks as soon as it has its participants.
+            if round % 10 == 0 || known?.count ?? -1 < generated,
+                let newest = try? await client.cluster().groups.map(\.directoryVersion).max(), newest != version,
+                let contents = try? await onThread({ try DirectoryContents(client) })
+            {
+                (version, known) = (newest, contents.banks.sorted())
             }
             if let error = shift?.error {
                 // For example, a shard was recovered without payments of which these banks were notified.
                 Terminal.note("new banks begin, because these have ended: \(error)")
-                (shift, authorising, version) = (nil, nil, nil)
+                (shift, reported) = (nil, nil)
             }
-            if let authorising, state.banks?.authorising != authorising {
-                try? workspace.update { $0.banks?.authorising = authorising }
+            if let known, let stopped = (try? workspace.supervision())?.stoppedBanks {
+                // No participant is ever removed, so their number tells whether they have changed.
+                let banks = known.filter { !stopped.contains($0) }
+                let report = ChildReport(participants: banks.count, stoppedBanks: stopped)
+                if report != reported {
+                    let next = banks.isEmpty ? nil : try await begin(banks)
+                    shift?.end()
+                    (shift, reported) = (next, report)
+                    Supervisor.report(report)
+                }
             }
-            // A new cluster waits for the banks as soon as it has its participants.
-            let isAwaited = (authorising ?? -1) < state.participants
-            Deadline.pause(milliseconds: isAwaited ? 100 : 1_000)
+            try await Task.sleep(for: .milliseconds(100))
         }
-    }
-
-    /// The participants that the banks simulate. `nil` = the directory has not changed since the last poll, or it does
-    /// not reply.
-    private func participants(
-        _ client: SuanpanClient, changedSince version: inout DirectoryVersion?
-    ) -> [ParticipantID]? {
-        guard let newest = try? client.cluster().groups.map(\.directoryVersion).max(), newest != version,
-            let contents = try? DirectoryContents(client)
-        else { return nil }
-        version = newest
-        return contents.banks.sorted()
     }
 
     /// Starts banks, and waits until they are subscribed to all authorisation requests.
-    private func begin(_ participants: [ParticipantID]) throws -> BankShift {
-        var configuration = BankConfiguration(
-            topology: try workspace.topology(), identities: try Access.bureaus(for: participants, workspace),
-            agreementFile: workspace.agreementFile)
-        configuration.behaviour = behaviour
-        configuration.live = { Terminal.note($0) }
-        let shift = BankShift(configuration)
+    private func begin(_ participants: [ParticipantID]) async throws -> BankShift {
+        let shift = BankShift(try configuration(participants))
         // If a shard has no leader, the banks receive its authorisation requests later.
-        _ = try Deadline(seconds: 10).await(every: 20) { () -> Bool? in
+        try await waitUntil(every: .milliseconds(20), for: .seconds(10)) {
             if let error = shift.error { throw error }
-            return shift.isReady ? true : nil
+            return shift.isReady
         }
-        Terminal.note("\(Clocks.wall().timeOfDay) UTC: \(participants.count) participants \(BankCommand.ready)")
+        Terminal.note("\(Clocks.wall().timeOfDay) UTC: \(participants.count) participants authorise payments now")
         Terminal.note(BankResult.heading)
         return shift
     }
 }
 
-/// Banks that run on a thread of their own, until others take over.
+/// Banks that run until others take over.
 private final class BankShift: Sendable {
     private let hasBegun = Atomic<Bool>(false)
-    private let isOver = Atomic<Bool>(false)
     private let failure = Mutex<(any Error)?>(nil)
+    private let task = Mutex<Task<Void, Never>?>(nil)
 
     init(_ configuration: BankConfiguration) {
         var watched = configuration
         watched.ready = { [self] in hasBegun.store(true, ordering: .relaxed) }
-        watched.stops = { [self] in isOver.load(ordering: .relaxed) ? 1 : 0 }
-        let settings = watched
-        Thread.detachNewThread { [self] in
-            do { _ = try BankRunner.run(settings) } catch { failure.withLock { $0 = error } }
+        let run = Task { [self, watched] in
+            do { _ = try await BankRunner.run(watched) } catch { failure.withLock { $0 = error } }
         }
+        task.withLock { $0 = run }
     }
 
     /// Whether the banks are subscribed to all authorisation requests.
     var isReady: Bool { hasBegun.load(ordering: .relaxed) }
 
     /// The banks take no more authorisation requests, and end when their last responses have results.
-    func end() { isOver.store(true, ordering: .relaxed) }
+    func end() { task.withLock { $0?.cancel() } }
 
     /// The error with which the banks have ended; `nil` if there was none.
     var error: (any Error)? { failure.withLock { $0 } }

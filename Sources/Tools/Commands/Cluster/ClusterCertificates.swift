@@ -6,7 +6,7 @@ import SuanpanClient
 import TLS
 import Text
 
-struct ClusterCertificates: ParsableCommand {
+struct ClusterCertificates: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certificates", abstract: "List, renew or revoke certificates without downtime.",
         usage: """
@@ -32,33 +32,33 @@ struct ClusterCertificates: ParsableCommand {
     @Flag(help: "Issue new certificates with new keys (default: all that are accepted).") var renew = false
     @Flag(help: "Nodes refuse these certificates from now on. Their holders need new ones.") var revoke = false
     @Flag(help: "Rotate the certificate authority, and so all certificates.") var newAuthority = false
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    func run() async throws {
         try checkFlags()
         let workspace = location.workspace
         let cluster = try workspace.topology().cluster
-        let launcher = Launcher.interruptible(workspace)
+        let changes = CertificateChanges(workspace) { Terminal.note($0) }
         let changed: [String]
         do {
-            changed = try change(launcher)
-        } catch {
-            if case .interrupted = error {
-                launcher.explainInterruption(next: (["certificates", flag] + names).joined(separator: " "))
-            }
-            throw error
+            changed = try await untilInterrupted { try await change(changes) }
+        } catch is CancellationError {
+            Terminal.note(workspace.interruption(next: (["certificates", flag] + names).joined(separator: " ")))
+            throw CancellationError()
         }
         let entries = try workspace.certificates.entries(cluster: cluster)
-        show(changed.isEmpty ? entries : entries.filter { changed.contains($0.name) })
+        let rows = entries.filter { changed.isEmpty || changed.contains($0.name) }.map(Row.init)
+        let header = ["name", "issued (UTC)", "expires", "days left", "authority", "state"]
+        output.render(rows, text: Table(header, rows: rows.map(\.cells), right: [3], left: [4]).text)
         // After a step on other machines, the command has just said how to continue.
-        if !newAuthority, let advice = try launcher.unfinishedReplacement() { Terminal.note(advice) }
+        if !newAuthority, let advice = try changes.unfinishedReplacement() { Terminal.note(advice) }
     }
 
     /// Returns the names of the certificates to show; empty = all.
-    private func change(_ launcher: Launcher) throws(LaunchError) -> [String] {
-        if renew { return try launcher.renewCertificates(names) }
-        if revoke { try launcher.revokeCertificates(names) }
-        if newAuthority { try launcher.replaceAuthority() }
+    private func change(_ changes: CertificateChanges) async throws -> [String] {
+        if renew { return try await changes.renew(names) }
+        if revoke { try await changes.revoke(names) }
+        if newAuthority { try await changes.replaceAuthority() }
         return names
     }
 
@@ -77,35 +77,26 @@ struct ClusterCertificates: ParsableCommand {
         }
     }
 
-    private func show(_ entries: [Certificates.Entry]) {
-        if json { return Terminal.out("[" + entries.map { Self.object($0).json }.joined(separator: ",\n ") + "]") }
-        let header = ["name", "issued (UTC)", "expires", "days left", "authority", "state"]
-        Terminal.out(Table(header, rows: entries.map { Self.row($0) }, right: [3], left: [4]).text)
-    }
+    private struct Row: Encodable {
+        let name: String
+        let holders: [String]
+        /// With the time, so that a certificate that was renewed looks different.
+        let issued: String
+        let expires: String
+        /// Negative after the end.
+        let daysLeft: Int
+        let authority: String?
+        let state: String
 
-    private static func object(_ entry: Certificates.Entry) -> JSONObject {
-        [
-            "name": entry.name, "holders": entry.holders.map(\.description), "issued": issued(entry),
-            "expires": entry.stored.end.date, "daysLeft": daysLeft(entry), "authority": entry.stored.authority,
-            "state": entry.stored.status.rawValue,
-        ]
-    }
+        init(_ entry: Certificates.Entry) {
+            let stored = entry.stored
+            (name, holders) = (entry.name, entry.holders.map(\.description))
+            (issued, expires) = ("\(stored.issued.date) \(stored.issued.timeOfDay.prefix(8))", stored.end.date)
+            let seconds = Int(stored.end.milliseconds / 1_000) - Int(Clocks.wall().milliseconds / 1_000)
+            daysLeft = Int((Double(seconds) / 86_400).rounded(.down))
+            (authority, state) = (stored.authority, stored.status.rawValue)
+        }
 
-    private static func row(_ entry: Certificates.Entry) -> [String] {
-        [
-            entry.name, issued(entry), entry.stored.end.date, "\(daysLeft(entry))", entry.stored.authority ?? "-",
-            entry.stored.status.rawValue,
-        ]
-    }
-
-    /// With the time, so that a certificate that was renewed looks different.
-    private static func issued(_ entry: Certificates.Entry) -> String {
-        "\(entry.stored.issued.date) \(entry.stored.issued.timeOfDay.prefix(8))"
-    }
-
-    /// Negative after the end.
-    private static func daysLeft(_ entry: Certificates.Entry) -> Int {
-        let seconds = Int(entry.stored.end.milliseconds / 1_000) - Int(Clocks.wall().milliseconds / 1_000)
-        return Int((Double(seconds) / 86_400).rounded(.down))
+        var cells: [String] { [name, issued, expires, "\(daysLeft)", authority ?? "-", state] }
     }
 }

@@ -29,21 +29,6 @@ struct ClusterCommand: ParsableCommand {
         ])
 }
 
-extension Launcher {
-    /// A launcher that writes its progress to standard error.
-    static func local(_ workspace: Workspace) -> Launcher {
-        Launcher(workspace: workspace, format: DataFormat.write) { Terminal.note($0) }
-    }
-
-    /// The same, but Ctrl-C only ends its waits. So the command can say what it leaves behind.
-    static func interruptible(_ workspace: Workspace) -> Launcher {
-        Interrupts.install()
-        var launcher = local(workspace)
-        launcher.shouldStop = { Interrupts.count > 0 }
-        return launcher
-    }
-}
-
 extension Target {
     static func read(_ text: String) throws(FlagError) -> Target {
         guard let target = Target(text) else { throw FlagError("'\(text)' is no target: give \(forms)") }
@@ -62,77 +47,45 @@ struct TargetOptions: ParsableArguments {
         completion: .targets)
     var target: String
 
-    func nodes() throws -> [NodeID] { try nodes(of: target) }
+    var workspace: Workspace { location.workspace }
 
-    func nodes(of target: String) throws -> [NodeID] {
-        let workspace = location.workspace
-        let wanted = try Target.read(target)
-        try workspace.requireNodesHere(node: UInt32(target))
-        return try wanted.nodes(state: try workspace.state(), topology: try workspace.topology())
+    /// - Parameter text: another target than that of the argument.
+    func read(_ text: String? = nil) throws -> Target {
+        let text = text ?? target
+        let wanted = try Target.read(text)
+        try workspace.requireNodesHere(node: UInt32(text))
+        return wanted
     }
 
-    /// Whether the process of the simulated banks is meant. Only `kill` and `restart` take it.
-    var isBanks: Bool { target == "banks" }
-
-    /// Warns of the shards that lose their quorum without the target's nodes.
-    func warnOfLostQuorums() throws {
-        let workspace = location.workspace
-        let warning = try workspace.status(workspace.topology()).warning(without: try nodes())
-        if let warning { Terminal.note(warning) }
-    }
-
-    /// Sends a signal to the target's nodes. Throws an error if none of them runs. From then on, active faults leave
-    /// these nodes alone.
-    func signal(_ verb: String, _ action: (Launcher, [NodeID]) throws -> [NodeID]) throws {
-        let launcher = Launcher.local(location.workspace)
-        let affected = try action(launcher, try nodes())
-        guard !affected.isEmpty else {
-            throw LaunchError.failed(
-                "nothing \(verb): no node of '\(target)' runs (see 'suanpan cluster status\(location.workspace.flag)')")
-        }
-        try launcher.takeFromFaults(affected)
-        Terminal.out("\(verb): \(affected.named)")
-    }
+    func nodes() async throws -> [NodeID] { try await read().nodes(in: workspace.survey()) }
 }
 
-struct ClusterKill: ParsableCommand {
+struct ClusterKill: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kill", abstract: "Crash nodes (SIGKILL).",
         discussion: """
-            The target 'banks' kills the simulated banks. Then authorisation requests time out.
+            'cluster restart' ends this fault too. The target 'banks' fails all simulated banks, and 'bank:17' one: \
+            their authorisation requests time out. With 'central-bank', no window is settled.
 
             Example:
               suanpan cluster kill leader:1 --for 2s
             """)
     @OptionGroup var options: TargetOptions
-    @Option(
-        name: .customLong("for"),
-        help: "Restart them after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster restart').")
-    var duration: DurationOption?
+    @OptionGroup var duration: FaultOptions
 
-    func run() throws {
-        if options.isBanks { return try killBanks() }
-        if let duration {
-            return try Fault.kill(.list(try options.nodes())).inject(for: duration, in: options.location.workspace)
+    func run() async throws { try await duration.inject(fault(), in: options.workspace) }
+
+    private func fault() throws -> Fault {
+        if options.target == "banks" { return .bank(nil) }
+        if options.target == "central-bank" { return .centralBank }
+        if let bank = options.target.wholeMatch(of: /bank:([0-9]+)/).flatMap({ UInt32($0.1) }) {
+            return .bank(ParticipantID(bank))
         }
-        try options.warnOfLostQuorums()
-        try options.signal("killed") { try $0.kill($1) }
-    }
-
-    private func killBanks() throws {
-        let launcher = try Launcher.local(options.location.workspace).untilStopped()
-        Interrupts.install()
-        guard try launcher.killBanks() else { throw LaunchError.failed("nothing killed: no simulated banks run") }
-        Terminal.out("killed: the simulated banks")
-        guard let duration else { return }
-        duration.wait()
-        try launcher.restartBanks()
-        Terminal.out("restarted: the simulated banks")
-        if Interrupts.count > 0 { throw ExitCode(ExitStatus.interrupted) }
+        return .kill(try options.read())
     }
 }
 
-struct ClusterPause: ParsableCommand {
+struct ClusterPause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pause", abstract: "Pause nodes (SIGSTOP), with their connections open.",
         discussion: """
@@ -140,21 +93,12 @@ struct ClusterPause: ParsableCommand {
               suanpan cluster pause 3 --for 2s
             """)
     @OptionGroup var options: TargetOptions
-    @Option(
-        name: .customLong("for"),
-        help: "Unpause them after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster unpause').")
-    var duration: DurationOption?
+    @OptionGroup var duration: FaultOptions
 
-    func run() throws {
-        if let duration {
-            return try Fault.pause(.list(try options.nodes())).inject(for: duration, in: options.location.workspace)
-        }
-        try options.warnOfLostQuorums()
-        try options.signal("paused") { try $0.pause($1) }
-    }
+    func run() async throws { try await duration.inject(.pause(options.read()), in: options.workspace) }
 }
 
-struct ClusterUnpause: ParsableCommand {
+struct ClusterUnpause: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "unpause", abstract: "Unpause nodes (SIGCONT).",
         discussion: """
@@ -164,10 +108,18 @@ struct ClusterUnpause: ParsableCommand {
             """)
     @OptionGroup var options: TargetOptions
 
-    func run() throws { try options.signal("unpaused") { try $0.unpause($1) } }
+    func run() async throws {
+        let workspace = options.workspace
+        let nodes = try await SupervisorClient(workspace).unpause(options.nodes())
+        guard !nodes.isEmpty else {
+            throw LaunchError.failed(
+                "nothing unpaused: no node of '\(options.target)' runs (see 'suanpan cluster status\(workspace.flag)')")
+        }
+        Terminal.out("unpaused: \(nodes.named)")
+    }
 }
 
-struct ClusterRestart: ParsableCommand {
+struct ClusterRestart: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restart", abstract: "Start stopped nodes, and restart running ones one at a time.",
         discussion: """
@@ -178,45 +130,57 @@ struct ClusterRestart: ParsableCommand {
             """)
     @OptionGroup var options: TargetOptions
     @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
-    /// Set if the restart is a fault itself. Then it leaves the nodes alone that another fault stops.
-    @Flag(help: .hidden) var asFault = false
 
-    func run() throws {
-        let launcher = try Launcher.interruptible(options.location.workspace).untilStopped()
-        if options.isBanks {
-            try launcher.restartBanks()
+    func run() async throws {
+        let (workspace, supervisor) = (options.workspace, SupervisorClient.noting(options.workspace))
+        guard options.target != "banks" else {
+            guard try workspace.state().hasBanks, try !workspace.isElsewhere() else {
+                throw LaunchError.usage(
+                    "this cluster has no banks of its own: 'suanpan simulate bank\(workspace.flag)' simulates some")
+            }
+            try await supervisor.start(.banks())
             return Terminal.out("restarted: the simulated banks")
         }
-        let nodes = try options.nodes()
-        if allowFaults { try launcher.allowFaults() }
-        if !asFault { try launcher.takeFromFaults(nodes) }
-        try launcher.restart(nodes)
-        try launcher.awaitBanks()
+        let nodes = try await options.nodes()
+        if allowFaults { try workspace.allowFaults() }
+        try await untilInterrupted { try await supervisor.restart(nodes) }
         Terminal.out("restarted: \(nodes.named)")
     }
 }
 
-struct ClusterDown: ParsableCommand {
+struct ClusterDown: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "down", abstract: "Stop the cluster gracefully, and keep its data.",
         discussion: """
-            The simulated banks, the console of 'cluster up' and all injected faults end too.
+            Its supervisor, the simulated banks, the console of 'cluster up' and all injected faults end too.
 
             Example:
               suanpan cluster down
             """)
     @OptionGroup var location: WorkspaceOptions
 
-    func run() throws {
+    func run() async throws {
         let workspace = location.workspace
-        let ran = try Launcher.interruptible(workspace).down()
-        if !ran { try workspace.requireNodesHere() }
-        Terminal.out(
-            ran ? "all nodes stopped; 'suanpan cluster up\(workspace.flag)' starts them again" : "no node was running")
+        guard try workspace.supervision() != nil else {
+            try workspace.requireNodesHere()
+            return Terminal.out("no node was running")
+        }
+        do {
+            let killed = try await untilInterrupted { try await SupervisorClient(workspace).down() }
+            if !killed.isEmpty { Terminal.note("killed, because they did not stop in time: \(killed.named)") }
+        } catch is CancellationError {
+            let stopping = try workspace.supervision()?.runningNodes ?? []
+            let stopped = try workspace.state().nodes.map(\.nodeID).filter { !stopping.contains($0) }
+            Terminal.note(workspace.interruption([("stopped", stopped), ("still stopping", stopping)], next: "down"))
+            throw CancellationError()
+        } catch LaunchError.notRunning {
+            // Another command has been faster.
+        }
+        Terminal.out("all nodes stopped; 'suanpan cluster up\(workspace.flag)' starts them again")
     }
 }
 
-struct ClusterPurge: ParsableCommand {
+struct ClusterPurge: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "purge", abstract: "Remove a stopped cluster with all its data.",
         discussion: """
@@ -226,9 +190,9 @@ struct ClusterPurge: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
 
-    func run() throws {
+    func run() async throws {
         let workspace = location.workspace
-        try Launcher.local(workspace).purge()
+        try await workspace.purge()
         Terminal.out("removed the cluster in \(workspace.root)")
     }
 }

@@ -4,7 +4,7 @@ import CommandSupport
 import LocalCluster
 import Text
 
-struct ClusterCreate: ParsableCommand {
+struct ClusterCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create",
         abstract: "Create a cluster's topology, certificates and node files.",
@@ -19,7 +19,7 @@ struct ClusterCreate: ParsableCommand {
     @OptionGroup var cluster: NewClusterOptions
     @Flag(help: "Only validate and print the topology.") var check = false
 
-    func run() throws {
+    func run() async throws {
         let request = try cluster.request()
         if check {
             let topology = try request.topology()
@@ -28,10 +28,7 @@ struct ClusterCreate: ParsableCommand {
             return
         }
         let workspace = location.workspace
-        let launcher = Launcher.local(workspace)
-        let ports = try PortLock(launcher)
-        defer { ports.release() }
-        try launcher.create(request, isForHere: false)
+        try await workspace.create(request) { Terminal.note($0) }
         let next =
             try workspace.isElsewhere()
             ? "docs/operating/deployment.md says what to copy to which machine"
@@ -54,9 +51,19 @@ struct NewClusterOptions: ParsableArguments {
     var ports: UInt16?
     @Flag(help: "No simulated banks, and no payment needs authorisation.") var noAuthorisation = false
     @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
-    @Option(help: "trace, debug, info, notice, warning, error or critical.", completion: .list(NodeFile.logLevels))
-    var logLevel: String?
+    @Option(help: "The level of the nodes' logs (default info).") var logLevel: LogLevel?
     @Option(help: "The format of the nodes' logs (default text).") var logFormat: LogFormat?
+
+    struct LogLevel: ExpressibleByArgument {
+        static var allValueStrings: [String] { NodeFile.logLevels }
+        static var defaultCompletionKind: CompletionKind { .list(NodeFile.logLevels) }
+        let name: String
+
+        init?(argument: String) {
+            guard NodeFile.logLevels.contains(argument) else { return nil }
+            name = argument
+        }
+    }
 
     /// Whether there is a flag that an existing cluster cannot take. It can take new ports, and enable fault injection.
     var isForNewOnly: Bool {
@@ -64,7 +71,7 @@ struct NewClusterOptions: ParsableArguments {
             || retainedDays != nil || noAuthorisation || logLevel != nil || logFormat != nil
     }
 
-    func request() throws -> Launcher.Request {
+    func request() throws -> NewCluster {
         var plan: TopologyPlan
         if let topology {
             guard nodes == nil, shards == nil, replicas == nil, sites == nil, retainedDays == nil else {
@@ -78,11 +85,8 @@ struct NewClusterOptions: ParsableArguments {
                 retainedDays: retainedDays ?? Limits.usualRetainedDays)
         }
         if let ports { try plan.setPorts(base: ports) }
-        if let logLevel, !NodeFile.logLevels.contains(logLevel) {
-            throw FlagError("--log-level '\(logLevel)': choose one of \(NodeFile.logLevels.joined(separator: ", "))")
-        }
-        return try Launcher.Request(
-            plan: plan, allowFaults: allowFaults, logLevel: logLevel ?? "info", logFormat: logFormat ?? .text,
+        return try NewCluster(
+            plan: plan, allowFaults: allowFaults, logLevel: logLevel?.name ?? "info", logFormat: logFormat ?? .text,
             participants: participants ?? 3_000,
             banksAuthorise: !noAuthorisation)
     }

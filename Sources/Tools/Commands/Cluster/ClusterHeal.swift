@@ -1,11 +1,11 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
-import Glibc
+import Faults
 import LocalCluster
 import Text
 
-struct ClusterFaults: ParsableCommand {
+struct ClusterFaults: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "faults", abstract: "List the injected faults.",
         discussion: """
@@ -13,37 +13,48 @@ struct ClusterFaults: ParsableCommand {
               suanpan cluster faults
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        let faults = try location.workspace.activeFaults()
-        if json { return Terminal.out(faults.map(Self.object).json) }
-        guard !faults.isEmpty else { return Terminal.out("no injected faults") }
-        Terminal.out(Table(["number", "since (UTC)", "ended by", "fault"], rows: faults.map(Self.row)).text)
+    func run() async throws {
+        _ = try location.workspace.state()
+        let faults = try await SupervisorClient(location.workspace).faults().map(Row.init)
+        let table = Table(["number", "since (UTC)", "ends", "fault"], rows: faults.map(\.cells))
+        output.render(faults, text: faults.isEmpty ? "no injected faults" : table.text)
     }
 
-    private static func object(_ fault: ActiveFault) -> JSONObject {
-        let process: Int? = fault.keeper.map { Int($0.pid) }
-        return [
-            "number": fault.number, "kind": fault.kind.rawValue, "nodes": fault.nodes, "text": fault.text,
-            "way": fault.way, "since": fault.since, "process": process,
-        ]
-    }
+    private struct Row: Encodable {
+        let number: Int
+        let kind: Fault.Kind
+        let nodes: [UInt32]
+        let text: String
+        let way: String
+        /// In microseconds since 1970.
+        let since: UInt64
+        let until: UInt64?
+        /// The process with which the fault ends.
+        let process: Int32?
 
-    private static func row(_ fault: ActiveFault) -> [String] {
-        let since = WallTime(rawValue: fault.since)
-        return [
-            "\(fault.number)", "\(since.date) \(since.timeOfDay.dropLast(4))",
-            fault.keeper.map { "process \($0.pid)" } ?? "cluster heal", fault.text,
-        ]
+        init(_ fault: ActiveFault) {
+            (number, kind, nodes, text, way) = (fault.number, fault.kind, fault.nodes, fault.text, fault.way)
+            (since, until, process) = (fault.since, fault.until, fault.keeper)
+        }
+
+        var cells: [String] {
+            let began = WallTime(rawValue: since)
+            let end = until.map { "at \(WallTime(rawValue: $0).timeOfDay.dropLast(4))" }
+            return [
+                "\(number)", "\(began.date) \(began.timeOfDay.dropLast(4))",
+                end ?? process.map { "with process \($0)" } ?? "by cluster heal", text,
+            ]
+        }
     }
 }
 
-struct ClusterHeal: ParsableCommand {
+struct ClusterHeal: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "heal", abstract: "End injected faults.",
         discussion: """
-            After 'cluster kill' or 'cluster pause' without --for, use 'cluster restart' or 'cluster unpause' instead.
+            Stopped nodes start again. 'cluster status --wait 60s' waits until they have caught up.
 
             Examples:
               suanpan cluster power-off 3
@@ -51,31 +62,10 @@ struct ClusterHeal: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "Numbers from 'cluster faults' (default: all).") var numbers: [Int] = []
-    /// Waits until the process that has started this one is gone, and then heals. So no fault stays active even after
-    /// SIGKILL. That process holds the other end of the standard input, and writes `done` if there is nothing to heal.
-    @Flag(help: .hidden) var afterParent = false
-    /// With `--after-parent`: also stops and removes the cluster.
-    @Flag(help: .hidden) var purge = false
 
-    func run() throws {
-        let launcher = Launcher.local(location.workspace)
-        if afterParent { return try healAfterParent(launcher) }
-        let ended = try launcher.heal(numbers)
+    func run() async throws {
+        let ended = try await SupervisorClient.noting(location.workspace).heal(numbers)
         if ended.isEmpty { Terminal.out("no injected faults") }
         for fault in ended { Terminal.out("ended: \(fault.text)") }
-    }
-
-    private func healAfterParent(_ launcher: Launcher) throws {
-        // Ctrl-C, or a closed terminal, also reaches this process.
-        for number in [SIGINT, SIGTERM, SIGHUP, SIGPIPE] { signal(number, SIG_IGN) }
-        let parent = ProcessIdentity(pid: getppid())
-        while let line = readLine() {
-            if line == "done" { return }
-        }
-        guard launcher.workspace.hasCluster else { return }
-        // Nodes end together with their launcher, if it was in the foreground. Then none of them should start again.
-        let isOver = try parent != nil && launcher.workspace.state().launcher == parent
-        if purge || isOver { _ = try launcher.drain(onlyOwn: false) { true } } else { _ = try launcher.heal() }
-        if purge { try launcher.purge() }
     }
 }

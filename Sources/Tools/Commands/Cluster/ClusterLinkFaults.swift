@@ -16,13 +16,13 @@ struct LinkOptions: ParsableArguments {
             guard to == nil else { throw FlagError("'ring' means all nodes: leave --to out") }
             return .ring
         }
-        let nodes = Target.list(try options.nodes())
+        let nodes = try options.read()
         guard let to else { return .around(nodes) }
-        return .between(nodes, .list(try options.nodes(of: to)), isOneWay: oneWay)
+        return .between(nodes, try options.read(to), isOneWay: oneWay)
     }
 }
 
-struct ClusterPartition: ParsableCommand {
+struct ClusterPartition: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "partition", abstract: "Partition the network, with the connections open.",
         discussion: """
@@ -38,7 +38,7 @@ struct ClusterPartition: ParsableCommand {
     @Flag(help: "Reset the connections instead, after every reconnect.") var reset = false
     @OptionGroup var duration: FaultOptions
 
-    func run() throws { try duration.inject(try fault(), in: links.options.location.workspace) }
+    func run() async throws { try await duration.inject(fault(), in: links.options.workspace) }
 
     private func fault() throws -> Fault {
         guard clients else {
@@ -48,11 +48,11 @@ struct ClusterPartition: ParsableCommand {
         guard links.to == nil, !links.oneWay, !reset else {
             throw FlagError("--clients goes without --to, --one-way and --reset")
         }
-        return .partition(.clients(.list(try links.options.nodes())))
+        return .partition(.clients(try links.options.read()))
     }
 }
 
-struct ClusterSlow: ParsableCommand {
+struct ClusterSlow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "slow", abstract: "Add latency to links, or limit their bandwidth.",
         discussion: """
@@ -63,25 +63,23 @@ struct ClusterSlow: ParsableCommand {
               suanpan cluster slow 1 --to 2 --delay 30ms --for 2s
             """)
     @OptionGroup var links: LinkOptions
-    @Option(help: "The added one-way latency, as in 30ms.") var delay: DurationOption?
-    @Option(help: "The bandwidth per second, as in 500KB or 1MB.") var rate: String?
+    @Option(in: DurationOption.delays, help: "The added one-way latency, as in 30ms.") var delay: DurationOption?
+    @Option(help: "The bandwidth per second, as in 500KB or 1MB.", transform: Self.bytes) var rate: UInt64?
     @OptionGroup var duration: FaultOptions
 
-    func run() throws {
+    func run() async throws {
         guard delay != nil || rate != nil else {
             throw FlagError("no latency and no bandwidth: give --delay 30ms or --rate 1MB")
         }
-        let pace = Fault.Pace(
-            delayMilliseconds: try delay?.milliseconds("--delay", limit: 60) ?? 0,
-            bytesPerSecond: try rate.map(Self.bytes))
-        try duration.inject(.slow(try links.links(), pace), in: links.options.location.workspace)
+        let pace = Fault.Pace(delayMilliseconds: delay?.wholeMilliseconds ?? 0, bytesPerSecond: rate)
+        try await duration.inject(.slow(links.links(), pace), in: links.options.workspace)
     }
 
-    private static func bytes(_ text: String) throws(FlagError) -> UInt64 {
+    private static func bytes(_ text: String) throws -> UInt64 {
         let units: [(String, Double)] = [("GB", 1e9), ("MB", 1e6), ("KB", 1e3), ("B", 1)]
         let (unit, factor) = units.first { text.uppercased().hasSuffix($0.0) } ?? ("", 1)
         guard let number = Double(text.dropLast(unit.count)), number * factor >= 1_000, number * factor <= 1e12 else {
-            throw FlagError("--rate '\(text)': give bytes a second, 1KB or more, as in 500KB or 1MB")
+            throw ValidationError("give bytes a second, 1KB or more, as in 500KB or 1MB")
         }
         return UInt64(number * factor)
     }

@@ -3,41 +3,43 @@ import CommandSupport
 import LocalCluster
 import Text
 
-struct ClusterList: ParsableCommand {
+struct ClusterList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List the clusters on this machine.",
         discussion: """
-            These are the clusters that you have created, and those that run. 'nodes' is running/all.
+            These are the clusters that you have created or started. 'nodes' is running/all.
 
             Example:
               suanpan cluster list
             """)
 
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        let clusters = KnownClusters.all
-        if json { return Terminal.out(clusters.map(Self.object).json) }
-        guard !clusters.isEmpty else { return Terminal.out("there is no cluster: 'suanpan cluster up' makes one") }
-        Terminal.out(Table(["nodes", "ports", "admin ports", "workspace"], rows: clusters.map(Self.row)).text)
+    func run() async throws {
+        let rows = KnownClusters.all.compactMap { try? Row($0) }
+        let table = Table(["nodes", "ports", "admin ports", "workspace"], rows: rows.map(Self.cells))
+        output.render(rows, text: rows.isEmpty ? "there is no cluster: 'suanpan cluster up' makes one" : table.text)
     }
 
-    private static func object(_ workspace: Workspace) -> JSONObject {
-        let state = try? workspace.state()
-        let running: Int? = state?.running.count
-        let ports: [UInt16]? = state?.nodes.map(\.port)
-        let adminPorts: [UInt16]? = state?.nodes.map(\.admin)
-        return ["workspace": workspace.root, "running": running, "ports": ports, "adminPorts": adminPorts]
+    private struct Row: Encodable {
+        let workspace: String
+        /// `nil` = its supervisor does not respond.
+        let running: Int?
+        let isElsewhere: Bool
+        let ports: [UInt16]
+        let adminPorts: [UInt16]
+
+        init(_ cluster: Workspace) throws {
+            let nodes = try cluster.state().nodes
+            (workspace, ports, adminPorts) = (cluster.root, nodes.map(\.port), nodes.map(\.admin))
+            running = try? cluster.supervision()?.runningNodes.count ?? 0
+            isElsewhere = (try? cluster.isElsewhere()) ?? false
+        }
     }
 
-    private static func row(_ workspace: Workspace) -> [String] {
-        // The file of another user's cluster cannot be read.
-        guard let state = try? workspace.state() else { return ["?", "?", "?", workspace.root] }
-        let isElsewhere = (try? workspace.isElsewhere()) ?? false
-        return [
-            isElsewhere ? "elsewhere" : "\(state.running.count)/\(state.nodes.count)", range(state.nodes.map(\.port)),
-            range(state.nodes.map(\.admin)), workspace.root,
-        ]
+    private static func cells(_ row: Row) -> [String] {
+        let nodes = row.isElsewhere ? "elsewhere" : "\(row.running.map(String.init) ?? "?")/\(row.ports.count)"
+        return [nodes, range(row.ports), range(row.adminPorts), row.workspace]
     }
 
     private static func range(_ ports: [UInt16]) -> String {

@@ -4,7 +4,7 @@ import CommandSupport
 import Faults
 import LocalCluster
 
-struct ClusterLogs: ParsableCommand {
+struct ClusterLogs: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "logs", abstract: "Show the nodes' logs, merged by time.",
         discussion: """
@@ -19,14 +19,16 @@ struct ClusterLogs: ParsableCommand {
         help: "The nodes, as in 'suanpan cluster kill': for example 3, site:Beijing or leader:1.", completion: .targets)
     var target = "all"
     @Flag(help: "Print new lines until Ctrl-C, across restarts.") var follow = false
-    @Option(help: "How many of the last lines of each node.") var lines = 20
+    @Option(in: 0...1_000_000, help: "How many of the last lines of each node.") var lines = 20
 
-    func run() throws {
-        guard lines >= 0 else { throw FlagError("--lines \(lines): give 0 or more") }
+    func run() async throws {
         let workspace = location.workspace
-        let nodes = try Target.read(target).nodes(state: try workspace.state(), topology: try workspace.topology())
+        let nodes = try await Target.read(target).nodes(in: workspace.survey())
+        try await untilInterrupted { try await show(nodes, in: workspace) }
+    }
+
+    private func show(_ nodes: [NodeID], in workspace: Workspace) async throws {
         var logs = NodeLogs(nodes, in: workspace, lines: lines)
-        if follow { Interrupts.install() }
         let text = logs.next()
         if !text.isEmpty {
             Terminal.out(text)
@@ -35,12 +37,12 @@ struct ClusterLogs: ParsableCommand {
                 "the nodes have written nothing to \(workspace.root)/node-N/node.log. If they run on other machines, "
                     + "type there: journalctl -u suanpan-node@N")
         }
-        guard follow else { return }
-        while Interrupts.count == 0 {
-            Deadline.pause(milliseconds: 100)
+        while follow {
+            guard (try? await Task.sleep(for: .milliseconds(100))) != nil else {
+                throw ExitCode(ExitStatus.interrupted)
+            }
             let text = logs.next()
             if !text.isEmpty { Terminal.out(text) }
         }
-        throw ExitCode(ExitStatus.interrupted)
     }
 }

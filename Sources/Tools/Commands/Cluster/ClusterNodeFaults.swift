@@ -3,7 +3,7 @@ import CommandSupport
 import Faults
 import LocalCluster
 
-struct ClusterPowerOff: ParsableCommand {
+struct ClusterPowerOff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "power-off", abstract: "Simulate a power loss of nodes.",
         discussion: """
@@ -15,12 +15,12 @@ struct ClusterPowerOff: ParsableCommand {
     @OptionGroup var options: TargetOptions
     @OptionGroup var duration: FaultOptions
 
-    func run() throws {
-        try duration.inject(.powerOff(.list(try options.nodes())), in: options.location.workspace)
+    func run() async throws {
+        try await duration.inject(.powerOff(options.read()), in: options.workspace)
     }
 }
 
-struct ClusterDisk: ParsableCommand {
+struct ClusterDisk: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "disk", abstract: "Make disks stall, slow down, fill up or fail.",
         discussion: """
@@ -32,32 +32,27 @@ struct ClusterDisk: ParsableCommand {
             """)
     @OptionGroup var options: TargetOptions
     @Flag(help: "No write and no sync completes.") var stall = false
-    @Option(help: "The added latency of each sync, as in 20ms.") var slow: DurationOption?
+    @Option(in: DurationOption.delays, help: "The added latency of each sync, as in 20ms.") var slow: DurationOption?
     @Flag(help: "No space is left.") var full = false
-    @Option(help: "The write with this number fails. 1 is the next one.") var failWrite: Int?
-    @Option(help: "The sync with this number fails. 1 is the next one.") var failSync: Int?
+    @Option(in: 1...1_000_000, help: "The write with this number fails. 1 is the next one.") var failWrite: Int?
+    @Option(in: 1...1_000_000, help: "The sync with this number fails. 1 is the next one.") var failSync: Int?
     @OptionGroup var duration: FaultOptions
 
-    func run() throws {
+    func run() async throws {
         var faults: [Fault.DiskFault] = []
         if stall { faults.append(.stall) }
-        if let slow { faults.append(.slow(milliseconds: try slow.milliseconds("--slow", limit: 60))) }
+        if let slow { faults.append(.slow(milliseconds: slow.wholeMilliseconds)) }
         if full { faults.append(.full) }
-        if let failWrite { faults.append(.failWrite(try Self.number(failWrite, "--fail-write"))) }
-        if let failSync { faults.append(.failSync(try Self.number(failSync, "--fail-sync"))) }
+        if let failWrite { faults.append(.failWrite(failWrite)) }
+        if let failSync { faults.append(.failSync(failSync)) }
         guard faults.count == 1 else {
             throw FlagError("give one of --stall, --slow 20ms, --full, --fail-write 1 and --fail-sync 1")
         }
-        try duration.inject(.disk(.list(try options.nodes()), faults[0]), in: options.location.workspace)
-    }
-
-    private static func number(_ number: Int, _ flag: String) throws(FlagError) -> Int {
-        guard number > 0 else { throw FlagError("\(flag) \(number): 1 is the next one") }
-        return number
+        try await duration.inject(.disk(options.read(), faults[0]), in: options.workspace)
     }
 }
 
-struct ClusterClock: ParsableCommand {
+struct ClusterClock: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "clock", abstract: "Skew the wall clocks of nodes.",
         discussion: """
@@ -68,17 +63,17 @@ struct ClusterClock: ParsableCommand {
               suanpan cluster clock 3 --ahead 3s --for 2s
             """)
     @OptionGroup var options: TargetOptions
-    @Option(help: "How far the clocks are ahead, as in 3s.") var ahead: DurationOption?
-    @Option(help: "How far the clocks are behind, as in 3s.") var behind: DurationOption?
+    @Option(in: DurationOption.skews, help: "How far the clocks are ahead, as in 3s.") var ahead: DurationOption?
+    @Option(in: DurationOption.skews, help: "How far the clocks are behind, as in 3s.") var behind: DurationOption?
     @OptionGroup var duration: FaultOptions
 
-    func run() throws {
+    func run() async throws {
         let skew: Int64
         switch (ahead, behind) {
-        case (let time?, nil): skew = Int64(try time.milliseconds("--ahead", limit: 30 * 86_400))
-        case (nil, let time?): skew = -Int64(try time.milliseconds("--behind", limit: 30 * 86_400))
+        case (let time?, nil): skew = Int64(time.wholeMilliseconds)
+        case (nil, let time?): skew = -Int64(time.wholeMilliseconds)
         default: throw FlagError("no clock skew, or two: give --ahead 3s or --behind 3s")
         }
-        try duration.inject(.clock(.list(try options.nodes()), milliseconds: skew), in: options.location.workspace)
+        try await duration.inject(.clock(options.read(), milliseconds: skew), in: options.workspace)
     }
 }

@@ -4,7 +4,7 @@ import CommandSupport
 import LocalCluster
 import Text
 
-struct ClusterStatusCommand: ParsableCommand {
+struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the health of the cluster, its nodes and its shards.",
         discussion: """
@@ -19,7 +19,7 @@ struct ClusterStatusCommand: ParsableCommand {
             """)
 
     @OptionGroup var location: WorkspaceOptions
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
     @Flag(help: "List each shard's leader, term, indexes and directory version.") var shards = false
     @Flag(help: "Refresh every second until Ctrl-C.") var watch = false
     @Option(help: "How long to wait until the cluster is healthy, as in 60s.")
@@ -30,23 +30,25 @@ struct ClusterStatusCommand: ParsableCommand {
         "degraded": .yellow, "down": .red, "none": .red, "unresponsive": .red, "stopped": .red,
     ]
 
-    func run() throws {
+    func run() async throws {
         if watch, wait != nil { throw FlagError("give --watch or --wait, not both") }
         let workspace = location.workspace
         let topology = try workspace.topology()
         try workspace.requireNodesHere()
-        if watch { try showUntilInterrupted(topology) }
-        let deadline = Deadline(seconds: wait?.wholeSeconds ?? 0)
-        var status = try workspace.status(topology)
-        var reported = ""
-        while status.health.level != .healthy, !deadline.hasPassed {
-            let reason = status.health.text(in: workspace)
-            if reason != reported { Terminal.note("waiting up to \(deadline.seconds) s:\n\(reason)") }
-            reported = reason
-            Deadline.pause(milliseconds: 200)
-            status = try workspace.status(topology)
+        if watch { return try await untilInterrupted { try await showEverySecond(topology) } }
+        var status = try await workspace.status(topology)
+        if let wait, status.health.level != .healthy {
+            var reported = ""
+            try await waitUntil(every: .milliseconds(200), for: wait.duration) {
+                status = try await workspace.status(topology)
+                if status.health.level == .healthy { return true }
+                let reason = status.health.text(in: workspace)
+                if reason != reported { Terminal.note("waiting up to \(wait.wholeSeconds) s:\n\(reason)") }
+                reported = reason
+                return false
+            }
         }
-        Terminal.out(json ? status.json : Self.coloured(status.table(in: workspace, everyShard: shards)))
+        output.render(status, text: Self.coloured(status.table(in: workspace, everyShard: shards)))
         switch status.health.level {
         case .healthy: break
         case .degraded: throw ExitCode(ExitStatus.degraded)
@@ -54,19 +56,21 @@ struct ClusterStatusCommand: ParsableCommand {
         }
     }
 
-    private func showUntilInterrupted(_ topology: ClusterTopology) throws -> Never {
-        Interrupts.install()
+    private func showEverySecond(_ topology: ClusterTopology) async throws {
         var screen = ClusterScreen()
-        while Interrupts.count == 0 {
-            let status = try location.workspace.status(topology)
-            if json {
-                Terminal.out(status.json)
-            } else {
-                Terminal.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.workspace)))
+        do {
+            while !Terminal.isReaderGone {
+                let status = try await location.workspace.status(topology)
+                if output.json {
+                    Terminal.out(JSON.text(status))
+                } else {
+                    Terminal.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.workspace)))
+                }
+                try await Task.sleep(for: .seconds(1))
             }
-            Deadline.pause(milliseconds: 1_000) { Interrupts.count > 0 }
+        } catch is CancellationError {
+            throw ExitCode(ExitStatus.interrupted)
         }
-        throw ExitCode(ExitStatus.interrupted)
     }
 
     private static func coloured(_ text: String) -> String { Terminal.hasColours ? text.coloured(colours) : text }

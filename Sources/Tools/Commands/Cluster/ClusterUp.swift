@@ -1,11 +1,12 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
-import Glibc
 import LocalCluster
+import ServiceLifecycle
+import Synchronization
 import Text
 
-struct ClusterUp: ParsableCommand {
+struct ClusterUp: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "up",
         abstract: "Start the cluster, and create it first if there is none.",
@@ -13,7 +14,7 @@ struct ClusterUp: ParsableCommand {
             The command waits until the cluster can clear payments. An existing cluster starts as it is: of the flags \
             for a new cluster, it takes only --allow-faults and --ports.
 
-            Beside the nodes, a process simulates the banks, which approve or decline authorisation requests.
+            It then supervises the nodes, and a process that simulates the banks. They all end together with it.
 
             With --cpus, each node has a fixed CPU limit, so the others gain no CPU when a node dies. This needs root.
 
@@ -25,90 +26,77 @@ struct ClusterUp: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @OptionGroup var cluster: NewClusterOptions
     @Option(help: "The CPU limit of each node in cores, as in 0.4 (default: no limit).") var cpus: Double?
-    @Flag(help: "Leave the cluster running and return.") var detach = false
+    @Flag(help: "Leave the cluster running in the background, and return.") var detach = false
     @Flag(help: "Print the status as JSON once the cluster is ready.") var json = false
     @OptionGroup var page: ConsoleOptions
 
-    func run() throws {
+    private var workspace: Workspace { location.workspace }
+
+    /// The user has interrupted the start.
+    private struct Abandoned: Error {}
+
+    func run() async throws {
         try page.check()
         if let cpus { try CPULimits.check(cpus: cpus) }
-        let workspace = location.workspace
-        let launcher = Launcher.interruptible(workspace)
-        // Ctrl-C also ends the reader of 'cluster up | tee FILE'. The nodes must stop gracefully all the same.
-        if !detach { signal(SIGPIPE, SIG_IGN) }
-        let hadWorkspace = FileStore.names(workspace.root) != nil
-        let isNew = !workspace.hasCluster
-        let request = isNew ? try cluster.request() : nil
-        // A cluster that keeps its ports needs no port lock.
-        let ports = isNew || cluster.ports != nil ? try PortLock(launcher) : nil
-        if let request { try launcher.create(request) } else { try applyFlags(toExisting: launcher) }
-        let started = Deadline.now()
-        do {
-            defer { ports?.release() }
-            try bringUp(launcher)
-        } catch {
-            let state = try workspace.state()
-            try launcher.requireOwnership(in: state)
-            let running = state.running.map(\.nodeID)
-            guard !isNew, !running.isEmpty, Interrupts.count == 0 else {
-                // Stop all processes if the cluster is new, or if the user has pressed Ctrl-C.
-                do throws(LaunchError) {
-                    _ = try launcher.drain { true }
-                } catch {
-                    if case .takenOver = error { throw error }
-                }
-                if case LaunchError.interrupted = error {
-                    // Nobody has used a new cluster yet. Without it, the user can repeat the same command.
-                    if isNew { try launcher.purge(onlyOwn: true, keepsDirectory: hadWorkspace) }
-                    Terminal.note(isNew ? "nothing is left of the new cluster" : "the nodes are stopped again")
-                }
-                throw error
-            }
-            // An existing cluster may only need more time, or `cluster rejoin` for a node that lost its disk. So the
-            // running nodes continue.
-            Terminal.note("running: \(running.named). 'suanpan cluster status\(workspace.flag)' shows the cluster")
-            if detach { throw error }
-            Terminal.note("suanpan: \(error)")
+        try await interruptible {
+            if detach, !Daemon.isThisProcess { try await Daemon.start() }
+            if detach { Daemon.followCommand() }
+            try await cancelWhenGracefulShutdown { try await supervise() }
         }
-        page.start(beside: launcher, detached: detach, report: json ? Terminal.note : Terminal.out)
-        let next = json ? nil : try nextCommands()
-        guard detach else { return try launcher.supervise(since: started, next: next) }
-        if let next { Terminal.out(next) }
     }
 
-    /// Changes a stopped cluster as the flags say, and claims it. Throws an error if it runs, or if a flag is only for
-    /// new clusters.
-    private func applyFlags(toExisting launcher: Launcher) throws {
-        let workspace = launcher.workspace
-        let dir = workspace.flag
-        try launcher.requireNoNodes(in: workspace.state())
-        guard !cluster.isForNewOnly else {
+    private func supervise() async throws {
+        let hadWorkspace = FileStore.names(workspace.root) != nil
+        let new = workspace.hasCluster ? nil : try cluster.request()
+        guard new != nil || !cluster.isForNewOnly || workspace.isRunning else {
             throw LaunchError.configuration(
                 "there is a cluster in \(workspace.root) already: start it without these flags, or remove it with "
-                    + "'suanpan cluster purge\(dir)' first")
+                    + "'suanpan cluster purge\(workspace.flag)' first")
         }
-        if let base = cluster.ports { try launcher.changePorts(base: base) }
-        if cluster.allowFaults { try launcher.allowFaults() }
-        // Do this last. A wrong flag must not take the cluster from a launcher that waits for its nodes.
-        try launcher.claim()
+        let isStarted = Atomic(false)
+        do {
+            try await Supervisor.run(workspace, creating: new, cpus: cpus, progress: { Terminal.note($0) }) {
+                supervisor in
+                let exitCode = try await start(supervisor, isNew: new != nil)
+                await page.start(supervisor, report: json ? Terminal.note : Terminal.out)
+                guard !Task.isCancelled else { throw Abandoned() }
+                isStarted.store(true, ordering: .relaxed)
+                if !detach { Terminal.note("running in the foreground; Ctrl-C stops the cluster") }
+                if !json, exitCode == ExitStatus.ok { Terminal.out(try nextCommands()) }
+                if detach {
+                    Daemon.detach(exitCode: Terminal.exitCode(exitCode), log: workspace.logFile(of: "supervisor"))
+                }
+                try await supervisor.runUntilInterrupted()
+            }
+        } catch is Abandoned {
+            // Nobody has used a new cluster yet. Without it, the user can repeat the same command.
+            if new != nil { try await workspace.purge(keepsDirectory: hadWorkspace) }
+            Terminal.note(new != nil ? "nothing is left of the new cluster" : "the nodes are stopped again")
+            throw CancellationError()
+        } catch LaunchError.takenOver where isStarted.load(ordering: .relaxed) {
+            Terminal.note("another command has stopped the cluster")
+        }
     }
 
-    private func bringUp(_ launcher: Launcher) throws {
-        let workspace = launcher.workspace
-        if let cpus { try launcher.limitCPU(cpus: cpus, onlyOwn: true) }
-        try launcher.start(foreground: !detach)
-        try launcher.awaitLeaders()
-        try DirectoryImport.generated(in: workspace, launcher: launcher, caps: .realistic)
-        // Before that, authorisation requests would time out.
-        try launcher.awaitBanks()
-        let topology = try workspace.topology()
-        // The last node may need a moment longer than the leaders.
-        let healthy = try Deadline(seconds: 3).await { () -> ClusterStatus? in
-            let status = try workspace.status(topology)
-            return status.isOperational ? status : nil
+    /// Starts the cluster, and prints its status. Returns the exit code of the start, if the cluster is to keep running.
+    private func start(_ supervisor: SupervisorClient, isNew: Bool) async throws -> Int32 {
+        do {
+            if !isNew, let base = cluster.ports { try workspace.changePorts(base: base) }
+            if !isNew, cluster.allowFaults { try workspace.allowFaults() }
+            try await supervisor.up()
+            // The last node may need a moment longer than the leaders.
+            try? await supervisor.awaitHealth(timeout: .seconds(3))
+            let status = try await supervisor.status()
+            Terminal.out(json ? JSON.text(status) : status.table(in: workspace))
+            return ExitStatus.ok
+        } catch {
+            if Task.isCancelled { throw Abandoned() }
+            guard !isNew, let running = try workspace.supervision()?.runningNodes, !running.isEmpty else { throw error }
+            // An existing cluster may only need more time, or `cluster rejoin` for a node that has lost its disk.
+            Terminal.note("running: \(running.named). 'suanpan cluster status\(workspace.flag)' shows the cluster")
+            Terminal.note("suanpan: \(error)")
+            return (error as? LaunchError)?.exitCode ?? ExitStatus.failed
         }
-        let status = try healthy ?? workspace.status(topology)
-        Terminal.out(json ? status.json : status.table(in: workspace))
     }
 
     /// Ends with the command that submits a payment. Each line works as printed, also if the program is not in PATH.
@@ -125,5 +113,29 @@ struct ClusterUp: ParsableCommand {
                 line("pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY"),
             ]
         return (["Useful commands:"] + (useful + ["cluster down"]).map(line) + last).joined(separator: "\n")
+    }
+}
+
+extension SupervisorClient {
+    /// A client that writes the supervisor's progress to standard error.
+    static func noting(_ workspace: Workspace) -> SupervisorClient { SupervisorClient(workspace) { Terminal.note($0) } }
+
+    /// For the command that is the supervisor. Waits until its task is cancelled, and then stops the cluster. Throws an
+    /// error at once if all nodes have ended by themselves, or if somebody has removed the workspace.
+    func runUntilInterrupted() async throws -> Never {
+        let began = ContinuousClock.now
+        while (try? await Task.sleep(for: .milliseconds(250))) != nil {
+            guard let now = try workspace.supervision() else { throw LaunchError.noCluster(workspace: workspace.root) }
+            // A fault that has killed all nodes starts them again when it ends.
+            if now.isIdle, now.faults.allSatisfy(\.nodes.isEmpty) {
+                throw LaunchError.failed("no node runs any more: 'suanpan cluster logs\(workspace.flag)' shows why")
+            }
+        }
+        guard try workspace.supervision()?.isStopping == false else { throw CancellationError() }
+        Terminal.note("stopping; Ctrl-C again kills")
+        let killed = try await stopAll()
+        let ending = killed.isEmpty ? "every node stopped gracefully" : "killed: \(killed.named)"
+        Terminal.note("ran \((ContinuousClock.now - began).components.seconds) s; \(ending)")
+        throw ExitCode(ExitStatus.interrupted)
     }
 }

@@ -10,40 +10,34 @@ struct FaultOptions: ParsableArguments {
         help: "End the fault after this duration, as in 10s, or at Ctrl-C (default: wait for 'cluster heal').")
     var duration: DurationOption?
 
-    func inject(_ fault: Fault, in workspace: Workspace) throws { try fault.inject(for: duration, in: workspace) }
-}
-
-extension Fault {
-    /// Injects the fault. With a duration, waits for it, and then ends the fault.
-    func inject(for duration: DurationOption?, in workspace: Workspace) throws {
-        let launcher = Launcher.interruptible(workspace)
-        let topology = try workspace.topology()
-        let planned = try ActiveFault(self, state: try workspace.state(), topology: topology)
-        if let warning = try workspace.status(topology).warning(of: planned) { Terminal.note(warning) }
-        let begun = try launcher.begin(self)
+    /// With a duration, waits for it, and then ends the fault. If this command is killed, the supervisor ends it.
+    func inject(_ fault: Fault, in workspace: Workspace) async throws {
+        let supervisor = SupervisorClient.noting(workspace)
+        if let warning = try await supervisor.status().warning(of: supervisor.preview(fault)) { Terminal.note(warning) }
         guard let duration else {
+            let begun = try await supervisor.inject(fault)
             return Terminal.out(
                 "fault \(begun.number) is active: \(begun.text). 'suanpan cluster heal "
                     + "\(begun.number)\(workspace.flag)' ends it")
         }
-        Terminal.note("fault \(begun.number) lasts \(duration), or until Ctrl-C: \(begun.text)")
-        duration.wait()
-        try launcher.end(begun)
-        Terminal.out("ended: \(begun.text)")
-        if Interrupts.count > 0 { throw ExitCode(ExitStatus.interrupted) }
+        try await untilInterrupted {
+            let begun = try await supervisor.inject(fault, for: duration.duration, endsWithCaller: true)
+            Terminal.note("fault \(begun.number) lasts \(duration), or until Ctrl-C: \(begun.text)")
+            try? await Task.sleep(for: duration.duration)
+            // Another supervisor may have the cluster by now, and give the same number to another fault.
+            if try await supervisor.faults().contains(where: { $0.since == begun.since }) {
+                try await supervisor.end(begun)
+            }
+            Terminal.out("ended: \(begun.text)")
+            if Task.isCancelled { throw ExitCode(ExitStatus.interrupted) }
+        }
     }
 }
 
 extension DurationOption {
-    /// Waits for this duration, or until Ctrl-C.
-    func wait() { Deadline.pause(milliseconds: Int(seconds * 1_000)) { Interrupts.count > 0 } }
+    /// What a link or a sync may take longer.
+    static let delays = DurationOption(argument: "1ms")!...DurationOption(seconds: 60)
+    static let skews = DurationOption(argument: "1ms")!...DurationOption(argument: "720h")!
 
-    /// - Parameter limit: the longest valid duration, in seconds.
-    func milliseconds(_ flag: String, limit: UInt32) throws(FlagError) -> UInt32 {
-        let milliseconds = (seconds * 1_000).rounded()
-        guard milliseconds >= 1, milliseconds <= Double(limit) * 1_000 else {
-            throw FlagError("\(flag) '\(self)': give 1ms to \(limit)s")
-        }
-        return UInt32(milliseconds)
-    }
+    var wholeMilliseconds: UInt32 { UInt32((seconds * 1_000).rounded()) }
 }

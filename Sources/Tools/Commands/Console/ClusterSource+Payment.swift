@@ -11,7 +11,7 @@ import Wire
 
 /// The trace of one payment: what 'suanpan payment' says, and what the nodes and their logs know besides.
 extension ClusterSource {
-    func payment(_ id: TransactionID) throws -> PaymentTrace {
+    func payment(_ id: TransactionID) async throws -> PaymentTrace {
         let result = try regulator.run { try $0.result(of: id) }
         let advice = PaymentText.advice(id, result, isRepeated: true, in: workspace).joined(separator: " ")
         var trace = PaymentTrace(
@@ -25,11 +25,11 @@ extension ClusterSource {
         case ExitStatus.failed: trace.mark = .bad
         default: break
         }
-        trace.facts = facts(of: id, decision)
+        trace.facts = await facts(of: id, decision)
         return trace
     }
 
-    private func facts(of id: TransactionID, _ decision: Decision) -> [PaymentTrace.Fact] {
+    private func facts(of id: TransactionID, _ decision: Decision) async -> [PaymentTrace.Fact] {
         var facts = [
             PaymentTrace.Fact(
                 "decided by", "shard \(decision.shard), index \(decision.index), slot \(decision.slot)"),
@@ -38,10 +38,12 @@ extension ClusterSource {
         let isAccepted = decision.outcome?.isAccepted == true
         if isAccepted { facts.append(PaymentTrace.Fact("window", "\(decision.window)")) }
         // The outcome is known. So no error may hide it from here on.
-        guard let topology = try? topology(), let state = try? workspace.state() else { return facts }
-        let status = ClusterStatus.take(state: state, topology: topology)
+        guard let topology = try? topology(), let state = try? workspace.state(),
+            let status = try? await workspace.survey(topology)
+        else { return facts }
         let leader = status.leader(of: decision.shard).flatMap { state.node($0) }
-        let shard = leader.flatMap { NodeStatus.fetch($0) }?.shards.first { $0.id == decision.shard.rawValue }
+        let report: NodeStatus? = if let leader { await NodeStatus.fetch(leader) } else { nil }
+        let shard = report?.shards.first { $0.id == decision.shard.rawValue }
         let replicas = (shard?.replicas ?? []).filter { $0.match >= decision.index }.map { NodeID($0.node) }
         if !replicas.isEmpty { facts.append(PaymentTrace.Fact("replicated on", replicas.sorted().named)) }
         return isAccepted ? facts + credit(of: id, decision, status, topology) : facts

@@ -14,6 +14,7 @@ import Synchronization
 final class ClusterSource: ConsoleSource {
     let workspace: Workspace
     let regulator: CachedClient
+    private var supervisor: SupervisorClient { SupervisorClient(workspace) }
     private let windows = WindowFigures()
     /// The last topology, and the text of its file.
     private let known = Mutex<(text: String, topology: ClusterTopology)?>(nil)
@@ -32,25 +33,23 @@ final class ClusterSource: ConsoleSource {
         return topology
     }
 
-    func snapshot() throws -> ClusterSnapshot {
-        try ClusterSnapshot(
+    func snapshot() async throws -> ClusterSnapshot {
+        try await ClusterSnapshot(
             time: Deadline.now(), workspace: workspace, status: workspace.status(topology()),
-            faults: workspace.activeFaults(), allowsFaults: workspace.state().allowFaults)
+            faults: supervisor.faults(), allowsFaults: workspace.state().allowFaults)
     }
 
     func clearing() throws -> ClearingSnapshot { try regulator.run { try windows.snapshot($0) } }
 
     // MARK: - Faults
 
-    func preview(_ fault: Fault) throws -> [String] {
-        let topology = try topology()
-        let planned = try ActiveFault(fault, state: workspace.state(), topology: topology)
-        let status = try workspace.status(topology)
+    func preview(_ fault: Fault) async throws -> [String] {
+        let (planned, status) = try await (supervisor.preview(fault), workspace.status(topology()))
         return [status.handOver(during: planned), status.warning(of: planned)].compactMap { $0 }
     }
 
     /// The fault outlives the console: whoever types 'suanpan cluster heal' ends it too.
-    func inject(_ fault: Fault) throws -> ActiveFault { try Launcher.local(workspace).begin(fault, isOurs: false) }
+    func inject(_ fault: Fault) async throws -> ActiveFault { try await supervisor.inject(fault) }
 
-    func heal(_ numbers: [Int]) throws -> [ActiveFault] { try Launcher.local(workspace).heal(numbers) }
+    func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }
 }

@@ -1,8 +1,6 @@
 import ArgumentParser
-import CPlatform
 import CommandSupport
 import Console
-import Glibc
 import LocalCluster
 import ServiceLifecycle
 
@@ -20,34 +18,26 @@ struct ConsoleCommand: AsyncParsableCommand {
     static let usualPort = 7390
 
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "The port of the page on 127.0.0.1; 0 = any free port.") var port = ConsoleCommand.usualPort
+    @Option(in: 0...65_535, help: "The port of the page on 127.0.0.1; 0 = any free port.") var port = ConsoleCommand
+        .usualPort
     @Flag(help: "Only show the cluster: no fault injection.") var readOnly = false
-    /// The process id of the command that has started this one. The console ends together with it.
-    @Option(help: .hidden) var parent: Int32?
 
     func run() async throws {
-        if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
-        try Self.check(port, "--port")
         let workspace = location.workspace
         try workspace.requireNodesHere()
         let source = ClusterSource(workspace)
         try await interruptible { [port, readOnly] in
             let server = try await ConsoleServer(source: source, port: port, isReadOnly: readOnly)
             Terminal.out(server.address)
+            Supervisor.report(ChildReport(address: server.address))
             Terminal.note("the console of the cluster in \(workspace.root). Ctrl-C ends it; the cluster keeps running")
             await cancelWhenGracefulShutdown { await server.run() }
         }
-        let faults = (try? workspace.activeFaults()) ?? []
+        let faults = (try? workspace.supervision())?.faults ?? []
         if !faults.isEmpty {
             let texts = faults.map(\.text).joined(separator: "; ")
             Terminal.note("faults still active: \(texts). 'suanpan cluster heal\(workspace.flag)' ends them")
         }
         throw ExitCode(ExitStatus.interrupted)
-    }
-
-    static func check(_ port: Int, _ flag: String) throws(FlagError) {
-        guard (0...65_535).contains(port) else {
-            throw FlagError("\(flag) \(port): give 1 to 65535, or 0 for any free port")
-        }
     }
 }

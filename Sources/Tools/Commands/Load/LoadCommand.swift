@@ -157,9 +157,8 @@ enum LoadSetup {
         let client = try Access.asRegulator(workspace)
         defer { client.close() }
         configuration.firstDay = try client.payableDay(of: ShardID(1))
-        // The system may have given the number of a process that has ended to another one.
-        let processes = (state.nodes.map(\.process) + [state.banks?.process]).compactMap { $0 }
-        configuration.processes = processes.filter(\.isAlive).map(\.pid)
+        let children = try workspace.supervision()?.children ?? []
+        configuration.processes = children.filter { $0.isRunning && ($0.node != nil || $0.name == "banks") }.map(\.pid)
         return configuration
     }
 
@@ -167,12 +166,12 @@ enum LoadSetup {
     static func usualMix(_ workspace: Workspace) throws -> LoadMix {
         let state = try workspace.state()
         // If the nodes are on other machines, nobody has started banks.
-        guard let banks = state.banks, !state.running.isEmpty else {
+        guard state.hasBanks, let now = try workspace.supervision() else {
             Terminal.note("mix: transfers, without authorisation, because this cluster has no simulated banks")
             return .transfers
         }
         Terminal.note("mix: clearing, because this cluster has simulated banks. They decline some payments")
-        if !banks.isRunning {
+        if now["banks"]?.isRunning != true {
             Terminal.note(
                 "these banks are stopped. Unless you run 'suanpan simulate bank', start them: "
                     + "suanpan cluster restart banks\(workspace.flag)")

@@ -1,9 +1,7 @@
 import ArgumentParser
-import CPlatform
 import ClearingModel
 import CommandSupport
 import Configuration
-import Glibc
 import LocalCluster
 import Logging
 import Node
@@ -24,11 +22,11 @@ struct NodeCommand: ParsableCommand {
 
     @Option(help: "The node's file (node.yaml).", completion: .file(extensions: ["yaml"])) var config: String
     @Flag(help: "Format the node's empty data directory, then exit.") var format = false
-    @Option(help: "With --format: 1 for a node of a new cluster; after a lost disk a number that the node never had.")
+    @Option(
+        in: 1...UInt32.max,
+        help: "With --format: 1 for a node of a new cluster; after a lost disk a number that the node never had.")
     var incarnation: UInt32?
     @Option(help: "The format of the log (default: logFormat in node.yaml, or text).") var logFormat: LogFormat?
-    /// The process id of the launcher, if the launcher runs in the foreground. The node ends together with it.
-    @Option(help: .hidden) var parent: Int32?
 
     func run() throws {
         guard format == (incarnation != nil) else {
@@ -38,8 +36,6 @@ struct NodeCommand: ParsableCommand {
                         + "the node's last, because with its old number the node would seem to have the lost data"
                     : "--incarnation goes with --format: a node that starts reads it from its disk")
         }
-        if incarnation == 0 { throw FlagError("--incarnation 0: give 1 or more") }
-        if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
         let file = try NodeFile(path: config)
         if let incarnation {
             let replica = ReplicaID(node: file.node, incarnation: Incarnation(incarnation))

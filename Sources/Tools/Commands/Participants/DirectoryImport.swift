@@ -6,22 +6,6 @@ import Wire
 
 /// Sends changes to the directory.
 enum DirectoryImport {
-    /// Imports the generated participants of a new cluster. Does nothing if they are already imported.
-    static func generated(in workspace: Workspace, launcher: Launcher, caps: Population.Caps) throws {
-        let state = try workspace.state()
-        guard state.participants > 0, state.importedVersion == nil else { return }
-        let population = Population.generate(count: state.participants, banksAuthorise: state.banks != nil, caps: caps)
-        Terminal.note(
-            "importing \(population.participants.count) participants, \(population.permissions.count) permissions")
-        var changes: [DirectoryChange] = population.participants.map { .participant($0) }
-        changes += population.permissions.map { .permission($0) }
-        changes += population.profiles.map { .profile($0) }
-        changes += Population.merchants.map { .merchant($0) }
-        let version = try send(changes, to: workspace)
-        try launcher.awaitDirectory(version)
-        try workspace.update { $0.importedVersion = version.rawValue }
-    }
-
     /// Sends changes as an operator. If the directory refuses a change, throws an error that names the first refused
     /// change.
     @discardableResult

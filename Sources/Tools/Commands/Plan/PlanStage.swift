@@ -40,7 +40,7 @@ final class PlanStage {
     }
 
     /// Each node's share of the CPUs. `nil` = all nodes use all CPUs.
-    var shares: CPULimits? { (try? workspace.state()).flatMap { CPULimits($0) } }
+    var shares: ClusterStatus.CPULimit? { try? workspace.status(cluster.topology).cpuLimit }
 
     private static func open(_ workspace: Workspace, isOwn: Bool) throws -> RunCluster {
         guard isOwn else { return try RunCluster(nil, in: workspace, maker: .plan) }

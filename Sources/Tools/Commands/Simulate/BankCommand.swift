@@ -1,5 +1,4 @@
 import ArgumentParser
-import CPlatform
 import ClearingModel
 import CommandSupport
 import LocalCluster
@@ -7,7 +6,7 @@ import Participants
 import SuanpanClient
 import Workload
 
-struct BankCommand: ParsableCommand {
+struct BankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bank", abstract: "Simulate banks that approve or decline authorisation requests.",
         discussion: """
@@ -42,33 +41,33 @@ struct BankCommand: ParsableCommand {
     var bookings = false
     @Option(name: .customLong("for"), help: "How long, as in 60s (default: until Ctrl-C).") var duration: String?
     @OptionGroup var output: OutputOptions
-    /// The process id of the command that has started the banks. They end together with it.
-    @Option(help: .hidden) var parent: Int32?
-    /// The banks belong to the cluster, and end with its last node.
-    @Flag(help: .hidden) var attached = false
 
-    func run() throws {
-        if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
+    func run() async throws {
         let workspace = location.workspace
         let behaviour = try responses.behaviour()
-        if attached { ClusterBanks(workspace: workspace, behaviour: behaviour).run() }
         let seconds = try duration.map { try BankResponseOptions.seconds($0, flag: "for") }
+        func configuration(of banks: [ParticipantID]) throws -> BankConfiguration {
+            var configuration = BankConfiguration(
+                topology: try workspace.topology(), identities: try Access.bureaus(for: banks, workspace),
+                agreementFile: workspace.agreementFile)
+            configuration.behaviour = behaviour
+            configuration.subscribesToBookings = bookings
+            configuration.isFromStart = fromStart
+            configuration.seconds = seconds
+            configuration.live = { Terminal.note($0) }
+            return configuration
+        }
+        if Supervisor.isChild, participants == "all", except == nil {
+            return try await ClusterBanks(workspace: workspace, configuration: configuration).run()
+        }
         let banks = try banks(in: workspace)
-        var configuration = BankConfiguration(
-            topology: try workspace.topology(), identities: try Access.bureaus(for: banks, workspace),
-            agreementFile: workspace.agreementFile)
-        configuration.behaviour = behaviour
-        configuration.subscribesToBookings = bookings
-        configuration.isFromStart = fromStart
-        configuration.seconds = seconds
-        configuration.live = { Terminal.note($0) }
-        configuration.ready = {
+        var chosen = try configuration(of: banks)
+        chosen.ready = {
+            Supervisor.report(ChildReport(participants: banks.count))
             Terminal.note("\(banks.count) participants \(Self.ready)")
             Terminal.note(BankResult.heading)
         }
-        Interrupts.install()
-        configuration.stops = { Interrupts.count }
-        let result = try BankRunner.run(configuration)
+        let result = try await untilInterrupted { [chosen] in try await BankRunner.run(chosen) }
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result, text: result.table)
         if result.interrupted { throw ExitCode(ExitStatus.interrupted) }

@@ -1,5 +1,4 @@
 import ArgumentParser
-import CPlatform
 import ClearingModel
 import CommandSupport
 import LocalCluster
@@ -33,11 +32,8 @@ struct SettleCommand: ParsableCommand {
     @Option(help: "How long to wait until a window is closed, or until the central bank responds.")
     var timeout = DurationOption(seconds: 30)
     @Flag(help: "Print a line of JSON for each window.") var json = false
-    /// The process id of the command that has started this one. They end together.
-    @Option(help: .hidden) var parent: Int32?
 
     func run() throws {
-        if let parent, suanpan_die_with_parent(parent) == 0 { throw ExitCode(ExitStatus.failed) }
         if let file, ![".csv", ".xml"].contains(file.suffix(4).lowercased()) {
             throw FlagError("--file \(file): the name must end in .csv or .xml")
         }

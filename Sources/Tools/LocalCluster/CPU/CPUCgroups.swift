@@ -4,8 +4,8 @@ import Glibc
 /// The control groups of the kernel that limit CPU time (cgroups(7)). There are two versions of them.
 ///
 /// ```
-/// TOP/suanpan-CLUSTER/node-1      each with the same quota
-///                     node-2
+/// TOP/suanpan-SUPERVISOR/node-1      each with the same quota
+///                        node-2
 /// ```
 /// A cluster has a group of its own, because systemd cannot switch off limits at the top while a group below has them.
 package struct CPUCgroups: Hashable, Sendable {
@@ -109,19 +109,18 @@ package struct CPUCgroups: Hashable, Sendable {
         return groups
     }
 
-    private func folder(of cluster: String) -> String { "\(top)/suanpan-\(cluster)" }
+    func folder(of supervisor: Int32) -> String { "\(top)/suanpan-\(supervisor)" }
 
     /// The path of a node's group.
-    func group(of node: NodeID, in cluster: String) -> String { "\(folder(of: cluster))/node-\(node)" }
+    func group(of node: NodeID, supervisor: Int32) -> String { "\(folder(of: supervisor))/node-\(node)" }
 
-    /// Makes the group of a node, or changes the limit of an existing one. Returns its path.
-    func limit(_ node: NodeID, of cluster: String, to quota: CPUQuota) throws(LaunchError) -> String {
-        let group = group(of: node, in: cluster)
-        try FileStore.makeDirectory(folder(of: cluster))
-        try allowLimits(below: folder(of: cluster))
+    /// Makes the group of a node.
+    func limit(_ node: NodeID, of supervisor: Int32, to quota: CPUQuota) throws(LaunchError) {
+        let group = group(of: node, supervisor: supervisor)
+        try FileStore.makeDirectory(folder(of: supervisor))
+        try allowLimits(below: folder(of: supervisor))
         try FileStore.makeDirectory(group)
         for (file, text) in limits(quota) { try write(text, to: "\(group)/\(file)") }
-        return group
     }
 
     /// In version 2, a group can have a limit only if the group above allows it.
@@ -135,15 +134,15 @@ package struct CPUCgroups: Hashable, Sendable {
     }
 
     /// Removes all groups of a cluster. Processes that are still in them move to the group of this process.
-    func remove(_ cluster: String) {
-        let folder = folder(of: cluster)
+    func remove(of supervisor: Int32) async {
+        let folder = folder(of: supervisor)
         for name in FileStore.names(folder) ?? [] where name.hasPrefix("node-") {
             let group = "\(folder)/\(name)"
             // A process that has just ended may keep its group busy for a moment.
-            _ = Deadline(seconds: 1).await(every: 1) { () -> Bool? in
+            _ = try? await waitUntil(every: .milliseconds(1), for: .seconds(1)) {
                 let processes = (FileStore.read("\(group)/cgroup.procs") ?? "").split(separator: "\n")
                 for pid in processes.compactMap({ Int32($0) }) { try? move(pid, to: own) }
-                return rmdir(group) == 0 || errno != EBUSY ? true : nil
+                return rmdir(group) == 0 || errno != EBUSY
             }
         }
         rmdir(folder)

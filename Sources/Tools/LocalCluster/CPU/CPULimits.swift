@@ -1,16 +1,12 @@
-/// The CPU limits of a cluster's nodes.
-package struct CPULimits: Sendable {
-    /// How many cores each node may use.
-    package let cpus: Double
-    /// The paths of the nodes' control groups.
-    private let groups: [String]
+import ClearingModel
+import Glibc
+import Subprocess
 
-    /// `nil` if the nodes have no CPU limit.
-    package init?(_ state: ClusterState) {
-        guard let cpus = state.cpus, let machine = CPUCgroups.ofThisMachine else { return nil }
-        self.cpus = cpus
-        groups = state.nodes.map { machine.group(of: $0.nodeID, in: state.cluster) }
-    }
+/// The CPU limits of a supervisor's nodes. Each node has a fixed share, so the others do not profit when one is dead.
+package struct CPULimits: Sendable {
+    private let machine: CPUCgroups
+    /// Removes the groups if this process is killed. They are the only thing that the kernel does not clear away.
+    private let janitor: Task<Void, Never>
 
     /// Throws an error if nodes on this machine cannot have such a limit. The error says why, and what to do.
     package static func check(cpus: Double) throws(LaunchError) {
@@ -18,10 +14,56 @@ package struct CPULimits: Sendable {
         _ = try CPUCgroups.usable()
     }
 
-    /// How long nodes were throttled: the sum over all nodes and cores since the limits were set.
-    /// The counters are gone when the limits are removed.
-    package var throttledSeconds: Double {
-        groups.map { Self.throttledSeconds(stat: FileStore.read("\($0)/cpu.stat") ?? "") }.reduce(0, +)
+    /// Makes a control group for each node.
+    init(cpus: Double, progress: (String) -> Void, nodes: [NodeID]) async throws {
+        let quota = try CPUQuota(cpus: cpus)
+        machine = try CPUCgroups.usable()
+        let folder = machine.folder(of: getpid())
+        let (began, sink) = AsyncStream.makeStream(of: Never.self)
+        janitor = Task {
+            // The shell reads a pipe that ends together with this process. A group is busy until its node has ended.
+            let script = #"read _; for _ in $(seq 100); do rmdir "$0"/*/ "$0"; [ -d "$0" ] || break; sleep 0.1; done"#
+            var options = PlatformOptions()
+            options.createSession = true
+            _ = try? await run(
+                .path("/bin/sh"), arguments: ["-c", script, folder], platformOptions: options, input: .inputWriter,
+                output: .discarded, error: .discarded
+            ) { _ in
+                sink.finish()
+                while true { try await Task.sleep(for: .seconds(3_600)) }
+            }
+            sink.finish()
+        }
+        for await _ in began {}
+        do {
+            for node in nodes { try machine.limit(node, of: getpid(), to: quota) }
+        } catch {
+            await remove()
+            throw error
+        }
+        if quota.microseconds * nodes.count > CPUQuota.period * CPUQuota.cores {
+            progress(
+                "warning: this machine has fewer cores (\(CPUQuota.cores)) than \(nodes.count) nodes with \(cpus) each "
+                    + "may use. So the others still profit when a node is dead")
+        }
+    }
+
+    func add(_ pid: Int32, as node: NodeID) throws(LaunchError) {
+        try machine.move(pid, to: machine.group(of: node, supervisor: getpid()))
+    }
+
+    /// Nodes that run continue without limits.
+    func remove() async {
+        await machine.remove(of: getpid())
+        janitor.cancel()
+        await janitor.value
+    }
+
+    /// How long the nodes of a supervisor were throttled: the sum over all nodes and cores since the limits were set.
+    static func throttledSeconds(of nodes: [NodeID], supervisor: Int32) -> Double {
+        guard let machine = CPUCgroups.ofThisMachine else { return 0 }
+        return nodes.compactMap { FileStore.read("\(machine.group(of: $0, supervisor: supervisor))/cpu.stat") }
+            .map(throttledSeconds).reduce(0, +)
     }
 
     /// Reads the file `cpu.stat` of a control group. Version 1 counts nanoseconds, and version 2 microseconds.

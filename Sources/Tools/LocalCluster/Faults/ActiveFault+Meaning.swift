@@ -4,44 +4,48 @@ import Wire
 
 extension ActiveFault {
     /// Resolves a fault at this moment: which nodes it affects, and what each node has to do. Injects nothing.
-    package init(_ fault: Fault, state: ClusterState, topology: ClusterTopology) throws(LaunchError) {
+    ///
+    /// - Parameter children: the names of the supervisor's children.
+    package init(_ fault: Fault, in status: ClusterStatus, children: [String] = []) throws(LaunchError) {
         switch fault {
-        case .kill(let target), .pause(let target), .powerOff(let target), .wipe(let target):
-            let nodes = try target.nodes(state: state, topology: topology)
-            let name = fault.kind == .powerOff ? "power-off" : fault.kind.rawValue
-            self.init(
-                kind: fault.kind, nodes: nodes.map(\.rawValue), text: "\(name) of \(nodes.named)",
-                holds: nodes.map { Hold(node: $0.rawValue) })
-        case .restart(let target):
-            let nodes = try target.nodes(state: state, topology: topology)
-            self.init(kind: .restart, nodes: nodes.map(\.rawValue), text: "restart of \(nodes.named)")
+        case .kill(let target): self.init(.kill, .kill, "kill", of: try target.nodes(in: status))
+        case .pause(let target): self.init(.pause, .pause, "pause", of: try target.nodes(in: status))
+        case .powerOff(let target): self.init(.powerOff, .powerOff, "power-off", of: try target.nodes(in: status))
+        case .wipe(let target): self.init(.wipe, .wipe, "wipe", of: try target.nodes(in: status))
+        case .restart(let target): self.init(.restart, .restart, "restart", of: try target.nodes(in: status))
+        case .bank(nil):
+            let names = Set(children.filter { $0.hasPrefix("bank-") } + [Child.banks().name]).sorted()
+            self.init(kind: .bank, nodes: [], text: "outage of all banks", action: .kill, holds: names)
+        case .bank(let bank?):
+            self.init(kind: .bank, nodes: [], text: "outage of bank \(bank)")
+            if children.contains("bank-\(bank)") { (action, holds) = (.kill, ["bank-\(bank)"]) } else { banks = [bank] }
+        case .centralBank:
+            self.init(kind: .centralBank, nodes: [], text: "outage of the central bank", stopsCentralBank: true)
         case .partition(.clients(let target)):
-            let links = try FaultyLinks(.clients(target), state: state, topology: topology)
+            let links = try FaultyLinks(.clients(target), in: status)
             var faults = NodeFaults()
             faults.areClientsPartitioned = true
             self.init(
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.nodes.map { Part(node: $0, faults: faults) })
-        case .bank, .centralBank:
-            throw .usage("only a scenario can fail a bank or the central bank: 'suanpan chaos list' shows some")
         case .slow(.clients, _), .reset(.clients):
             throw .usage("slow links and connection resets exist only between nodes: partition the clients instead")
         case .partition(let meant):
-            let links = try FaultyLinks(meant, state: state, topology: topology)
+            let links = try FaultyLinks(meant, in: status)
             var way = NodeFaults.Way()
             way.isPartitioned = true
             self.init(
                 kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
                 parts: links.parts(way, isDouble: true))
         case .reset(let meant):
-            let links = try FaultyLinks(meant, state: state, topology: topology)
+            let links = try FaultyLinks(meant, in: status)
             var way = NodeFaults.Way()
             way.breaks = true
             self.init(
                 kind: .reset, nodes: links.nodes, text: "connection resets \(links.text)",
                 parts: links.parts(way, isDouble: true))
         case .slow(let meant, let pace):
-            let links = try FaultyLinks(meant, state: state, topology: topology)
+            let links = try FaultyLinks(meant, in: status)
             var way = NodeFaults.Way()
             way.delayMilliseconds = pace.delayMilliseconds
             way.bytesPerSecond = pace.bytesPerSecond
@@ -49,15 +53,15 @@ extension ActiveFault {
                 kind: .slow, nodes: links.nodes, text: "slow links \(links.text): \(pace.text)",
                 parts: links.parts(way, isDouble: false))
         case .disk(let target, let diskFault):
-            let nodes = try target.nodes(state: state, topology: topology)
+            let nodes = try target.nodes(in: status)
             var faults = NodeFaults()
             faults.disk = diskFault.disk
             self.init(
                 kind: .disk, nodes: nodes.map(\.rawValue), text: diskFault.text(of: nodes.named),
-                parts: nodes.map { Part(node: $0.rawValue, faults: faults) },
-                holds: diskFault.mayEndProcess ? nodes.map { Hold(node: $0.rawValue) } : [])
+                holds: diskFault.mayEndProcess ? nodes.map { Child.node($0).name } : [],
+                parts: nodes.map { Part(node: $0.rawValue, faults: faults) })
         case .clock(let target, let milliseconds):
-            let nodes = try target.nodes(state: state, topology: topology)
+            let nodes = try target.nodes(in: status)
             var faults = NodeFaults()
             faults.clockMilliseconds = milliseconds
             let skew = "\(duration(milliseconds.magnitude)) \(milliseconds < 0 ? "behind" : "ahead")"
@@ -65,6 +69,14 @@ extension ActiveFault {
                 kind: .clock, nodes: nodes.map(\.rawValue), text: "clock of \(nodes.named) \(skew)",
                 parts: nodes.map { Part(node: $0.rawValue, faults: faults) })
         }
+    }
+}
+
+extension ActiveFault {
+    /// A fault of the processes of nodes.
+    fileprivate init(_ kind: Fault.Kind, _ action: Action, _ name: String, of nodes: [NodeID]) {
+        self.init(kind: kind, nodes: nodes.map(\.rawValue), text: "\(name) of \(nodes.named)", action: action)
+        if action != .restart { holds = nodes.map { Child.node($0).name } }
     }
 }
 

@@ -1,7 +1,8 @@
+import ClearingModel
 import Faults
 import Wire
 
-/// An injected fault that has not ended. `DIR/faults.json` lists all of them, with what is needed to end them.
+/// An injected fault that has not ended. It says what the supervisor does to begin it, and to end it.
 package struct ActiveFault: Codable, Hashable, Sendable {
     /// The faults that one node injects into itself.
     package struct Part: Codable, Hashable, Sendable {
@@ -9,28 +10,30 @@ package struct ActiveFault: Codable, Hashable, Sendable {
         package var faults: NodeFaults
     }
 
-    /// A node that must run again when the fault is over.
-    struct Hold: Codable, Hashable, Sendable {
-        var node: UInt32
-        /// The process that has lost its power. It never continues: the node starts anew.
-        var lost: ProcessIdentity?
-    }
+    /// What happens to the processes.
+    enum Action: Codable, Sendable { case kill, pause, powerOff, wipe, restart }
 
-    /// 1, 2, 3 … in this workspace. No number is used twice.
+    /// 1, 2, 3 … since the supervisor has started.
     package var number = 0
     package var kind: Fault.Kind
     /// The affected nodes.
     package var nodes: [UInt32]
     /// For people: `pause of nodes 1, 2`.
     package var text: String
-    /// When it was injected, in microseconds since 1970.
+    /// Just before it was injected, and just after it had its effect, in microseconds since 1970.
     package var since: UInt64 = 0
-    /// The process that has injected it.
-    var injector: ProcessIdentity?
+    package var applied: UInt64 = 0
+    /// When the supervisor heals it; `nil` = not by itself.
+    package var until: UInt64?
+    /// The process with which it ends; `nil` = none.
+    package var keeper: Int32?
+    var action: Action?
+    /// The names of the children that must run again when the fault is over.
+    package var holds: [String] = []
     package var parts: [Part] = []
-    var holds: [Hold] = []
-    /// The command that restarts the nodes, if this is the fault.
-    var restart: ProcessIdentity?
+    /// The banks that the process of all banks leaves out.
+    var banks: [ParticipantID] = []
+    var stopsCentralBank = false
 
     /// How it is injected.
     package var way: String {
@@ -43,15 +46,8 @@ package struct ActiveFault: Codable, Hashable, Sendable {
         }
     }
 
-    /// The process that will end the fault; `nil` = it lasts until `cluster heal`.
-    package var keeper: ProcessIdentity? { (restart ?? injector).flatMap { $0.isAlive ? $0 : nil } }
-
-    /// A restart is over when its command has ended. All other faults last until somebody ends them.
-    var isOver: Bool { kind == .restart && keeper == nil }
-
-    /// Whether the fault keeps nodes from running. A failing disk ends a process, but the node may start again.
-    package var stopsNodes: Bool { kind != .disk && !holds.isEmpty }
-    func stops(_ node: UInt32) -> Bool { stopsNodes && holds.contains { $0.node == node } }
+    /// Whether the fault keeps a child from running. A failing disk ends a process, but the node may start again.
+    func stops(_ name: String) -> Bool { action != nil && holds.contains(name) }
 }
 
 extension [ActiveFault] {

@@ -43,14 +43,16 @@ extension [ActiveFault] {
 extension ActiveFault {
     /// Whether two nodes reach each other during this fault. A node that is down does not even reach itself.
     fileprivate var reaches: (UInt32, UInt32) -> Bool {
-        let gone = Set(holds.map(\.node) + parts.filter(\.faults.disk.stalls).map(\.node))
+        let gone = Set(
+            nodes.filter { holds.contains(Child.node(NodeID($0)).name) }
+                + parts.filter(\.faults.disk.stalls).map(\.node))
         let cut = [self].partitionedLinks
         return { one, other in !gone.contains(one) && !gone.contains(other) && !cut.contains([one, other]) }
     }
 
     /// Whether a node keeps running, but hands its shards over to other leaders.
     fileprivate func deposes(_ node: UInt32) -> Bool {
-        if kind == .restart { return nodes.contains(node) }
+        if action == .restart { return nodes.contains(node) }
         return parts.contains { part in
             guard part.node == node else { return false }
             let syncDelay = MonotonicTime.Span.milliseconds(UInt64(part.faults.disk.syncDelayMilliseconds))

@@ -14,11 +14,11 @@ struct FaultyLinks {
     let nodes: [UInt32]
     private let directions: [Direction]
 
-    init(_ links: Fault.Links, state: ClusterState, topology: ClusterTopology) throws(LaunchError) {
+    init(_ links: Fault.Links, in status: ClusterStatus) throws(LaunchError) {
         switch links {
         case .around(let target):
-            let inside = try target.nodes(state: state, topology: topology)
-            let others = state.nodes.map(\.nodeID).filter { !inside.contains($0) }
+            let inside = try target.nodes(in: status)
+            let others = status.nodes.map { NodeID($0.id) }.filter { !inside.contains($0) }
             guard !others.isEmpty else {
                 throw .usage("\(inside.named): there is no other node, and so no link to break. Name fewer nodes")
             }
@@ -26,15 +26,15 @@ struct FaultyLinks {
             nodes = inside.map(\.rawValue)
             directions = Self.between(inside, others) + Self.between(others, inside)
         case .between(let one, let other, let isOneWay):
-            let from = try one.nodes(state: state, topology: topology)
-            let to = try other.nodes(state: state, topology: topology)
+            let from = try one.nodes(in: status)
+            let to = try other.nodes(in: status)
             let there = Self.between(from, to)
             guard !there.isEmpty else { throw .usage("a node has no link to itself: name two different nodes") }
             text = isOneWay ? "from \(from.named) to \(to.named)" : "between \(from.named) and \(to.named)"
             nodes = Set(from + to).sorted().map(\.rawValue)
             directions = there + (isOneWay ? [] : Self.between(to, from))
         case .ring:
-            let ring = state.nodes.map(\.id).sorted()
+            let ring = status.nodes.map(\.id).sorted()
             guard ring.count > 3 else {
                 throw .usage("a ring needs at least 4 nodes: with \(ring.count), all of them are neighbours")
             }
@@ -45,7 +45,7 @@ struct FaultyLinks {
                 (2...ring.count - 2).map { Direction(from: ring[index], to: ring[(index + $0) % ring.count]) }
             }
         case .clients(let target):
-            let inside = try target.nodes(state: state, topology: topology)
+            let inside = try target.nodes(in: status)
             text = "between \(inside.named) and all clients"
             nodes = inside.map(\.rawValue)
             directions = []

@@ -1,91 +1,56 @@
 import ClearingModel
 import Glibc
+import Text
 import Wire
 
 /// Network, disk and clock faults, which nodes inject into themselves. Their `node.yaml` must allow it.
-extension Launcher {
-    /// Allows such faults on all nodes from their next start on.
-    package func allowFaults() throws(LaunchError) {
-        let allowed = "allowFaults: true"
-        for node in try workspace.state().nodes.map(\.nodeID) {
-            let path = workspace.nodeFile(node)
-            guard let text = FileStore.read(path) else { throw .file(path: path, action: "read", code: errno) }
-            var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-            if let index = lines.firstIndex(where: { $0.hasPrefix("allowFaults:") }) {
-                lines[index] = allowed
-            } else {
-                lines.insert(allowed, at: 0)
-            }
-            try FileStore.replace(path, with: lines.joined(separator: "\n"))
-        }
-        try workspace.update { $0.allowFaults = true }
-    }
-
+extension Supervisor {
     /// Signals nodes to reload their faults, and waits until they have them, but at most a second. Nodes that are down
     /// or paused read them when they are back.
-    func reloadFaults(on nodes: [NodeID]) throws(LaunchError) {
-        var waiting = try workspace.state().nodes.filter { node in
-            nodes.contains(node.nodeID) && FileStore.exists(workspace.nodeFaultFile(node.nodeID))
-        }
-        let deadline = Deadline(seconds: 1)
-        while !waiting.isEmpty {
+    func reloadFaults(on nodes: [NodeID]) async {
+        var waiting = ((try? workspace.state())?.nodes ?? []).filter { nodes.contains($0.nodeID) }
+        _ = try? await waitUntil(every: .milliseconds(5), for: .seconds(1)) {
             // All signals leave before the first status query, so that a link fails at both ends at the same time.
-            for process in waiting.compactMap(\.process) where process.handles(SIGUSR1) { _ = process.signal(SIGUSR1) }
-            waiting.removeAll { !isBehind($0) }
-            if deadline.hasPassed { return }
-            if !waiting.isEmpty { Deadline.pause(milliseconds: 5) }
+            signal(waiting.map { Child.node($0.nodeID).name }, SIGUSR1)
+            waiting.removeAll { now[$0.nodeID].map { !$0.isRunning || Self.isPaused($0.pid) } ?? true }
+            for report in await NodeStatus.fetch(waiting) {
+                let newest = workspace.faults(of: NodeID(report.node)).revision
+                if report.faults?.revision ?? newest == newest { waiting.removeAll { $0.id == report.node } }
+            }
+            return waiting.isEmpty
         }
-    }
-
-    /// Whether a node runs, is not paused, and does not have its newest faults yet.
-    private func isBehind(_ node: ClusterState.Node) -> Bool {
-        guard let process = node.process, process.isAlive, !process.isPaused else { return false }
-        guard let report = NodeStatus.fetch(node) else { return true }
-        guard let faults = report.faults else { return false }
-        return faults.revision != workspace.faults(of: node.nodeID).revision
     }
 
     /// Throws an error if a fault cannot begin, or if payments would be lost by it.
-    func check(_ fault: ActiveFault, _ state: ClusterState, others: [ActiveFault]) throws(LaunchError) {
-        func runs(_ node: UInt32) -> Bool {
-            state.node(NodeID(node))?.isRunning == true || others.contains { $0.stops(node) }
-        }
-        guard state.nodes.contains(where: { runs($0.id) }) else {
-            if try workspace.isElsewhere() {
-                throw .usage("the nodes run on other machines: faults can be injected only on this machine")
-            }
-            throw .notRunning(workspace: workspace.root)
-        }
-        if !fault.holds.isEmpty, !fault.nodes.contains(where: runs) {
-            let nodes = fault.nodes.map { NodeID($0) }
+    func check(_ fault: ActiveFault, _ status: ClusterStatus) throws(LaunchError) {
+        let nodes = fault.nodes.map { NodeID($0) }
+        func runs(_ name: String) -> Bool { now[name]?.isRunning == true || now.fault(stopping: name) != nil }
+        if !fault.holds.isEmpty, !fault.holds.contains(where: runs) {
+            let target = nodes.isEmpty ? "banks" : nodes.target
             throw .failed(
-                "no \(fault.text), because nothing runs there: 'suanpan cluster restart "
-                    + "\(nodes.target)\(workspace.flag)' starts \(nodes.named)")
+                "no \(fault.text), because nothing runs there: 'suanpan cluster restart \(target)\(workspace.flag)' "
+                    + "changes this")
         }
-        if fault.kind == .wipe { try requireReplicas(without: fault.nodes, state) }
-        if !fault.parts.isEmpty { try requireGates(of: fault.parts.map(\.node), state) }
-    }
-
-    /// Throws an error if most disks of a shard would be empty.
-    private func requireReplicas(without nodes: [UInt32], _ state: ClusterState) throws(LaunchError) {
-        let lost = Set(nodes + state.nodes.filter { workspace.mustRejoin($0) != nil }.map(\.id))
-        let shards = try workspace.topology().placements.filter { placement in
-            placement.nodes.count { lost.contains($0.rawValue) } * 2 >= placement.nodes.count
+        if !fault.banks.isEmpty, !runs(Child.banks().name) {
+            throw .failed("no \(fault.text), because this cluster runs no simulated banks")
         }
-        guard shards.isEmpty else {
-            throw .usage(
-                "payments would be lost: most disks of \(shards.map(\.shard).named) would be empty. Wipe fewer nodes")
+        let state = try workspace.state()
+        if fault.action == .wipe {
+            let lost = Set(nodes + state.nodes.filter { workspace.mustRejoin($0) != nil }.map(\.nodeID))
+            let shards = try workspace.topology().placements.filter {
+                $0.nodes.count(where: lost.contains) * 2 >= $0.nodes.count
+            }
+            guard shards.isEmpty else {
+                throw .usage(
+                    "payments would be lost: most disks of \(shards.map(\.shard).named) would be empty. Wipe fewer "
+                        + "nodes")
+            }
         }
-    }
-
-    /// Throws an error if a running node does not allow faults.
-    private func requireGates(of nodes: [UInt32], _ state: ClusterState) throws(LaunchError) {
-        let closed = state.nodes.filter { node in
-            guard nodes.contains(node.id) else { return false }
-            guard state.allowFaults else { return true }
-            guard let process = node.process, process.isAlive, !process.isPaused else { return false }
-            return NodeStatus.fetch(node).map { $0.faults == nil } ?? false
-        }.map(\.nodeID)
+        // A node that responds says whether it has started with the permission.
+        let closed = status.nodes.filter { node in
+            fault.parts.contains { $0.node == node.id }
+                && (!state.allowFaults || node.accepted != nil && node.faults == nil)
+        }.map { NodeID($0.id) }
         guard !closed.isEmpty else { return }
         let target = closed.count == state.nodes.count ? "all" : closed.target
         throw .configuration(
@@ -94,14 +59,46 @@ extension Launcher {
     }
 }
 
-extension ProcessIdentity {
-    /// Whether the process handles or ignores a signal. Otherwise the signal would end it.
-    fileprivate func handles(_ number: Int32) -> Bool {
-        // The masks of ignored and of caught signals (proc(5)).
-        (FileStore.read("/proc/\(pid)/status") ?? "").split(separator: "\n").contains { line in
-            guard line.hasPrefix("SigIgn:") || line.hasPrefix("SigCgt:") else { return false }
-            let mask = UInt64(line.dropFirst(7).drop { $0 == "\t" }, radix: 16) ?? 0
-            return mask & 1 << UInt64(number - 1) != 0
+extension Workspace {
+    /// The faults that a node injects into itself. The node reads this file.
+    package func nodeFaultFile(_ node: NodeID) -> String { "\(nodeDirectory(node))/faults.json" }
+
+    /// Allows such faults on all nodes from their next start on.
+    package func allowFaults() throws(LaunchError) {
+        try update { state throws(LaunchError) in
+            for path in state.nodes.map({ nodeFile($0.nodeID) }) {
+                let lines = String(decoding: try FileStore.bytes(path), as: UTF8.self)
+                    .split(separator: "\n", omittingEmptySubsequences: false)
+                var changed = lines.map { $0.hasPrefix("allowFaults:") ? "allowFaults: true" : $0 }
+                if !changed.contains("allowFaults: true") { changed.insert("allowFaults: true", at: 0) }
+                try FileStore.replace(path, with: changed.joined(separator: "\n"))
+            }
+            state.allowFaults = true
         }
+    }
+
+    /// What the file of a node says. Without a file, the node has no faults.
+    func faults(of node: NodeID) -> NodeFaults {
+        (try? JSON.decode(from: FileStore.bytes(nodeFaultFile(node)))) ?? NodeFaults()
+    }
+
+    /// Writes the files of the nodes whose faults have changed. Returns these nodes.
+    func writeNodeFaults(_ active: [ActiveFault]) throws(LaunchError) -> [NodeID] {
+        var changed: [NodeID] = []
+        for node in try state().nodes.map(\.nodeID) {
+            let old = faults(of: node)
+            var new = active.faults(of: node.rawValue)
+            new.revision = old.revision
+            guard new != old else { continue }
+            new.revision += 1
+            try FileStore.replace(nodeFaultFile(node), with: JSON.text(new) + "\n")
+            changed.append(node)
+        }
+        return changed
+    }
+
+    /// Call this only while no node runs.
+    func removeNodeFaults() throws(LaunchError) {
+        for node in try state().nodes { try FileStore.removeAll(nodeFaultFile(node.nodeID)) }
     }
 }

@@ -1,50 +1,61 @@
 import ClearingModel
+import Wire
 
 /// A rolling restart: nodes restart one at a time, so that a shard is interrupted only for as long as an election
-/// takes.
-extension Launcher {
+/// takes. That also holds for several restarts at once.
+extension Supervisor {
+    /// How long a restarted node may take to catch up with its shards.
+    private static let catchUpTimeout = Duration.seconds(600)
+
     /// Starts the nodes that do not run, and then restarts the others. A running node stops only after all other nodes
     /// have caught up.
     ///
     /// If a node cannot start, the other stopped nodes are started all the same. But no running node is stopped then,
     /// because its shards could lose their quorum.
     ///
-    /// Nodes that a fault stops are left alone (`takeFromFaults` frees them first).
+    /// A cancellation never leaves a node stopped that was running: a node that got SIGTERM is started first.
     ///
-    /// An interruption never leaves a node stopped that was running: a node that got SIGTERM is started first.
-    ///
-    /// If the whole cluster was stopped, the banks start too. The restart ends if another command stops the cluster.
-    package func restart(_ nodes: [NodeID]) throws(LaunchError) {
-        let launcher = try untilStopped()
-        try endBanksWithoutNodes()
-        defer { launcher.startBanks() }
-        let running = try workspace.state().running.map(\.nodeID)
-        var left = nodes.filter { !running.contains($0) } + nodes.filter { running.contains($0) }
+    /// - Parameter overridesFaults: otherwise nodes that a fault stops are left alone.
+    func restart(_ nodes: [NodeID], overridesFaults: Bool, progress: @escaping @Sendable (String) -> Void) async throws
+    {
+        now.changes += 1
+        defer { now.changes -= 1 }
+        if overridesFaults {
+            try await change { $0.takeFromFaults(nodes.map { Child.node($0).name }, progress: progress) }
+        }
+        let running = now.runningNodes
+        var left = nodes.filter { !running.contains($0) } + nodes.filter(running.contains)
         var started: [NodeID] = []
         var errors: [LaunchError] = []
-        defer { try? workspace.update { if $0.restart?.process == ProcessIdentity.current { $0.restart = nil } } }
-        do throws(LaunchError) {
+        do {
             while let node = left.first {
-                if try workspace.state().node(node)?.isRunning ?? false {
-                    guard errors.isEmpty else { break }
-                    try launcher.stopAfterCatchUp(node)
-                }
+                try Task.checkCancellation()
+                let runs = now.runningNodes.contains(node)
+                if runs, !errors.isEmpty { break }
+                if runs { try await awaitTurn(of: node, progress: progress) }
+                defer { if runs { now.restarting = nil } }
                 left.removeFirst()
-                started.append(node)
-                do throws(LaunchError) {
-                    if try launcher.startOne(node) { progress("node \(node): started") } else { started.removeLast() }
-                } catch {
-                    switch error {
-                    case .interrupted, .notRunning: throw error
-                    default: break
+                do {
+                    // A task of its own is not cancelled.
+                    if try await Task(operation: { try await self.replace(node, runs: runs, progress) }).value {
+                        started.append(node)
+                        progress("node \(node): started")
                     }
-                    started.removeLast()
+                } catch let error as LaunchError {
+                    try requireRunning()
                     errors.append(error)
                 }
             }
-        } catch {
-            if case .interrupted = error { try explainRestart(started: started, left: left) }
-            throw error
+        } catch is CancellationError {
+            let running = left.filter(now.runningNodes.contains)
+            progress(
+                workspace.interruption(
+                    [
+                        ("stopped", left.filter { !running.contains($0) }), ("started", started),
+                        ("not restarted yet", running),
+                    ],
+                    next: "restart \(left.target)"))
+            throw CancellationError()
         }
         guard !errors.isEmpty else { return }
         if !left.isEmpty {
@@ -52,47 +63,96 @@ extension Launcher {
                 "not restarted, because another node is missing: \(left.named). To restart anyway: "
                     + "suanpan cluster restart \(left.target)\(workspace.flag)")
         }
-        throw .several(errors)
+        throw LaunchError.several(errors)
     }
 
-    /// Waits until all other nodes have caught up, then stops this one. Leaves it alone if a fault stops it, or begins
-    /// to during the wait.
-    private func stopAfterCatchUp(_ node: NodeID) throws(LaunchError) {
-        if shouldStop() { throw .interrupted }
-        // From now on `cluster status` says that the node is starting, even while it does not run.
-        let restart = ProcessIdentity.current.map { ClusterState.Restart(process: $0, node: node.rawValue) }
-        try workspace.update { state throws(LaunchError) in
-            try requireNoStop(in: state)
-            state.restart = restart
-        }
-        let topology = try workspace.topology()
-        let deadline = Deadline(seconds: catchUpSeconds)
+    /// Waits until no other node restarts, and all others have caught up. Then it is this node that restarts.
+    private func awaitTurn(of node: NodeID, progress: (String) -> Void) async throws {
         var awaited: [NodeID] = []
-        while true {
-            if try workspace.fault(stopping: node) != nil { return }
-            let status = try workspace.status(topology)
+        let isFree = try await waitUntil(for: Self.catchUpTimeout) {
+            try requireRunning()
+            guard now.restarting == nil else { return false }
+            now.restarting = node
+            var isFree = false
+            defer { if !isFree { now.restarting = nil } }
+            let status = try await workspace.survey()
             let behind = status.nodes.filter { $0.state == .starting || status.isBehind($0) }.map { NodeID($0.id) }
                 .filter { $0 != node }
-            try requireNoStop(in: workspace.state())
-            if behind.isEmpty { break }
-            if behind != awaited { progress("node \(node): stops when the others have caught up: \(behind.named)") }
+            if behind != awaited, !behind.isEmpty {
+                progress("node \(node): stops when the others have caught up: \(behind.named)")
+            }
             awaited = behind
-            try keepWaiting(
-                deadline,
-                orThrow: .timeout(
-                    waitingFor: "the return of \(behind.named)", seconds: catchUpSeconds,
-                    state: "'suanpan cluster status\(workspace.flag)' says why; node \(node) was not stopped"))
+            try Task.checkCancellation()
+            isFree = behind.isEmpty || now.fault(stopping: Child.node(node).name) != nil
+            return isFree
         }
-        progress("node \(node): stopping")
-        try stop([node])
+        guard isFree else {
+            throw LaunchError.timeout(
+                waitingFor: "the return of \(awaited.named)", Self.catchUpTimeout,
+                state: "'suanpan cluster status\(workspace.flag)' says why; node \(node) was not stopped")
+        }
     }
 
-    private func explainRestart(started: [NodeID], left: [NodeID]) throws(LaunchError) {
-        let state = try workspace.state()
-        let running = left.filter { state.node($0)?.isRunning ?? false }
-        let stopped = left.filter { !running.contains($0) }
-        explainInterruption(
-            [("stopped", stopped), ("started", started), ("not restarted yet", running)],
-            next: left.isEmpty ? nil : "restart \(left.target)")
+    /// Stops the node if it runs, starts it, and waits until it responds. Returns `false` if a fault stops the node.
+    private func replace(_ node: NodeID, runs: Bool, _ progress: @Sendable (String) -> Void) async throws -> Bool {
+        let child = Child.node(node)
+        guard let entry = try workspace.state().node(node) else { throw LaunchError.usage("there is no node \(node)") }
+        if runs, now.fault(stopping: child.name) == nil {
+            progress("node \(node): stopping")
+            if await !terminate([node]).isEmpty { progress("node \(node): killed, because it did not stop in time") }
+        }
+        let fault = try await change { supervisor -> ActiveFault? in
+            if let fault = supervisor.now.fault(stopping: child.name) { return fault }
+            try await supervisor.launch([child])
+            return nil
+        }
+        if let fault {
+            progress("node \(node): left alone, because of the \(fault.text)")
+            return false
+        }
+        let responds = try await waitUntil(for: Self.startTimeout) {
+            try requireRunning()
+            if now.fault(stopping: child.name) != nil { return true }
+            if let status = now[node], !status.isRunning { throw status.failure("while starting", in: workspace) }
+            return await NodeStatus.fetch(entry) != nil
+        }
+        guard responds else {
+            throw LaunchError.timeout(
+                waitingFor: "a response from node \(node)", Self.startTimeout, state: "see \(workspace.logFile(node))")
+        }
+        return true
+    }
+
+    // MARK: - With an empty disk
+
+    /// Gives a stopped node an empty disk and starts it, or continues an earlier attempt. Returns its incarnation.
+    func rejoin(
+        _ node: NodeID, wipe: Bool, overridesFaults: Bool, _ timeout: Duration,
+        progress: @escaping @Sendable (String) -> Void
+    ) async throws -> Incarnation {
+        let isResumed = try await workspace.checkRejoin(node, wipe: wipe)
+        guard now.runningNodes.contains(where: { $0 != node }) else {
+            throw LaunchError.notRunning(workspace: workspace.root)
+        }
+        if !isResumed { try await workspace.awaitQuorum(without: node, timeout, progress: progress) }
+        let replica = try await change { supervisor in
+            // Another command may have started the node meanwhile.
+            _ = try await supervisor.workspace.checkRejoin(node, wipe: wipe)
+            if overridesFaults { supervisor.takeFromFaults([Child.node(node).name], progress: progress) }
+            return try await supervisor.workspace.beginRejoin(node)
+        }
+        progress("node \(node) has an empty disk, incarnation \(replica.incarnation)")
+        guard try await replace(node, runs: false, progress) else {
+            throw LaunchError.failed("node \(node) has to wait until that fault ends: then the same command continues")
+        }
+        return replica.incarnation
+    }
+}
+
+extension Workspace {
+    /// Says in which state an interrupted command leaves the nodes, and which command continues.
+    package func interruption(_ groups: [(state: String, nodes: [NodeID])] = [], next: String) -> String {
+        let states = groups.filter { !$0.nodes.isEmpty }.map { "\($0.state): \($0.nodes.named)" }
+        return (states + ["to continue: suanpan cluster \(next)\(flag)"]).joined(separator: "\n")
     }
 }

@@ -1,5 +1,4 @@
 import ClearingModel
-import CommandSupport
 import LocalCluster
 import SuanpanClient
 import Wire
@@ -13,7 +12,6 @@ struct CreditRestarts {
 
     let client: SuanpanClient
     let workspace: Workspace
-    let deadline: Deadline
 
     /// The streams from and to these shards.
     func streams(with shards: [ShardID]) -> [Stream] {
@@ -25,8 +23,8 @@ struct CreditRestarts {
     }
 
     /// The halted streams. Empty if the nodes run on other machines.
-    func stopped() throws -> [Stream] {
-        let stopped = try workspace.stoppedCredits().map {
+    func stopped() async throws -> [Stream] {
+        let stopped = try await workspace.reports().stoppedCredits.map {
             Stream(source: ShardID($0.source), destination: ShardID($0.destination))
         }
         // Both shards may report the same stream.
@@ -34,44 +32,40 @@ struct CreditRestarts {
     }
 
     /// Requests the restarts, and waits until no stream is halted any more. Streams that run are not harmed.
-    func restart(_ streams: [Stream]) throws {
+    func restart(_ streams: [Stream], timeout: Duration) async throws {
         var left = streams
         var ticket = UInt64.random(in: 0...UInt64.max)
-        while true {
-            var failure = ""
-            left = try left.filter { stream in
+        var failure = ""
+        try await waitUntil(every: .milliseconds(200), for: timeout) {
+            failure = ""
+            for stream in left {
                 do {
-                    return try !request(stream, ticket: ticket)
+                    if try await request(stream, ticket: ticket) { left.removeAll { $0 == stream } }
                 } catch let error as ClientError {
+                    try Task.checkCancellation()
                     failure = " (\(error))"
-                    return true
                 }
             }
-            if left.isEmpty {
-                // A source may have lost an earlier restart, and learns of it only now. Then it needs another request.
-                let maximumWait = Deadline(seconds: 3)
-                left = try maximumWait.await { () -> [Stream]? in try stopped().isEmpty ? [] : nil } ?? stopped()
-                ticket &+= 1
+            guard left.isEmpty else { return false }
+            // A source may have lost an earlier restart, and learns of it only now. Then it needs another request.
+            ticket &+= 1
+            return try await waitUntil(for: .seconds(3)) {
+                left = try await stopped()
+                return left.isEmpty
             }
-            if left.isEmpty { return }
-            if Interrupts.count > 0 { throw LaunchError.interrupted }
-            guard !deadline.hasPassed else {
-                throw LaunchError.timeout(
-                    waitingFor: "the restart of credits", seconds: deadline.seconds,
-                    state: "those from shard \(left[0].source) to shard \(left[0].destination) still wait\(failure). "
-                        + "The same command continues")
-            }
-            Deadline.pause(milliseconds: 200)
         }
+        guard let first = left.first else { return }
+        throw LaunchError.timeout(
+            waitingFor: "the restart of credits", timeout,
+            state: "those from shard \(first.source) to shard \(first.destination) still wait\(failure). "
+                + "The same command continues")
     }
 
     /// Returns whether the source has committed the restart. Before that, a change of its leader would lose the
     /// request.
-    private func request(_ stream: Stream, ticket: UInt64) throws -> Bool {
-        if Interrupts.count > 0 { return false }
-        let reply = try client.operate(
-            .restartCredits(source: stream.source, destination: stream.destination, ticket: ticket),
-            at: .leader(stream.source))
+    private func request(_ stream: Stream, ticket: UInt64) async throws -> Bool {
+        let reply = try await client.send(
+            OperateRequest(.restartCredits(source: stream.source, destination: stream.destination, ticket: ticket)))
         switch reply.result {
         case .done: return true
         case .started, .notNow: return false

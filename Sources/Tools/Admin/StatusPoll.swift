@@ -18,10 +18,11 @@ struct StatusPoll {
     /// Groups without a leader among the nodes that reply.
     var leaderless: [ShardID]
 
-    init(_ client: SuanpanClient, _ nodes: [NodeID]) {
+    init(_ client: SuanpanClient, _ nodes: [NodeID]) async throws {
         var leaderless = Set(client.topology.placements.map(\.shard))
         for node in nodes {
-            guard let reply = try? client.cluster(node: node) else {
+            guard let reply = try? await client.cluster(node: node) else {
+                try Task.checkCancellation()
                 unresponsive.append(node)
                 continue
             }

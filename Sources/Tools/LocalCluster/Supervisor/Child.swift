@@ -1,0 +1,150 @@
+import ClearingModel
+import Glibc
+
+/// A program that a supervisor runs in a process of its own. Every child is a `suanpan` command.
+package struct Child: Codable, Hashable, Sendable {
+    /// No two processes of a cluster have the same name.
+    package let name: String
+    /// The words behind `suanpan`, without those that find the workspace.
+    let arguments: [String]
+    /// Whether the child calls `Supervisor.report` when it is ready.
+    let reportsReady: Bool
+    package private(set) var node: NodeID?
+
+    package init(name: String, arguments: [String], reportsReady: Bool = false) {
+        self.name = name
+        self.arguments = arguments
+        self.reportsReady = reportsReady
+    }
+
+    package static func node(_ id: NodeID) -> Child {
+        var child = Child(name: "node-\(id)", arguments: ["node"])
+        child.node = id
+        return child
+    }
+
+    /// Simulated banks. They are ready when they have subscribed to their authorisation requests.
+    package static func banks(name: String = "banks", _ options: [String] = []) -> Child {
+        Child(name: name, arguments: ["simulate", "bank"] + options, reportsReady: true)
+    }
+
+    package static func console(port: Int) -> Child {
+        Child(name: "console", arguments: ["console", "--port", "\(port)"], reportsReady: true)
+    }
+
+    /// For a sentence.
+    var title: String { node.map { "node \($0)" } ?? "the process '\(name)'" }
+
+    func arguments(in workspace: Workspace) -> [String] {
+        arguments + (node.map { ["--config", workspace.nodeFile($0)] } ?? ["--dir", workspace.root])
+    }
+
+    /// The file with everything that the process prints.
+    func log(in workspace: Workspace) -> String { node.map(workspace.logFile) ?? workspace.logFile(of: name) }
+}
+
+/// What a child says about itself when it is ready, and whenever that changes.
+package struct ChildReport: Codable, Hashable, Sendable {
+    /// Where it serves its page.
+    package var address: String?
+    /// How many participants it simulates.
+    package var participants: Int?
+    /// The banks that it leaves out, because a fault stops them.
+    package var stoppedBanks: Set<ParticipantID>
+
+    package init(address: String? = nil, participants: Int? = nil, stoppedBanks: Set<ParticipantID> = []) {
+        self.address = address
+        self.participants = participants
+        self.stoppedBanks = stoppedBanks
+    }
+}
+
+/// How a process has ended.
+package enum Ending: Codable, Hashable, Sendable, CustomStringConvertible {
+    case exited(Int32)
+    case signalled(Int32)
+
+    package var description: String {
+        switch self {
+        case .exited(let code): "exited with code \(code)"
+        case .signalled(SIGKILL): "was killed (SIGKILL)"
+        case .signalled(let signal): "ended by signal \(signal) (\(String(cString: strsignal(signal))))"
+        }
+    }
+}
+
+/// The newest process of a child.
+package struct ChildStatus: Codable, Hashable, Sendable {
+    package let child: Child
+    package let pid: Int32
+    /// The monotonic clock at its start, in nanoseconds.
+    let started: UInt64
+    /// The size of its log at its start, in bytes.
+    let logOffset: Int
+    package internal(set) var isPaused = false
+    package internal(set) var report: ChildReport?
+    /// `nil` while it runs.
+    package internal(set) var ending: Ending?
+    /// Whether the supervisor has told it to end.
+    var wasStopped = false
+
+    package var name: String { child.name }
+    package var node: NodeID? { child.node }
+    package var isRunning: Bool { ending == nil }
+    var isAwake: Bool { isRunning && !isPaused }
+    /// Whether it has ended by itself. Only a node must never do that, not even successfully.
+    var hasFailed: Bool { !isRunning && !wasStopped && (node != nil || ending != .exited(0)) }
+
+    /// The error for a process that has ended. If a node's disk or certificate is not the reason, the end of its log
+    /// says why.
+    ///
+    /// - Parameter moment: as in `while starting`.
+    func failure(_ moment: String, in workspace: Workspace) -> LaunchError {
+        if let node, let entry = (try? workspace.state())?.node(node) {
+            if let error = workspace.mustRejoin(entry) { return error }
+            if let refusal = workspace.certificates.refusal(of: node) {
+                return .configuration(
+                    "node \(node) cannot start, because \(refusal.why): '\(refusal.advice)\(workspace.flag)' issues a "
+                        + "new one. Then start the node again")
+            }
+        }
+        let log = child.log(in: workspace)
+        let lines = FileStore.lastLines(of: log, after: logOffset)
+        let text =
+            "\(child.title) \(ending?.description ?? "ended") \(moment); the end of \(log):\n"
+            + (lines.isEmpty ? ["(empty)"] : lines).map { "    \($0)" }.joined(separator: "\n")
+        return ending == .exited(LaunchError.configuration("").exitCode) ? .configuration(text) : .failed(text)
+    }
+}
+
+/// What a supervisor knows at one moment. It greets every caller with this.
+package struct Supervision: Codable, Sendable {
+    package let pid: Int32
+    /// Those that have ended too.
+    package internal(set) var children: [ChildStatus] = []
+    /// The oldest first.
+    package internal(set) var faults: [ActiveFault] = []
+    /// The node that a rolling restart stops and starts now.
+    var restarting: NodeID?
+    /// The CPU limit of each node in cores; `nil` = none.
+    var cpus: Double?
+    var phase = Phase.new
+    /// How many changes are under way, or wait for their turn.
+    var changes = 0
+
+    enum Phase: Codable { case new, running, stopping, stopped }
+
+    package subscript(name: String) -> ChildStatus? { children.first { $0.name == name } }
+    package subscript(node: NodeID) -> ChildStatus? { children.first { $0.node == node } }
+
+    /// The nodes that have a process, paused or not.
+    package var runningNodes: [NodeID] { children.filter(\.isRunning).compactMap(\.node).sorted() }
+    /// Whether all nodes have ended, and none is about to start.
+    package var isIdle: Bool { phase == .running && changes == 0 && runningNodes.isEmpty }
+    package var isStopping: Bool { phase == .stopping || phase == .stopped }
+    /// The banks that must not respond now.
+    package var stoppedBanks: Set<ParticipantID> { Set(faults.flatMap(\.banks)) }
+
+    /// The oldest fault that keeps this child from running.
+    func fault(stopping name: String) -> ActiveFault? { faults.first { $0.stops(name) } }
+}

@@ -1,0 +1,74 @@
+import ClearingModel
+import Foundation
+
+/// Serves the socket. Each connection has a thread that waits for it, and a task that does its request.
+extension Supervisor {
+    nonisolated func accept(from listener: SupervisorSocket) {
+        Thread.detachNewThread {
+            while let connection = listener.accept() { Thread.detachNewThread { self.serve(connection) } }
+        }
+    }
+
+    private nonisolated func serve(_ connection: SupervisorSocket) {
+        var greeting = published.withLock { $0 }
+        for (index, child) in greeting.children.enumerated() where child.isRunning {
+            greeting.children[index].isPaused = Self.isPaused(child.pid)
+        }
+        connection.send(greeting)
+        guard let call = try? connection.receive(SupervisorCall.self) else { return }
+        let task = Task {
+            await Workspace.$usualRoot.withValue(call.usualRoot) { await reply(to: call.request, on: connection) }
+        }
+        connection.awaitEnd()
+        task.cancel()
+    }
+
+    private func reply(to request: SupervisorRequest, on connection: SupervisorSocket) async {
+        func send<Value: Codable & Sendable>(_ value: Value) { connection.send(SupervisorReply.done(value)) }
+        do {
+            let result = try await handle(request, caller: connection.peer.pid) {
+                connection.send(SupervisorReply<Bool>.progress($0))
+            }
+            send(result)
+            guard let fault = result as? ActiveFault, fault.keeper != nil else { return }
+            // The connection stays open for as long as the fault lasts. If the caller dies, that cancels this task.
+            while now.faults.contains(where: { $0.number == fault.number }), !Task.isCancelled {
+                try? await Task.sleep(for: .milliseconds(500))
+            }
+            _ = try? await change { try await $0.heal { $0.number == fault.number } }
+            connection.shutDown()
+        } catch {
+            let known = error is CancellationError ? .interrupted : error as? LaunchError
+            connection.send(SupervisorReply<Bool>.failed(known ?? .failed("\(error)")))
+        }
+    }
+
+    /// Requests without a result return `true`.
+    private func handle(
+        _ request: SupervisorRequest, caller: Int32, progress: @escaping @Sendable (String) -> Void
+    ) async throws -> any Codable & Sendable {
+        switch request {
+        case .startAll: try await change { try await $0.startAll(progress: progress) }
+        case .stopAll: return await stopAll()
+        case .down(let onlyIfIdle): return try await down(onlyIfIdle: onlyIfIdle)
+        case .start(let child): return try await start(child)
+        case .stop(let name): try await change { await $0.kill([name]) }
+        case .restart(let nodes): try await restart(nodes, overridesFaults: true, progress: progress)
+        case .unpause(let nodes): return try await change { $0.unpause(nodes, progress: progress) }
+        case .rejoin(let node, let wipe, let overridesFaults, let timeout):
+            return try await rejoin(node, wipe: wipe, overridesFaults: overridesFaults, timeout, progress: progress)
+        case .reloadCertificates(let node): signal([Child.node(node).name], SIGHUP)
+        case .limitCPU(let cpus): try await change { try await $0.limitCPU(cpus, progress: progress) }
+        case .inject(let fault, let duration, let endsWithCaller):
+            return try await inject(fault, for: duration, keeper: endsWithCaller ? caller : nil)
+        case .heal(let numbers):
+            if let wrong = numbers.first(where: { !now.faults.map(\.number).contains($0) }) {
+                throw LaunchError.usage(
+                    "there is no fault \(wrong): 'suanpan cluster faults\(workspace.flag)' lists them")
+            }
+            return try await change { try await $0.heal { numbers.isEmpty || numbers.contains($0.number) } }
+        case .end(let number): return try await change { try await $0.heal { $0.number == number } }
+        }
+        return true
+    }
+}

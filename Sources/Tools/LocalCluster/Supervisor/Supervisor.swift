@@ -1,0 +1,245 @@
+import ClearingModel
+import Glibc
+import Synchronization
+
+/// Owns the processes and the faults of one local cluster (docs/internals/decisions/0023-supervisor.md).
+///
+/// ```
+/// commands, console, experiments ──SupervisorClient──▶ Unix socket ──▶ Supervisor ──▶ nodes, banks, console …
+/// ```
+/// It holds the lock of the workspace for its life. It keeps processes and faults only in memory, and the kernel kills
+/// its children when it ends. So a supervisor that is killed leaves nothing to repair.
+package actor Supervisor {
+    /// How long a child may take until it is ready.
+    static let startTimeout = Duration.seconds(30)
+
+    let workspace: Workspace
+    let progress: @Sendable (String) -> Void
+    let program: Program
+    /// The copy of `now` from which connections are greeted. So a caller learns the state even if no task can run.
+    let published: Mutex<Supervision>
+    var now = Supervision(pid: getpid()) {
+        didSet { published.withLock { $0 = now } }
+    }
+    /// For each child, the task that ends together with its newest process.
+    var watchers: [String: Task<Void, Never>] = [:]
+    /// The processes that have not been reaped, so that their ids are still theirs.
+    var unreaped: Set<Int32> = []
+    /// By the number of a fault: the task that ends it in time, or that does its rolling restart.
+    var faultTasks: [Int: Task<Void, Never>] = [:]
+    var newestFault = 0
+    var cpuLimits: CPULimits?
+    private var lastChange: Task<Void, Never>?
+    private var stop: Task<[NodeID], Never>?
+    /// Whether a command has told the supervisor to end.
+    private(set) var isDown = false
+    private let downs = AsyncStream.makeStream(of: Never.self)
+
+    /// The program that the children run.
+    package struct Program: Sendable {
+        package var path: String
+        /// How long a node may take to hand over its leadership and end. Then it is killed.
+        package var stopTimeout = Duration.seconds(15)
+
+        package init(path: String) { self.path = path }
+
+        /// The path of this program. If it is built again, the children that start afterwards run the new one.
+        package static let own: Program = {
+            var buffer = [UInt8](repeating: 0, count: Int(PATH_MAX))
+            let count = readlink("/proc/self/exe", &buffer, buffer.count)
+            let path = count > 0 ? String(decoding: buffer[..<count], as: UTF8.self) : CommandLine.arguments[0]
+            return Program(path: path.replacing(#/ \(deleted\)$/#, with: ""))
+        }()
+    }
+
+    private init(_ workspace: Workspace, _ program: Program, _ progress: @escaping @Sendable (String) -> Void) {
+        self.workspace = workspace
+        self.program = program
+        self.progress = progress
+        published = Mutex(Supervision(pid: getpid()))
+    }
+
+    /// Supervises a cluster while `body` runs, and then stops all children. Nothing runs before `SupervisorClient.up`.
+    ///
+    /// - Parameters:
+    ///   - new: the cluster to create first; `nil` = it exists.
+    ///   - cpus: the CPU limit of each node in cores.
+    /// - Throws: `LaunchError.takenOver` if another command has stopped the cluster, which cancels `body`.
+    package static func run<Value: Sendable>(
+        _ workspace: Workspace, creating new: NewCluster? = nil, cpus: Double? = nil, program: Program = .own,
+        progress: @escaping @Sendable (String) -> Void = { _ in },
+        body: @escaping @Sendable (SupervisorClient) async throws -> Value
+    ) async throws -> Value {
+        let lock = try await WorkspaceLock(workspace, makesFolder: new != nil)
+        defer { lock.release() }
+        // The supervisor before this one may still be closing its socket.
+        guard let listener = try await poll(for: .seconds(2), { SupervisorSocket.listen(in: workspace) }) else {
+            throw LaunchError.failed("another process has the socket of \(workspace.root): 'ss -xlp' shows it")
+        }
+        defer { listener.shutDown() }
+        let supervisor = Supervisor(workspace, program, progress)
+        supervisor.accept(from: listener)
+        // Until the nodes listen, this keeps the clusters of other users away from their ports too.
+        let ports = PortReservation()
+        defer { withExtendedLifetime(ports) {} }
+        if let new { try await onThread { try workspace.create(new, ports: ports, progress: progress) } }
+        return try await supervisor.supervise {
+            let cluster = SupervisorClient(workspace, progress: progress)
+            if let cpus { try await cluster.limitCPU(cpus) }
+            return try await body(cluster)
+        }
+    }
+
+    private func supervise<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value
+    {
+        let downs = downs.stream
+        let result = await withThrowingTaskGroup(of: Value.self) { group in
+            group.addTask(operation: body)
+            group.addTask {
+                for await _ in downs {}
+                // Only the body knows what its own cancellation means.
+                guard await self.isDown else { throw BodyDecides() }
+                throw LaunchError.takenOver(workspace: self.workspace.root)
+            }
+            defer { group.cancelAll() }
+            let first = await group.nextResult()!
+            guard case .failure(is BodyDecides) = first else { return first }
+            return await group.nextResult()!
+        }
+        let wasDown = isDown
+        isDown = true
+        await stopAll()
+        await removeCPULimits()
+        if wasDown, case .failure = result { throw LaunchError.takenOver(workspace: workspace.root) }
+        return try result.get()
+    }
+
+    private struct BodyDecides: Error {}
+
+    /// Runs a change after all earlier ones. Nothing cancels it, so a caller that dies leaves no change half done.
+    func change<Value: Sendable>(
+        _ work: @escaping @Sendable (isolated Supervisor) async throws -> Value
+    ) async throws -> Value {
+        now.changes += 1
+        defer { now.changes -= 1 }
+        let previous = lastChange
+        let task = Task {
+            await previous?.value
+            return try await work(self)
+        }
+        lastChange = Task { _ = await task.result }
+        return try await task.value
+    }
+
+    func requireRunning() throws(LaunchError) {
+        guard now.phase == .running else { throw .notRunning(workspace: workspace.root) }
+    }
+
+    // MARK: - The whole cluster
+
+    /// Starts all nodes that do not run, and the banks.
+    func startAll(progress: @Sendable (String) -> Void) async throws {
+        guard !isDown, now.phase != .stopping else { throw LaunchError.notRunning(workspace: workspace.root) }
+        // A supervisor that was killed has left the faults of its nodes in their files.
+        if now.phase != .running { try workspace.removeNodeFaults() }
+        try workspace.readTopology(exceptFor: now.runningNodes)
+        let state = try workspace.state()
+        let stopped = state.nodes.filter { !now.runningNodes.contains($0.nodeID) }
+        // The nodes of a supervisor that was killed a moment ago may still be ending.
+        try await waitUntil(for: .seconds(1)) { stopped.flatMap(\.listeners).allSatisfy { !$0.isTaken } }
+        try workspace.checkPorts(of: stopped)
+        try workspace.checkSpace(for: stopped)
+        guard !isDown, now.phase != .stopping else { throw LaunchError.notRunning(workspace: workspace.root) }
+        now.phase = .running
+        var children = state.hasBanks ? [Child.banks()] : []
+        for node in stopped {
+            if node.rejoin == .needed, let error = workspace.mustRejoin(node) {
+                progress(error.description)
+            } else {
+                children.append(.node(node.nodeID))
+            }
+        }
+        try await launch(children.filter { now.fault(stopping: $0.name) == nil })
+    }
+
+    /// Ends all faults, stops the nodes gracefully, and then kills the other children. Returns the nodes that did not
+    /// stop in time, and were killed too.
+    @discardableResult
+    func stopAll() async -> [NodeID] {
+        if let stop { return await stop.value }
+        now.phase = .stopping
+        let task = Task {
+            _ = try? await change { await $0.forgetFaults() }
+            let killed = await terminate(now.runningNodes)
+            await kill(now.children.map(\.name))
+            try? workspace.removeNodeFaults()
+            now.phase = .stopped
+            stop = nil
+            return killed
+        }
+        stop = task
+        return await task.value
+    }
+
+    /// Stops the cluster, and lets `run` return.
+    func down(onlyIfIdle: Bool) async throws -> [NodeID] {
+        if onlyIfIdle, !now.isIdle { return [] }
+        isDown = true
+        now.phase = .stopping
+        downs.continuation.finish()
+        let stop = Task { await stopAll() }
+        // The caller may stop waiting. The stop goes on.
+        try await waitUntil(every: .milliseconds(10), for: program.stopTimeout * 2) { now.phase == .stopped }
+        return await stop.value
+    }
+}
+
+/// The one lock of a workspace. A supervisor holds it for its life, and so does a command that creates or removes the
+/// cluster. It locks the folder itself, so that it needs no file, and works on a full disk.
+package struct WorkspaceLock: Sendable {
+    private let descriptor: Int32
+    /// The folder, if it was made for this lock.
+    private let madeFolder: String?
+
+    /// Ends a supervisor whose nodes have all ended. Throws an error if nodes run.
+    package init(_ workspace: Workspace, makesFolder: Bool = false) async throws {
+        madeFolder = makesFolder && !FileStore.exists(workspace.root) ? workspace.root : nil
+        let timeout = Supervisor.startTimeout
+        let locked = try await poll(every: .milliseconds(20), for: timeout) { () -> Int32? in
+            if makesFolder { try FileStore.makeDirectory(workspace.root) }
+            let folder = open(workspace.root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+            guard folder >= 0 else {
+                if errno == ENOENT || errno == ENOTDIR { throw LaunchError.noCluster(workspace: workspace.root) }
+                throw LaunchError.file(path: workspace.root, action: "open", code: errno)
+            }
+            // The last holder may have removed the folder.
+            var status = stat()
+            if flock(folder, LOCK_EX | LOCK_NB) == 0, fstat(folder, &status) == 0, status.st_nlink > 0 { return folder }
+            close(folder)
+            guard let other = try workspace.supervision() else { return nil }
+            if other.isIdle {
+                _ = try? await SupervisorClient(workspace).down(onlyIfIdle: true)
+            } else if other.phase == .running, !other.runningNodes.isEmpty {
+                let dir = workspace.flag
+                throw LaunchError.failed(
+                    "the cluster in \(workspace.root) runs already (\(other.runningNodes.named)): 'suanpan cluster "
+                        + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down, and "
+                        + "'suanpan cluster down\(dir)' stops it")
+            }
+            return nil
+        }
+        guard let locked else {
+            throw LaunchError.timeout(
+                waitingFor: "the lock of \(workspace.root)", timeout, state: "'lslocks' shows which process has it")
+        }
+        descriptor = locked
+    }
+
+    /// Also removes the folder that was made for the lock, if nothing has been put there.
+    package func release() {
+        if let madeFolder { rmdir(madeFolder) }
+        // A child that is just starting has a copy of the descriptor.
+        flock(descriptor, LOCK_UN)
+        close(descriptor)
+    }
+}

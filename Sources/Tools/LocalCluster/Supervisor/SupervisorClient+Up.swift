@@ -1,0 +1,108 @@
+import ClearingModel
+import SuanpanClient
+import Wire
+
+/// Starts a cluster, and waits for it.
+extension SupervisorClient {
+    package struct StartTimes: Sendable {
+        /// Until every shard had a leader.
+        package var leaders: Duration
+        /// What the import of the generated participants took after that.
+        package var directory: Duration
+    }
+
+    /// Starts what does not run, and waits until the cluster can clear payments. A new cluster imports its generated
+    /// participants, with these net debit caps.
+    @discardableResult
+    package func up(caps: Population.Caps = .realistic, timeout: Duration = .seconds(30)) async throws -> StartTimes {
+        let began = ContinuousClock.now
+        try await startAll()
+        try await awaitLeaders(timeout: timeout)
+        let led = ContinuousClock.now
+        try await importParticipants(caps: caps, timeout: timeout)
+        let times = StartTimes(leaders: led - began, directory: .now - led)
+        try await awaitBanks()
+        return times
+    }
+
+    /// Waits until every group has a leader, including the directory, and every shard an open business day.
+    package func awaitLeaders(timeout: Duration = .seconds(30)) async throws {
+        try await awaitStatus("a leader and a business day for every shard", timeout) { status in
+            if status.leaderless.isEmpty { return status.dayReasons }
+            let absent = status.nodes.filter { $0.state != .running }.map { "node \($0.id) is \($0.state.rawValue)" }
+            return ["no leader for \(ShardList(status.leaderless.map(\.id)).named)"] + absent
+        }
+    }
+
+    /// Waits until every replica is in sync.
+    package func awaitHealth(timeout: Duration = .seconds(30)) async throws {
+        let topology = try workspace.topology()
+        if try await waitUntil(for: timeout, { try await workspace.survey(topology).isOperational }) { return }
+        throw LaunchError.timeout(
+            waitingFor: "a healthy cluster", timeout, state: "\n" + (try await status().health.text(in: workspace)))
+    }
+
+    /// Waits until the banks respond for all generated participants. If they do not, only says so: nodes work without
+    /// them, but then authorisation requests time out.
+    package func awaitBanks() async throws {
+        let state = try workspace.state()
+        guard state.hasBanks else { return }
+        let isReady = try await poll(for: Supervisor.startTimeout) { () -> Bool? in
+            guard let banks = try workspace.supervision()?[Child.banks().name], banks.isRunning else { return false }
+            return banks.report?.participants ?? -1 >= state.participants ? true : nil
+        }
+        guard isReady != true else { return }
+        progress(
+            "the simulated banks are not ready: see 'suanpan cluster status\(workspace.flag)' and \(workspace.bankLog)")
+    }
+
+    /// Does nothing if the generated participants are imported already.
+    private func importParticipants(caps: Population.Caps, timeout: Duration) async throws {
+        let state = try workspace.state()
+        guard state.participants > 0, !state.isImported else { return }
+        let population = Population.generate(count: state.participants, banksAuthorise: state.hasBanks, caps: caps)
+        progress("importing \(population.participants.count) participants, \(population.permissions.count) permissions")
+        var changes: [DirectoryChange] = population.participants.map { .participant($0) }
+        changes += population.permissions.map { .permission($0) }
+        changes += population.profiles.map { .profile($0) }
+        changes += Population.merchants.map { .merchant($0) }
+        let client = try Access.asOperator(workspace, timeout: .seconds(20))
+        defer { client.close() }
+        let reply: DirectoryChangeReply
+        do {
+            reply = try await client.change(changes).reply
+        } catch {
+            try Task.checkCancellation()
+            throw error
+        }
+        if let failure = reply.failures.first {
+            throw LaunchError.failed("the directory refused a generated participant: \(failure.error.message)")
+        }
+        try await awaitStatus("directory version \(reply.version) on every shard", timeout) { status in
+            status.groups(behind: reply.version).map { "shard \($0.id) has version \($0.directoryVersion)" }
+        }
+        try workspace.update { $0.isImported = true }
+    }
+
+    /// Waits until nothing is missing. If nodes end meanwhile, throws an error with the ends of their logs.
+    private func awaitStatus(_ what: String, _ timeout: Duration, missing: (ClusterStatus) -> [String]) async throws {
+        let topology = try workspace.topology()
+        func failedNodes() throws -> [ChildStatus] {
+            guard let now = try workspace.supervision() else { throw LaunchError.notRunning(workspace: workspace.root) }
+            return now.children.filter { $0.node != nil && $0.hasFailed }.sorted { $0.node! < $1.node! }
+        }
+        var lacks: [String] = []
+        try await waitUntil(for: timeout) {
+            lacks = missing(try await workspace.survey(topology))
+            return try lacks.isEmpty || !failedNodes().isEmpty
+        }
+        if try !failedNodes().isEmpty {
+            // A node that does not respond yet may end too. Wait a moment for it, to name all of them at once.
+            try await waitUntil(for: .seconds(2)) {
+                try await !workspace.survey(topology).nodes.contains { [.starting, .unresponsive].contains($0.state) }
+            }
+            throw LaunchError.several(try failedNodes().map { $0.failure("while starting", in: workspace) })
+        }
+        if !lacks.isEmpty { throw LaunchError.timeout(waitingFor: what, timeout, state: lacks.joined(separator: "; ")) }
+    }
+}

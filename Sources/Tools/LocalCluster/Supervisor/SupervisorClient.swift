@@ -1,0 +1,168 @@
+import ClearingModel
+import Faults
+import Foundation
+
+/// Sends requests to the supervisor of a workspace, whether it is in this process or in another one.
+///
+/// A method throws `LaunchError.notRunning` if there is no supervisor. Cancellation ends waits, but never a change.
+package struct SupervisorClient: Sendable {
+    package let workspace: Workspace
+    /// Gets what the supervisor says about a request, for people.
+    package let progress: @Sendable (String) -> Void
+
+    package init(_ workspace: Workspace, progress: @escaping @Sendable (String) -> Void = { _ in }) {
+        self.workspace = workspace
+        self.progress = progress
+    }
+
+    // MARK: - Processes
+
+    /// Starts the nodes and the banks that do not run, and does not wait for them.
+    package func startAll() async throws { try await send(.startAll) }
+
+    /// Ends all faults, and stops all children. The supervisor stays. Returns the nodes that had to be killed.
+    @discardableResult
+    package func stopAll() async throws -> [NodeID] { try await call(.stopAll).value }
+
+    /// Like `stopAll`, and the supervisor ends.
+    @discardableResult
+    package func down(onlyIfIdle: Bool = false) async throws -> [NodeID] {
+        let (killed, connection): ([NodeID], _) = try await call(.down(onlyIfIdle: onlyIfIdle), valueAtEnd: [])
+        // The connection ends with the supervisor's process. An experiment may go on for longer.
+        try await onThread { connection.awaitEnd(timeout: .seconds(2)) }
+        return killed
+    }
+
+    /// Starts a child in place of the one with the same name, and waits until it is ready.
+    @discardableResult
+    package func start(_ child: Child) async throws -> ChildStatus { try await call(.start(child)).value }
+
+    /// Kills a child whose work is done. To simulate a crash, inject a fault instead.
+    package func stop(_ name: String) async throws { try await send(.stop(name: name)) }
+
+    /// Starts the nodes that do not run, and restarts the others one at a time. Faults do not hold them any more.
+    package func restart(_ nodes: [NodeID]) async throws { try await send(.restart(nodes)) }
+
+    /// Lets paused nodes continue, whatever fault has paused them. Returns the nodes that have a process.
+    package func unpause(_ nodes: [NodeID]) async throws -> [NodeID] { try await call(.unpause(nodes)).value }
+
+    /// Gives a stopped node an empty disk, and starts it. The caller then replaces its replicas.
+    package func rejoin(_ node: NodeID, wipe: Bool, timeout: Duration) async throws -> ReplicaID {
+        // If the end of a fault has started this command, other faults may still stop the node.
+        let request = SupervisorRequest.rejoin(node, wipe: wipe, overridesFaults: !Supervisor.isChild, timeout: timeout)
+        return ReplicaID(node: node, incarnation: try await call(request).value)
+    }
+
+    func reloadCertificates(on node: NodeID) async throws { try await send(.reloadCertificates(node)) }
+
+    /// Gives each node so many cores, as if it had a small machine of its own. `nil` removes the limit.
+    package func limitCPU(_ cpus: Double?) async throws { try await send(.limitCPU(cpus)) }
+
+    /// The newest process of each child, also of those that have ended.
+    package func children() async throws -> [ChildStatus] { try workspace.supervision()?.children ?? [] }
+
+    /// Throws an error with the end of its log if a child has ended that nobody has stopped.
+    ///
+    /// - Parameter work: what the child should have survived, for the error.
+    package func requireChildren(during work: String) async throws {
+        guard let now = try workspace.supervision() else { throw LaunchError.notRunning(workspace: workspace.root) }
+        let expected = now.faults.flatMap(\.holds)
+        if let failed = now.children.first(where: { $0.hasFailed && !expected.contains($0.name) }) {
+            throw failed.failure("during \(work)", in: workspace)
+        }
+    }
+
+    package func status() async throws -> ClusterStatus { try await workspace.status() }
+
+    // MARK: - Faults
+
+    /// What a fault would mean now. Injects nothing.
+    package func preview(_ fault: Fault) async throws -> ActiveFault {
+        try await ActiveFault(fault, in: workspace.survey(), children: children().map(\.name))
+    }
+
+    /// Returns as soon as the fault has its effect. Without a duration, it lasts until somebody heals it.
+    ///
+    /// - Parameter endsWithCaller: whether the supervisor also heals it when this process ends, in whatever way.
+    package func inject(
+        _ fault: Fault, for duration: Duration? = nil, endsWithCaller: Bool = false
+    ) async throws -> ActiveFault {
+        let (active, connection): (ActiveFault, _) =
+            try await call(.inject(fault, duration: duration, endsWithCaller: endsWithCaller))
+        if endsWithCaller { Thread.detachNewThread { connection.awaitEnd() } }
+        return active
+    }
+
+    /// Ends all faults, or those with these numbers, and returns them. Nodes that start, or come back with an empty
+    /// disk, need longer: `ClusterStatus.areBack` reports when they are there.
+    @discardableResult
+    package func heal(_ numbers: [Int] = []) async throws -> [ActiveFault] { try await call(.heal(numbers)).value }
+
+    /// Heals one fault, unless it is over already. A restart goes on until it is done.
+    package func end(_ fault: ActiveFault) async throws {
+        if fault.action != .restart { let _: [ActiveFault] = try await call(.end(number: fault.number)).value }
+    }
+
+    /// The active faults, the oldest first.
+    package func faults() async throws -> [ActiveFault] { try workspace.supervision()?.faults ?? [] }
+
+    // MARK: - Calls
+
+    private func send(_ request: SupervisorRequest) async throws { let _: Bool = try await call(request).value }
+
+    /// - Parameter valueAtEnd: the result if the supervisor ends before it has replied.
+    private func call<Value: Codable & Sendable>(
+        _ request: SupervisorRequest, valueAtEnd: Value? = nil
+    ) async throws -> (value: Value, connection: SupervisorSocket) {
+        let gone = LaunchError.notRunning(workspace: workspace.root)
+        guard let connection = try workspace.connect()?.connection else {
+            throw workspace.hasCluster ? gone : LaunchError.noCluster(workspace: workspace.root)
+        }
+        connection.send(SupervisorCall(request: request, usualRoot: Workspace().root))
+        let value = try await withTaskCancellationHandler {
+            try await onThread { () -> Value? in
+                while let reply = try connection.receive(SupervisorReply<Value>.self) {
+                    switch reply {
+                    case .progress(let text): progress(text)
+                    case .done(let value): return value
+                    case .failed(.interrupted): throw CancellationError()
+                    case .failed(let error): throw error
+                    }
+                }
+                return valueAtEnd
+            }
+        } onCancel: {
+            connection.stopSending()
+        }
+        guard let value else { throw gone }
+        return (value, connection)
+    }
+}
+
+extension Workspace {
+    /// What the supervisor knows now; `nil` = there is none. It blocks for a moment, but needs no task of the
+    /// supervisor.
+    package func supervision() throws(LaunchError) -> Supervision? { try connect()?.greeting }
+
+    fileprivate func connect(
+        timeout: Duration = .seconds(10)
+    ) throws(LaunchError) -> (connection: SupervisorSocket, greeting: Supervision)? {
+        guard let connection = SupervisorSocket.connect(to: self),
+            let greeting = try connection.receive(Supervision.self, timeout: timeout)
+        else { return nil }
+        return (connection, greeting)
+    }
+
+    /// Whether a node runs on this machine. The nodes of a suspended supervisor keep running, so silence means yes.
+    package var isRunning: Bool {
+        do {
+            guard let now = try connect(timeout: .milliseconds(200))?.greeting else { return false }
+            return !now.runningNodes.isEmpty || now.restarting != nil
+        } catch {
+            return true
+        }
+    }
+
+    /// Whether a fault stops the simulated central bank. Then it must not reply.
+    package var isCentralBankDown: Bool { (try? supervision())?.faults.contains(where: \.stopsCentralBank) ?? false }
+}

@@ -1,0 +1,40 @@
+import ClearingModel
+import Foundation
+import LocalCluster
+
+/// A cluster of three nodes whose program is a shell script. Real nodes are in ClusterTests.
+final class StandInCluster: Sendable {
+    let temporary: TemporaryDirectory
+    let workspace: Workspace
+
+    init(name: String = "cluster") throws {
+        temporary = try TemporaryDirectory()
+        workspace = Workspace(path: "\(temporary.path)/\(name)")
+    }
+
+    static func new(banksAuthorise: Bool = false) throws -> NewCluster {
+        try NewCluster(
+            plan: TopologyPlan(nodes: 3, shards: 2, replicas: 3, sites: "3x1"), allowFaults: true, participants: 30,
+            banksAuthorise: banksAuthorise)
+    }
+
+    /// Creates the cluster if there is none, starts its children, and supervises them during `body`.
+    ///
+    /// - Parameter script: what every child does. The third argument of a node is its file.
+    func run(
+        _ script: String = "exec sleep 60", banksAuthorise: Bool = false,
+        _ body: @escaping @Sendable (SupervisorClient) async throws -> Void
+    ) async throws {
+        let text = "#!/bin/sh\ntrap '' USR1\necho null\n\(script)\n"
+        var program = Supervisor.Program(path: temporary.program("child.sh", text))
+        program.stopTimeout = .seconds(2)
+        let new = workspace.hasCluster ? nil : try Self.new(banksAuthorise: banksAuthorise)
+        try await Supervisor.run(workspace, creating: new, program: program) { supervisor in
+            try await supervisor.startAll()
+            try await body(supervisor)
+        }
+    }
+
+    func process(_ node: UInt32) throws -> ChildStatus? { try workspace.supervision()?[NodeID(node)] }
+    func running() throws -> [UInt32] { try workspace.supervision()?.runningNodes.map(\.rawValue) ?? [] }
+}
