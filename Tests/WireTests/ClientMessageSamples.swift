@@ -116,9 +116,14 @@ enum Samples {
             OperateReply(.notNow, message: "not before the own term has committed"), subscribe,
             WindowRequest(), WindowRequest(windowOperations[0]), WindowRequest(windowOperations[1]),
             WindowRequest(windowOperations[2]), windowReply, reportRequest, reportReply,
+        ] + operations.map { OperateRequest($0) } + reads
+    }
+
+    private static var reads: [any ClientMessage] {
+        [
             Query(shard: ShardID(3), ids: [instruction(0).id, instruction(1).id]),
             QueryReply(shard: ShardID(3), decisions: [FetchReply.blank.decision]), FetchRequest(instruction(0).id),
             FetchReply.blank, FetchReply(FetchReply.blank.decision, instruction(0)),
-        ] + operations.map { OperateRequest($0) }
+        ]
     }
 }

@@ -196,6 +196,16 @@ struct RecordMessageTests {
         #expect(throws: WireError.self) { try (body + [0]).withUnsafeBytes { _ = try FeedFrame.decode($0) } }
     }
 
+    @Test("a fetch is an id, and its reply a decision, a count and the record")
+    func fetch() {
+        let (record, decision) = (Samples.instruction(0), FetchReply.blank.decision)
+        let head = withUnsafeBytes(of: decision) { Array($0) }
+        #expect(ClientMessageTests.body(FetchRequest(record.id)) == record.withBytes { Array($0.prefix(16)) })
+        #expect(ClientMessageTests.body(FetchReply(decision)) == head + [0, 0, 0, 0])
+        let whole = head + [1, 0, 0, 0] + record.withBytes { Array($0) }
+        #expect(ClientMessageTests.body(FetchReply(decision, record)) == whole)
+    }
+
     @Test("a query carries ids")
     func query() throws {
         let ids = (0..<3).map { Samples.instruction($0).id }
