@@ -19,7 +19,7 @@ run() {
 
 for name in leader-killed-under-load asymmetric-partition city-power-loss-at-peak; do
     code=0
-    run "$name" "cluster/scenarios/$name.yaml" || code=$?
+    run "$name" "$name" || code=$?
     # 3 = the machine was too busy to measure times. Everything else was checked.
     [ $code -eq 0 ] || [ $code -eq 3 ] || failed+=("$name")
 done

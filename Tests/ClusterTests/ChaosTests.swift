@@ -72,9 +72,32 @@ extension RealProcesses {
         try chaos.awaitFault(2)
         chaos.child.signal(SIGKILL)
         #expect(try chaos.child.wait().code == 128 + SIGKILL)
-        try eventually("the watchdog has removed everything", seconds: 60) {
-            chaos.place.processes.isEmpty && !chaos.hasFile("cluster")
-        }
+        try eventually("all processes have ended", seconds: 60) { chaos.place.processes.isEmpty }
+    }
+
+    @Test func aBankAndTheCentralBankFail() throws {
+        let place = try LocalCluster()
+        defer { place.end() }
+        let scenario = """
+            version: 1
+            name: outside
+            cluster: {nodes: 3, shards: 2}
+            load: {rate: 500, authorise: always, steady: 2s}
+            banks: instant
+            subscribers: {bureaus: 2}
+            windows: 1s
+            faults:
+              - {at: 2s, bank: 17, for: 2s}
+              - {at: 2s, centralBank: down, for: 4s}
+
+            """
+        let arguments = ["chaos", "run", try place.file("s.yaml", scenario), "--out", "\(place.root)/run", "--json"]
+        let outcome = try place.launch([LocalCluster.binary()] + arguments).wait(seconds: 180)
+        #expect(Load.ends.contains(outcome.code), "\(outcome)")
+        let faults = try #require(outcome.json["faults"] as? [[String: Any]], "\(outcome)")
+        #expect(faults.map { $0["effective"] as? Bool } == [true, true], "\(outcome)")
+        #expect(outcome.error.contains("fault 1 is over") && outcome.error.contains("fault 2 is over"), "\(outcome)")
+        #expect(place.processes.isEmpty)
     }
 
     @Test func scenariosThatCannotBe() throws {
@@ -84,9 +107,10 @@ extension RealProcesses {
         let mistakes: [(arguments: [String], says: String, code: Int32)] = [
             (["run", "/no/such.yaml"], "cannot be read", 64),
             (["run", file, "--seed", "7"], "leave out --seed", 64),
+            (["run", "disk-full", "--only", "2"], "this scenario has the faults 1", 64),
             (["run", file, "--only", "3"], "--only '3'", 64),
-            (["run", "--count", "0"], "--count 0", 64),
-            (["run", "--profile", "wild"], "choose one of minority", 64),
+            (["run", "--count", "0"], "1 to 10000", 64),
+            (["run", "--profile", "wild"], "minority", 64),
             (["preview", "--duration", "1s"], "10s to 1h", 64),
             (["run", file, "--dir", place.directory, "--out", "\(place.root)/run"], "there is no cluster", 69),
             (["check", place.root], "there is no run", 78),
@@ -95,6 +119,8 @@ extension RealProcesses {
             let outcome = try place.launch([LocalCluster.binary(), "chaos"] + arguments).wait()
             #expect(outcome.code == code && outcome.error.contains(says), "\(outcome)")
         }
+        let list = try place.launch([LocalCluster.binary(), "chaos", "list"]).wait()
+        #expect(list.code == 0 && list.out.contains("central-bank-outage"), "\(list)")
         let plan = try place.launch([LocalCluster.binary(), "chaos", "preview", "--seed", "7"]).wait()
         let again = try place.launch([LocalCluster.binary(), "chaos", "preview", "--seed", "7"]).wait()
         #expect(plan.code == 0 && plan.out.contains("faults:") && plan.out == again.out, "\(plan)")

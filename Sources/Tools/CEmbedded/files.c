@@ -31,6 +31,10 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/all-nodes-killed.yaml"
     NEXT("scenarios/asymmetric-partition.yaml")
 #embed "../../../cluster/scenarios/asymmetric-partition.yaml"
+    NEXT("scenarios/bank-outage.yaml")
+#embed "../../../cluster/scenarios/bank-outage.yaml"
+    NEXT("scenarios/central-bank-outage.yaml")
+#embed "../../../cluster/scenarios/central-bank-outage.yaml"
     NEXT("scenarios/city-grey-failure.yaml")
 #embed "../../../cluster/scenarios/city-grey-failure.yaml"
     NEXT("scenarios/city-partitioned.yaml")

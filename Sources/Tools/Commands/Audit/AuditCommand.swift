@@ -2,10 +2,11 @@ import ArgumentParser
 import Audit
 import ClearingModel
 import CommandSupport
+import Experiments
 import Glibc
 import LocalCluster
 
-struct AuditCommand: ParsableCommand {
+struct AuditCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit",
         abstract: "Verify every payment by replaying the shards' logs.",
@@ -30,14 +31,14 @@ struct AuditCommand: ParsableCommand {
     var notifications: String?
     @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    func run() async throws {
         if lost != nil, journal == nil { throw FlagError("--lost goes with --journal: it says what was acknowledged") }
         for (flag, file) in [("journal", journal), ("notifications", notifications)] {
             guard let file, access(file, R_OK) != 0 else { continue }
             throw FlagError("--\(flag) \(file) cannot be read: \(String(cString: strerror(errno)))")
         }
         try LoadSetup.requireWritable(lost, flag: "lost")
-        let report = try AuditSetup.run(location.workspace, journal: journal, notifications: notifications) {
+        let report = try await location.workspace.audit(journal: journal, notifications: notifications) {
             Terminal.note($0)
         }
         output.render(report)

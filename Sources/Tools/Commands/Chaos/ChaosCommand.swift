@@ -3,21 +3,20 @@ import ClearingModel
 import CommandSupport
 import Experiments
 import Faults
-import LocalCluster
 import SuanpanClient
-import Workload
+import Text
 
 /// `suanpan chaos …`: injects faults under load, and evaluates whether the cluster kept its guarantees.
 struct ChaosCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "chaos", abstract: "Inject faults into a cluster under load, and verify every payment.",
         discussion: """
-            cluster/scenarios has scenarios. docs/operating/chaos.md explains faults, scenarios and reports.
+            docs/operating/chaos.md explains faults, scenarios and reports.
 
             Example:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
             """,
-        subcommands: [ChaosRunCommand.self, ChaosPreview.self, ChaosCheck.self])
+        subcommands: [ChaosRunCommand.self, ChaosList.self, ChaosPreview.self, ChaosCheck.self])
 }
 
 /// The flags for random faults.
@@ -28,11 +27,15 @@ struct DrawOptions: ParsableArguments {
         help: """
             The blast radius: minority (one node at a time), site (one city), disk (one disk), or all (any \
             nodes: shards may be unavailable until the faults heal, but must stay correct). Default: minority.
-            """,
-        completion: .list(Scenario.Profile.allCases.map(\.rawValue)))
-    var profile: String?
-    @Option(help: "About how long the load runs. Default: 60s.") var duration: String?
-    @Option(help: "The offered load, in payments per second (TPS). Default: 20000, or what the scenario says.")
+            """)
+    var profile: Scenario.Profile?
+    @Option(
+        in: DurationOption(seconds: 10)...DurationOption(argument: "1h")!,
+        help: "About how long the load runs. Default: 60s.")
+    var duration: DurationOption?
+    @Option(
+        in: 1...1_000_000,
+        help: "The offered load, in payments per second (TPS). Default: 20000, or what the scenario says.")
     var rate: Int?
 
     /// Whether there is a flag that a file makes useless.
@@ -41,25 +44,43 @@ struct DrawOptions: ParsableArguments {
     /// The chosen seed, or a new one.
     var firstSeed: UInt64 { seed ?? Clocks.wall().milliseconds % 1_000_000 }
 
-    func checkRate() throws(FlagError) {
-        guard let rate, !(1...1_000_000).contains(rate) else { return }
-        throw FlagError("--rate \(rate): give 1 to 1000000")
+    /// Draws a scenario with a cluster of its own.
+    func scenario(seed: UInt64) -> Scenario {
+        .drawn(
+            seed: seed, profile: profile ?? .minority, seconds: duration?.seconds ?? 60, rate: rate ?? 20_000,
+            cluster: Scenario.Cluster())
+    }
+}
+
+extension Scenario.Profile: ExpressibleByArgument {}
+
+struct ChaosList: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "List the built-in scenarios.",
+        discussion: """
+            'suanpan chaos run NAME' runs one. The JSON also says what each one stands for.
+
+            Example:
+              suanpan chaos list
+            """)
+    @OptionGroup var output: OutputOptions
+
+    private struct Entry: Encodable {
+        let name: String
+        let about: String
+        let nodes: Int?
+        let faults: [Fault.Kind]
     }
 
-    /// Draws a scenario with a cluster of its own.
-    func scenario(seed: UInt64) throws(FlagError) -> Scenario {
-        try checkRate()
-        let name = profile ?? Scenario.Profile.minority.rawValue
-        guard let profile = Scenario.Profile(rawValue: name) else {
-            let names = Scenario.Profile.allCases.map(\.rawValue).joined(separator: ", ")
-            throw FlagError("--profile '\(name)': choose one of \(names)")
+    func run() {
+        let entries = Scenario.builtIn.map { scenario in
+            let kinds = Fault.Kind.allCases.filter(scenario.steps.map(\.fault.kind).contains)
+            return Entry(name: scenario.name, about: scenario.about, nodes: scenario.cluster?.nodes, faults: kinds)
         }
-        guard let seconds = LoadPlan.seconds(duration ?? "60s"), (10...3_600).contains(seconds) else {
-            throw FlagError("--duration '\(duration ?? "")': give 10s to 1h")
+        let rows = entries.map {
+            [$0.name, $0.nodes?.description ?? "any", $0.faults.map(\.rawValue).joined(separator: ", ")]
         }
-        return Scenario.drawn(
-            seed: seed, profile: profile, seconds: seconds, rate: rate ?? 20_000,
-            cluster: Scenario.Cluster())
+        output.render(entries, text: Table(["scenario", "nodes", "faults"], rows: rows).text)
     }
 }
 
@@ -74,7 +95,7 @@ struct ChaosPreview: ParsableCommand {
             """)
     @OptionGroup var draw: DrawOptions
 
-    func run() throws { Terminal.out(try draw.scenario(seed: draw.firstSeed).yaml) }
+    func run() { Terminal.out(draw.scenario(seed: draw.firstSeed).yaml) }
 }
 
 struct ChaosCheck: ParsableCommand {
@@ -95,10 +116,13 @@ struct ChaosCheck: ParsableCommand {
 
     func run() throws {
         try output.check()
-        let folder = RunFolder(path: directory)
         let record = try RunFile(path: directory).runs[0]
-        let evaluation = Evaluation(record)
-        try output.write(record, evaluation, folder)
-        if evaluation.verdict.exitCode != ExitStatus.ok { throw ExitCode(evaluation.verdict.exitCode) }
+        try output.write(record, in: directory)
+        try Evaluation(record).verdict.exit()
     }
+}
+
+extension Verdict {
+    /// Ends the command with the exit code, unless the verdict is `valid`.
+    func exit() throws(ExitCode) { if self != .valid { throw ExitCode(exitCode) } }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import Experiments
 import Glibc
 import LocalCluster
 import ServiceLifecycle
@@ -66,7 +67,7 @@ struct LoadCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let result = try await Self.run(try load())
+        let result = try await Self.run(try await load())
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result)
         if let undecided = result.undecided {
@@ -97,11 +98,11 @@ struct LoadCommand: AsyncParsableCommand {
             }, again: stop)
     }
 
-    private func load() throws -> LoadConfiguration {
+    private func load() async throws -> LoadConfiguration {
         let (plan, payers) = (try plan(), try resuming.behaviour())
         try LoadSetup.requireWritable(journal, flag: "journal")
         try LoadSetup.requireWritable(series, flag: "series")
-        var load = try LoadSetup.configuration(location.workspace, plan: plan, asBureau: connections != nil)
+        var load = try await location.workspace.loadConfiguration(plan: plan, asBureau: connections != nil)
         let nodes = load.topology.nodes.count
         if let connections, connections < nodes {
             throw FlagError("--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")

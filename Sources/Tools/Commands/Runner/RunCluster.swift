@@ -16,14 +16,6 @@ struct RunCluster {
     private let own: ScratchCluster?
     private let watchdog: Watchdog
 
-    /// The cluster of a scenario.
-    init(_ scenario: Scenario, _ folder: RunFolder, existing: Workspace) throws {
-        if scenario.cluster == nil { try Self.requireGates(scenario, existing) }
-        try self.init(
-            scenario.cluster, in: scenario.cluster == nil ? existing : folder.cluster, maker: .chaos,
-            banksAuthorise: scenario.load.mix == LoadMix.clearing.rawValue)
-    }
-
     /// - Parameters:
     ///   - shape: of a new cluster. With `nil`, the cluster in `directory` is taken.
     ///   - banksAuthorise: whether a new cluster has simulated banks.

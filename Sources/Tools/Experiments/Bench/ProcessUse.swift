@@ -1,4 +1,5 @@
 import Glibc
+import HTTP
 import LocalCluster
 import Text
 import Workload
@@ -31,6 +32,14 @@ package struct ProcessUse: Codable, Hashable, Sendable {
         use.logBytes = number(after: "suanpan_log_written_bytes_total ", in: reply.body)
         use.syncs = number(after: "suanpan_log_syncs_total ", in: reply.body)
         return use
+    }
+
+    /// Takes the counters that only a node's metrics have. They stay as they are if the node does not respond.
+    mutating func readMetrics(admin: UInt16) async {
+        guard let reply = try? await HTTPClient.get("/metrics", port: admin, timeout: .seconds(2)), reply.status == .ok
+        else { return }
+        logBytes = Self.number(after: "suanpan_log_written_bytes_total ", in: reply.text)
+        syncs = Self.number(after: "suanpan_log_syncs_total ", in: reply.text)
     }
 
     /// What another process has used. `nil` if the process has ended.

@@ -23,3 +23,38 @@ package struct Evaluation: Sendable {
     /// Why the run is not valid, the worst first. Each is one line.
     package var reasons: [String] { findings.map(\.sentence) }
 }
+
+extension Evaluation {
+    /// What scripts get.
+    package struct Result: Encodable, Sendable {
+        struct Fault: Encodable {
+            let number: Int
+            let text: String
+            let effective: Bool
+            let outagesMs: [Double]
+            let recoverySeconds, recoveryAfterHealingSeconds: Double?
+            let late: UInt64
+        }
+
+        let verdict: Verdict
+        let reasons: [String]
+        let directory: String
+        let seed: UInt64?
+        let sent, accepted, rejected, refused, unknown: UInt64
+        let lost, duplicated: UInt64?
+        let faults: [Fault]
+    }
+
+    package func result(in directory: String) -> Result {
+        let faults = rows.map { row in
+            Result.Fault(
+                number: row.number, text: row.text, effective: row.isEffective, outagesMs: row.outages,
+                recoverySeconds: row.recoveryTime, recoveryAfterHealingSeconds: row.recoveryTimeAfterHealing,
+                late: row.late)
+        }
+        return Result(
+            verdict: verdict, reasons: reasons, directory: directory, seed: run.seed, sent: run.load.sent,
+            accepted: run.accepted, rejected: run.rejected, refused: run.refused, unknown: run.unknown,
+            lost: run.audit?.lost, duplicated: run.audit?.duplicated, faults: faults)
+    }
+}

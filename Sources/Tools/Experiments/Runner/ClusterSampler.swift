@@ -1,14 +1,10 @@
-import ClearingModel
-import Experiments
-import Foundation
 import LocalCluster
-import SuanpanClient
 import Synchronization
 
-/// Polls the status of the nodes ten times a second. It has its own thread, because an unresponsive node takes 300 ms.
+/// Polls the status of the nodes. It needs a task of its own, because an unresponsive node takes 300 ms.
 final class ClusterSampler: Sendable {
     struct Sample: Sendable {
-        /// When the first node was polled, in seconds from the beginning of the load.
+        /// When the first node was polled.
         var time: Double
         var status: ClusterStatus
     }
@@ -22,29 +18,23 @@ final class ClusterSampler: Sendable {
     }
 
     private let state: Mutex<State>
-    private let isDone = Atomic<Bool>(false)
-    private let hasEnded = Atomic<Bool>(false)
 
-    init(_ workspace: Workspace, _ topology: ClusterTopology, _ clock: RunClock) throws {
-        let first = try Self.sample(workspace, topology, clock)
-        state = Mutex(State(last: first))
-        see(first)
-        Thread.detachNewThread { [self] in
-            while !isDone.load(ordering: .relaxed) {
-                let begin = Clocks.monotonic()
-                if let sample = try? Self.sample(workspace, topology, clock) { see(sample) }
-                let spent = Int((Clocks.monotonic() - begin).milliseconds)
-                Deadline.pause(milliseconds: max(5, 100 - spent))
-            }
-            hasEnded.store(true, ordering: .releasing)
-        }
+    /// - Parameter first: the status before the measurement.
+    init(_ first: ClusterStatus) {
+        let sample = Sample(time: 0, status: first)
+        state = Mutex(State(last: sample))
+        see(sample)
     }
 
-    private static func sample(
-        _ workspace: Workspace, _ topology: ClusterTopology, _ clock: RunClock
-    ) throws -> Sample {
-        let time = clock.now
-        return Sample(time: time, status: .take(state: try workspace.state(), topology: topology))
+    /// Runs until it is cancelled.
+    func run(every interval: Duration, _ testbed: Testbed, _ clock: RunClock) async {
+        _ = try? await waitUntil(every: interval, for: .seconds(Int32.max)) {
+            let time = clock.now
+            if let status = try? await testbed.workspace.survey(testbed.topology) {
+                see(Sample(time: time, status: status))
+            }
+            return false
+        }
     }
 
     private func see(_ sample: Sample) {
@@ -80,9 +70,4 @@ final class ClusterSampler: Sendable {
     /// A paused process models a machine without power.
     func powerOff(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.formUnion(nodes) } }
     func powerOn(_ nodes: [UInt32]) { state.withLock { $0.poweredOff.subtract(nodes) } }
-
-    func stop() {
-        isDone.store(true, ordering: .relaxed)
-        while !hasEnded.load(ordering: .acquiring) { Deadline.pause(milliseconds: 5) }
-    }
 }

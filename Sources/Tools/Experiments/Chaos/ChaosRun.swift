@@ -1,0 +1,87 @@
+import ClearingModel
+import Faults
+import Glibc
+import LocalCluster
+import ServiceLifecycle
+import SuanpanClient
+import Text
+import Workload
+
+/// An experiment that keeps its results in a directory.
+///
+/// ```
+/// RUN/run.json         what was measured (RunFile)
+/// RUN/scenario.yaml    the scenario, with the nodes that were hit
+/// RUN/report.html
+/// RUN/journal.jsonl    the journal of the load
+/// RUN/cluster/         the cluster of the run, if it has one of its own
+/// ```
+package struct ChaosRun: Sendable {
+    /// As messages and commands name it.
+    package let directory: String
+    /// The seed from which the faults were drawn.
+    package var seed: UInt64?
+    /// After these verdicts, journal and cluster stay.
+    package var keeps = Set(Verdict.allCases).subtracting([.valid])
+    /// Gets a line for every second, and for every fault that begins or ends.
+    package var log: Testbed.Log = { _ in }
+    private let scenario: Scenario
+
+    /// - Parameter directory: with `nil`, time and name of the run make one.
+    package init(_ scenario: Scenario, in directory: String?) throws(LaunchError) {
+        self.scenario = scenario
+        self.directory = directory ?? "chaos/\(Clocks.wall().stamp)-\(scenario.name)"
+        guard (FileStore.names(self.directory) ?? []).isEmpty else {
+            throw .configuration("\(self.directory) has files already: name a new directory with --out")
+        }
+    }
+
+    private var journal: String { "\(directory)/journal.jsonl" }
+
+    /// - Parameter existing: the cluster for a scenario that has none of its own.
+    package func run(on existing: Workspace) async throws -> RunRecord {
+        try FileStore.makeDirectory(directory)
+        // This removes only an empty directory.
+        defer { rmdir(directory) }
+        let (own, log) = (Workspace(path: "\(directory)/cluster"), log)
+        if let shape = scenario.cluster { log("making a cluster of \(shape.nodes) nodes in \(own.root)") }
+        let testbed =
+            scenario.cluster == nil
+            ? try await Testbed.attach(to: existing) { log("    \($0)") }
+            : try await Testbed.start(for: scenario, in: own) { log("    \($0)") }
+        var experiment = Experiment(scenario, on: testbed)
+        experiment.journal = journal
+        experiment.progress = { $0.text.map(log) }
+        do {
+            log(LoadInterval.heading)
+            var record = try await experiment.run()
+            let verdict = try write(&record, flag: testbed.isOwn ? "" : existing.flag)
+            // That a run was interrupted is no reason to keep it.
+            let isKept = keeps.contains(record.interrupted && verdict != .failed ? .valid : verdict)
+            await end(testbed, keeping: isKept)
+            return record
+        } catch {
+            await end(testbed, keeping: !Task.isShuttingDownGracefully)
+            throw error
+        }
+    }
+
+    private func write(_ record: inout RunRecord, flag: String) throws -> Verdict {
+        let file = "\(directory)/scenario.yaml"
+        (record.command, record.seed) = ("suanpan chaos run \(file.shellWord)\(flag)", seed)
+        let evaluation = Evaluation(record)
+        try FileStore.replace("\(directory)/run.json", with: JSON.text(RunFile(runs: [record])))
+        try FileStore.replace(file, with: record.scenario.yaml)
+        try FileStore.replace("\(directory)/report.html", with: ReportPage.html(record, evaluation))
+        return evaluation.verdict
+    }
+
+    private func end(_ testbed: Testbed, keeping: Bool) async {
+        guard keeping else {
+            unlink(journal)
+            return await testbed.remove()
+        }
+        await testbed.close()
+        if FileStore.exists(journal) { log("kept: journal and cluster of this run in \(directory)") }
+    }
+}

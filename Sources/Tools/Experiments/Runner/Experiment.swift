@@ -1,0 +1,104 @@
+import Faults
+import LocalCluster
+import Workload
+
+/// Runs a scenario on a testbed, and records what happens. Chaos tests, the benchmark, the trials of a capacity plan
+/// and the demo are all experiments.
+///
+/// ```
+/// banks, subscribers ──▶ warm-up ──▶ baseline ──▶ faults begin and end ──▶ recovery ──▶ audit ──▶ RunRecord
+/// ```
+package struct Experiment: Sendable {
+    package enum Progress: Sendable {
+        /// The figures of a second that is over, and the newest status.
+        case second(LoadInterval, ClusterStatus)
+        /// The fault names its nodes now.
+        case willBegin(Fault)
+        case began(RunRecord.Fault)
+        case ended(RunRecord.Fault)
+        /// What the fault has broken works again.
+        case over(RunRecord.Fault)
+        case missed(RunRecord.Fault)
+
+        /// For people, below `LoadInterval.heading`.
+        package var text: String? {
+            func line(_ fault: RunRecord.Fault, at time: Double?, _ text: String) -> String {
+                "    \(Int(time ?? fault.begin)) s: fault \(fault.number) \(text)"
+            }
+            return switch self {
+            case .second(let second, _): second.text
+            case .willBegin: nil
+            case .began(let fault): line(fault, at: fault.begin, "begins: \(fault.text)")
+            case .ended(let fault): line(fault, at: fault.end, "ends")
+            case .over(let fault): line(fault, at: fault.caughtUp, "is over: everything has caught up")
+            case .missed(let fault): line(fault, at: fault.begin, "cannot be injected: \(fault.failure ?? "")")
+            }
+        }
+    }
+
+    package var scenario: Scenario
+    package let testbed: Testbed
+    /// The file for the journal of the load. Without one, there is no audit.
+    package var journal: String?
+    /// Whether a cluster that belongs to the testbed stops after the load. Otherwise the caller audits, if it wants to.
+    package var stopsTestbed = true
+    /// Whether faults end. Otherwise they stay in the testbed, and only `isOver` or the load's own end ends the run.
+    package var heals = true
+    /// A payment that takes longer is late. `nil` = the baseline decides.
+    package var lateLimitMs: Double?
+    /// Whether the record has `series` even without faults. It costs the load generator some time.
+    package var recordsShards = false
+    /// Has the last word on the load.
+    package var configure: @Sendable (inout LoadConfiguration) -> Void = { _ in }
+    /// Looks at the tenths of the warm-up, and ends it early.
+    package var isWarm: @Sendable ([LoadInterval]) -> Bool = { _ in false }
+    /// Looks at the record so far, ten times a second, and ends the load. The record has its tenths and its faults.
+    package var isOver: (@Sendable (RunRecord) -> Bool)?
+    /// The run waits for this, so it should be quick. An error ends the run.
+    package var progress: @Sendable (Progress) async throws -> Void = { _ in }
+
+    package init(_ scenario: Scenario, on testbed: Testbed) {
+        self.scenario = scenario
+        self.testbed = testbed
+    }
+
+    /// A graceful shutdown during the measurement ends the run early, with a record that says so.
+    ///
+    /// - Throws: an error if the experiment cannot run. What it finds out about the cluster is in the record.
+    package func run() async throws -> RunRecord {
+        try check()
+        let parties = Parties(scenario, testbed)
+        var record: RunRecord
+        do {
+            try await parties.start()
+            record = try await Run(self, parties).measure()
+        } catch {
+            await parties.stop()
+            throw error
+        }
+        await parties.stop()
+        guard stopsTestbed else { return record }
+        for node in try await testbed.stop() where record.lastingOutage == nil && !record.interrupted {
+            record.failures.append("node \(node) did not shut down cleanly and had to be killed")
+        }
+        if let journal { record.audit = RunRecord.Audit(try await testbed.workspace.audit(journal: journal)) }
+        return record
+    }
+
+    /// Throws an error if the scenario needs what a cluster that runs already does not have.
+    private func check() throws(LaunchError) {
+        let workspace = testbed.workspace
+        guard !testbed.isOwn else { return }
+        guard scenario.banks != .instant, scenario.windows == nil else {
+            throw .configuration(
+                "'banks: instant' and 'windows' would change the cluster in \(workspace.root) for good: give the "
+                    + "scenario a 'cluster' of its own")
+        }
+        let steps = scenario.steps.filter(\.fault.kind.isInsideNode).map { "\($0.number)" }
+        guard !steps.isEmpty, try !workspace.state().allowFaults else { return }
+        throw .configuration(
+            "the nodes in \(workspace.root) allow no network, disk or clock faults: 'suanpan cluster restart all "
+                + "--allow-faults\(workspace.flag)' changes this. Or leave out the faults that need it: add --without "
+                + steps.joined(separator: ","))
+    }
+}

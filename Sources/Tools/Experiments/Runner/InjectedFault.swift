@@ -1,0 +1,124 @@
+import ClearingModel
+import Faults
+import LocalCluster
+import SuanpanClient
+import Text
+import Wire
+import Workload
+
+/// A fault that a run has injected, and what the run knows about it.
+struct InjectedFault {
+    let active: ActiveFault
+    var record: RunRecord.Fault
+    /// Just before it ended. A gap that begins later comes from the return of the nodes.
+    var end: MonotonicTime?
+    /// What it has broken has caught up, or had no more time for it.
+    var isOver = false
+    /// The last window that the fault has kept from being settled.
+    var heldWindow: UInt32 = 0
+    private let shards: [ShardID]
+    /// Its nodes and processes just before the fault.
+    private let before: [ClusterStatus.Node]
+    private let processes: [ChildStatus]
+
+    /// - Parameters:
+    ///   - step: its fault must name its nodes (`Fault.fixed`).
+    ///   - status: the cluster just before the fault.
+    init(
+        _ step: Scenario.Step, _ active: ActiveFault, _ status: ClusterStatus, _ children: [ChildStatus],
+        _ clock: RunClock
+    ) {
+        let (kind, all) = (step.fault.kind, status.nodes.map(\.id))
+        let affected = status.shards.filter { shard in
+            shard.leader.map { step.fault.affects(leader: $0, replicas: shard.replicas, of: all) } ?? false
+        }
+        self.active = active
+        shards = affected.map { ShardID($0.id) }
+        before = status.nodes.filter { active.nodes.contains($0.id) }
+        processes = children.filter { child in
+            child.isRunning && (active.holds.contains(child.name) || active.nodes.contains(child.node?.rawValue ?? 0))
+        }
+        var text = active.text
+        // A leader that is paused for a moment only is not replaced. So the reader must know the time.
+        if ![.kill, .wipe, .restart].contains(kind) { text += " for \(step.seconds.timeText)" }
+        if kind.stopsLeaders { text += ", which led \(affected.count)" }
+        record = RunRecord.Fault(
+            number: step.number, kind: kind, text: text, mechanism: active.way, nodes: active.nodes,
+            begin: clock.seconds(at: WallTime(active.since)))
+    }
+
+    // MARK: - Evidence that the fault was there
+
+    /// Call this just before the fault ends.
+    mutating func collectDuring(_ status: ClusterStatus, _ children: [ChildStatus]) {
+        note("process gone", children) { $0?.isRunning != true }
+        note("process paused", children) { $0?.isPaused == true }
+        // A bank without a process of its own is left out by the process of all banks.
+        if record.kind == .bank, children.contains(where: { $0.report?.stoppedBanks.isEmpty == false }) {
+            record.evidence.append("bank left out")
+        }
+        for node in now(status) where record.kind.part == .disk {
+            guard let free = node.freeBytes, free < UInt64(Limits.diskReserveBytes) else { continue }
+            record.evidence.append("node \(node.id): disk full")
+        }
+    }
+
+    /// Call this when the nodes are back.
+    mutating func collectAfter(_ status: ClusterStatus, _ children: [ChildStatus]) {
+        switch record.kind.part {
+        case .links where record.kind == .reset: count(\.brokenConnections, "connections broken", status)
+        case .links: count(\.delayedBytes, "bytes delayed", status)
+        case .disk:
+            count(\.delayedOperations, "disk operations delayed", status)
+            count(\.failedOperations, "disk operations failed", status)
+        case .clock:
+            let changed = zip(before, now(status)).filter { $0.faults?.revision != $1.faults?.revision }
+            if !changed.isEmpty { record.evidence.append("\(changed.map { NodeID($0.0.id) }.named): clock changed") }
+        case .process where record.kind == .restart: note("process replaced", children) { $0?.isRunning != true }
+        case .process, .participant: break
+        }
+    }
+
+    private func now(_ status: ClusterStatus) -> [ClusterStatus.Node] {
+        status.nodes.filter { active.nodes.contains($0.id) }
+    }
+
+    /// - Parameter isSo: gets what has become of a process; `nil` = another one has taken its place.
+    private mutating func note(_ what: String, _ children: [ChildStatus], where isSo: (ChildStatus?) -> Bool) {
+        // What another fault does to the same processes is no evidence of this one.
+        guard !active.holds.isEmpty || record.kind == .restart else { return }
+        let found = processes.filter { old in isSo(children.first { $0.pid == old.pid }) }
+        guard let first = found.first else { return }
+        record.evidence.append("\(first.node == nil ? first.name : found.compactMap(\.node).named): \(what)")
+    }
+
+    /// Notes how much a counter of the nodes has grown. A node that has started again counts from zero.
+    private mutating func count(_ counter: KeyPath<NodeFaultReport, UInt64>, _ what: String, _ status: ClusterStatus) {
+        let growth = zip(before, now(status)).reduce(UInt64(0)) { sum, node in
+            let (old, new) = (node.0.faults?[keyPath: counter] ?? 0, node.1.faults?[keyPath: counter] ?? 0)
+            return sum + (new >= old ? new - old : new)
+        }
+        if growth > 0 { record.evidence.append("\(growth) \(what)") }
+    }
+
+    // MARK: - Outages
+
+    /// The record, with how long each shard that the fault could affect has accepted nothing.
+    ///
+    /// - Parameter usualGaps: of the shards that accepted payments in the baseline. The load sends payments to the same
+    ///   shards all the time, so these are busy even while they are unavailable.
+    func evaluated(_ log: AcceptanceLog?, _ clock: RunClock, usualGaps: [ShardID: Double]) -> RunRecord.Fault {
+        let begin = clock.moment(record.begin)
+        guard let recorded = log?.recorded(since: begin) else { return record }
+        var record = record
+        record.shards = shards.map { shard in
+            let gap =
+                record.kind.stopsLeaders
+                ? recorded.gap(of: shard, from: begin, toDecisionAfter: WallTime(active.applied))
+                : recorded.gap(of: shard, from: begin, to: end ?? Clocks.monotonic())
+                    .map { max(0, $0 - (usualGaps[shard] ?? 0)) }
+            return RunRecord.Outage(shard: shard.rawValue, hadPayments: usualGaps[shard] != nil, milliseconds: gap)
+        }
+        return record
+    }
+}

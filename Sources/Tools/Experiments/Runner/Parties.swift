@@ -1,0 +1,103 @@
+import ClearingModel
+import Client
+import Faults
+import LocalCluster
+import SuanpanClient
+import Wire
+import Workload
+
+/// Those who use the cluster beside the load: banks, the settlement agent, and subscribers. Banks and agent have
+/// processes of their own, so that their CPU time stands apart, and so that they can fail.
+final class Parties {
+    let feeds = FeedMeter()
+    private let scenario: Scenario
+    private let testbed: Testbed
+    private var children: [String] = []
+    private var clients: [SuanpanClient] = []
+    private var streams: [EventStream.AsyncIterator] = []
+    private var scheduled: RunClock?
+
+    init(_ scenario: Scenario, _ testbed: Testbed) {
+        self.scenario = scenario
+        self.testbed = testbed
+    }
+
+    /// The banks that the scenario fails one by one.
+    var failingBanks: [ParticipantID] {
+        Set(scenario.steps.compactMap { if case .bank(let bank) = $0.fault { bank } else { nil } }).sorted()
+    }
+
+    func start() async throws {
+        if let banks = scenario.banks, testbed.isOwn { try await start(banks) }
+        if let seconds = scenario.windows {
+            let client = try Access.asOperator(testbed.workspace)
+            defer { client.close() }
+            _ = try await client.windows(.schedule(seconds: UInt32(seconds)))
+            scheduled = RunClock()
+            try await start(Child(name: "settle", arguments: ["settle", "--follow"]))
+        }
+        if let subscribers = scenario.subscribers { try await start(subscribers) }
+    }
+
+    private func start(_ banks: Scenario.Banks) async throws {
+        let options = banks == .instant ? ["--latency", "0", "--decline", "0", "--bookings"] : []
+        let apart = failingBanks.map(\.description)
+        let others = options + (apart.isEmpty ? [] : ["--except", apart.joined(separator: ",")])
+        // The cluster's own banks are the usual ones. Others take their place.
+        if try !others.isEmpty || !testbed.workspace.state().hasBanks { try await start(.banks(others)) }
+        for bank in apart { try await start(.banks(name: "bank-\(bank)", options + ["--participants", bank])) }
+    }
+
+    private func start(_ child: Child) async throws {
+        children.append(child.name)
+        try await testbed.supervisor.start(child)
+    }
+
+    private func start(_ subscribers: Scenario.Subscribers) async throws {
+        switch subscribers {
+        case .bureaus(let count):
+            let client = try SuanpanClient(topology: testbed.topology, identities: try testbed.bureaus(count))
+            clients.append(client)
+            for identity in 0..<count {
+                client.subscribe(to: .none, from: .now(of: testbed.topology), identity: identity) { [feeds] in
+                    feeds.receive($0)
+                }
+            }
+        case .unread(let count):
+            let client = try Access.asRegulator(testbed.workspace)
+            clients.append(client)
+            for _ in 0..<count {
+                // The first batch confirms the subscription. Nobody asks for the next one.
+                var stream = client.events().makeAsyncIterator()
+                _ = try await stream.next()
+                streams.append(stream)
+            }
+        }
+    }
+
+    /// `nil` if the scenario has no windows.
+    func windows() async throws -> RunRecord.Windows? {
+        guard let scheduled else { return nil }
+        let client = try Access.asRegulator(testbed.workspace)
+        defer { client.close() }
+        let state = try await client.windows()
+        return RunRecord.Windows(seconds: scheduled.now, settled: state.settled.rawValue, open: state.open.rawValue)
+    }
+
+    func stop() async {
+        streams = []
+        for client in clients { client.close() }
+        // If this fails, the supervisor has ended, and its children with it.
+        for name in children { try? await testbed.supervisor.stop(name) }
+    }
+}
+
+extension Testbed {
+    /// The certificates of so many service bureaus. Each one names its part of all participants, large and small ones.
+    package func bureaus(_ count: Int) throws -> [ClientIdentity] {
+        let all = Population.generate(count: Self.participants).participants.map(\.id)
+        return try (0..<count).map { first in
+            try Access.bureau(for: stride(from: first, to: all.count, by: count).map { all[$0] }, workspace)
+        }
+    }
+}

@@ -1,0 +1,142 @@
+import ClearingModel
+import Faults
+import LocalCluster
+import SuanpanClient
+import Text
+
+/// The life of a fault: it begins, it ends, and it is over when what it has broken has caught up.
+extension Run {
+    func begin(_ step: Scenario.Step) async throws {
+        endBaseline()
+        // The newest sample may be older than the newest leader.
+        let status = try await testbed.workspace.survey(testbed.topology)
+        var fixed = step
+        do {
+            fixed.fault = try step.fault.fixed { try $0.nodes(in: status).map(\.rawValue) }
+        } catch {
+            // An election takes a moment.
+            tries[step.number, default: 0] += 1
+            guard tries[step.number] == 20 else { return timeline.postpone(step.number, to: clock.now + 0.1) }
+            timeline.finish(step.number, at: clock.now)
+            return try await miss(step, "\(error)")
+        }
+        let children = try await supervisor.children()
+        // What a process has used is lost when it ends.
+        let nodes = fixed.fault.fixedNodes(of: status.nodes.map(\.id))
+        await meter.read(children.filter { $0.node.map { nodes.contains($0.rawValue) } ?? true })
+        try await experiment.progress(.willBegin(fixed.fault))
+        let active: ActiveFault
+        do {
+            active = try await supervisor.inject(fixed.fault, endsWithCaller: true)
+        } catch let error as LaunchError {
+            timeline.finish(step.number, at: clock.now)
+            return try await miss(step, "\(error)")
+        }
+        let injected = InjectedFault(fixed, active, status, children, clock)
+        if active.kind == .powerOff { sampler.powerOff(active.nodes) }
+        faults.append(injected)
+        if let position = record.scenario.steps.firstIndex(of: step) { record.scenario.steps[position] = fixed }
+        timeline.begin(step.number, at: injected.record.begin)
+        try await experiment.progress(.began(injected.record))
+    }
+
+    func end(_ number: Int) async throws {
+        timeline.end(number)
+        guard let position = faults.firstIndex(where: { $0.record.number == number }) else { return }
+        await collectEvidence(position)
+        let moment = Clocks.monotonic()
+        do {
+            try await supervisor.end(faults[position].active)
+        } catch let error as LaunchError {
+            // After the last step, the run tries again to end this fault.
+            return try await giveUp(number, "fault \(number) did not end: \(error)")
+        }
+        noteEnd(position, at: moment)
+        try await experiment.progress(.ended(evaluated(faults[position])))
+    }
+
+    /// Ends all faults that last.
+    func heal() async {
+        let open = faults.indices.filter { faults[$0].record.end == nil }
+        guard !open.isEmpty else { return }
+        for position in open { await collectEvidence(position) }
+        let moment = Clocks.monotonic()
+        do {
+            // After an interruption, a cluster of the run's own only stops. That ends its faults, and starts no node.
+            if !record.interrupted || !testbed.isOwn { try await supervisor.heal() }
+            for position in open { noteEnd(position, at: moment) }
+        } catch {
+            record.lastingOutage = "the faults could not be ended: \(error)"
+        }
+    }
+
+    /// Finds out whether a fault is over.
+    func watch(_ position: Int, _ sample: ClusterSampler.Sample) async throws {
+        let (fault, active) = (faults[position].record, faults[position].active)
+        let isRestart = fault.kind == .restart
+        if isRestart, fault.end == nil, try await !supervisor.faults().contains(where: { $0.number == active.number }) {
+            return noteEnd(position, at: Clocks.monotonic())
+        }
+        // A restart waits for each of its nodes.
+        let limit = Self.timeout * (isRestart ? Double(fault.nodes.count) : 1)
+        guard let since = fault.end ?? (isRestart ? fault.begin : nil), sample.time > since else { return }
+        let isBack = fault.end == nil ? false : try await isBack(faults[position], sample.status)
+        guard isBack || sample.time - since > limit else { return }
+        faults[position].collectAfter(sample.status, try await supervisor.children())
+        faults[position].isOver = true
+        guard isBack else {
+            return try await giveUp(fault.number, "no recovery from fault \(fault.number) within \(Int(limit)) s")
+        }
+        faults[position].record.caughtUp = sample.time
+        timeline.finish(fault.number, at: clock.now)
+        try await experiment.progress(.over(evaluated(faults[position])))
+    }
+
+    private func isBack(_ fault: InjectedFault, _ status: ClusterStatus) async throws -> Bool {
+        guard fault.record.kind.part == .participant else { return status.areBack(fault.active.nodes) }
+        let held = try await supervisor.children().filter { fault.active.holds.contains($0.name) }
+        return held.allSatisfy { $0.isRunning && $0.report != nil } && status.settledWindow ?? 0 >= fault.heldWindow
+    }
+
+    /// Call this just before the fault ends. If something cannot be found out, the fault has no evidence.
+    func collectEvidence(_ position: Int) async {
+        guard let children = try? await supervisor.children() else { return }
+        faults[position].collectDuring(sampler.last.status, children)
+        guard faults[position].record.kind == .centralBank, let windows = try? await parties.windows(),
+            windows.open > windows.settled + 1
+        else { return }
+        faults[position].heldWindow = windows.open - 1
+        faults[position].record.evidence.append("\((windows.open - 1 - windows.settled).counted("window")) not settled")
+    }
+
+    /// - Parameter moment: just before the fault ended.
+    private func noteEnd(_ position: Int, at moment: MonotonicTime) {
+        faults[position].end = moment
+        faults[position].record.end = clock.now
+        if faults[position].record.kind == .powerOff { sampler.powerOn(faults[position].active.nodes) }
+    }
+
+    /// The steps that wait for this one never begin.
+    private func giveUp(_ number: Int, _ why: String) async throws {
+        for step in timeline.giveUp(number) { try await miss(step, why) }
+    }
+
+    private func miss(_ step: Scenario.Step, _ why: String) async throws {
+        let fault = missed(step, why)
+        record.faults.append(fault)
+        try await experiment.progress(.missed(fault))
+    }
+
+    /// The record of a step that was not injected.
+    func missed(_ step: Scenario.Step, _ why: String) -> RunRecord.Fault {
+        let kind = step.fault.kind
+        var fault = RunRecord.Fault(
+            number: step.number, kind: kind, text: kind.rawValue, mechanism: "", nodes: [], begin: clock.now)
+        fault.failure = why
+        return fault
+    }
+
+    func evaluated(_ fault: InjectedFault) -> RunRecord.Fault {
+        fault.evaluated(load.acceptances, clock, usualGaps: usualGaps)
+    }
+}

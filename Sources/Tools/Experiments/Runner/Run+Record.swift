@@ -1,0 +1,111 @@
+import ClearingModel
+import LocalCluster
+import ServiceLifecycle
+import SuanpanClient
+import Workload
+
+/// The end of a run.
+extension Run {
+    /// The record with its tenths and its faults.
+    var recordSoFar: RunRecord {
+        var run = record
+        run.tenths = load.tenths
+        run.faults = (record.faults + faults.map(evaluated)).sorted { $0.number < $1.number }
+        return run
+    }
+
+    /// Ends the load, and collects everything that was measured.
+    func finish() async throws -> RunRecord {
+        if experiment.heals { await heal() }
+        for position in faults.indices where !experiment.heals { await collectEvidence(position) }
+        try await meter.end(into: &record)
+        if record.scenario.subscribers?.areReading == true { record.feeds = try parties.feeds.figures() }
+        var result = try await load.finish()
+        // The load knows only the processes that ran when it started.
+        let cpu = Double(record.processes.reduce(0) { $0 + $1.use.cpu.total })
+        result.cpuMicrosPerTransaction = result.decidedInTime == 0 ? 0 : cpu / 1_000 / Double(result.decidedInTime)
+        if record.lastingOutage == nil, !record.interrupted { record.windows = try await parties.windows() }
+        // After an interruption, nobody has waited for these nodes.
+        let children = try await supervisor.children()
+        for position in faults.indices where !faults[position].isOver {
+            faults[position].collectAfter(sampler.last.status, children)
+        }
+        let known = record.faults.map(\.number) + faults.map(\.record.number)
+        record.faults += record.scenario.steps.filter { !known.contains($0.number) }
+            .map { missed($0, "the run was over before it began") }
+
+        var run = recordSoFar
+        run.load = result
+        run.started = clock.wall.milliseconds
+        run.conditions = ["machine": "\(Host.processorName), \(Host.description)"]
+        run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type
+        (run.nodeSpans, run.leaderSpans) = sampler.spans
+        if let recorded = load.acceptances?.recorded(since: clock.start) {
+            let end = Clocks.monotonic()
+            run.series = (1...UInt16(run.shards)).map {
+                RunRecord.Series(shard: $0, counts: recorded.hundredths(of: ShardID($0), from: clock.start, to: end))
+            }
+        }
+        run.logs = logLines(near: run.faults)
+        (run.accepted, run.rejected) = (result.accepted, result.rejectedCount)
+        (run.refused, run.unknown) = (result.refusedCount, result.unknown)
+        for (outcome, figures) in result.apart {
+            if outcome == Outcome.accepted.name { run.accepted += figures.count } else { run.rejected += figures.count }
+        }
+        // Only a verdict needs every outcome, and a verdict needs the journal.
+        if experiment.journal != nil { try await resolve(result.unanswered, in: &run) }
+        run.interrupted = Task.isShuttingDownGracefully
+        return run
+    }
+
+    /// What the nodes have logged around the faults.
+    private func logLines(near faults: [RunRecord.Fault]) -> [RunRecord.LogLine] {
+        let lines = logs.indices.flatMap { position in
+            logs[position].lines.next().split(separator: "\n").compactMap { line in
+                RunRecord.LogLine(String(line), of: logs[position].node.rawValue, start: clock.wall.milliseconds)
+            }
+        }
+        // Nobody reads more, and the report would become slow.
+        return Array(lines.filter { $0.isNear(faults) }.sorted { $0.time < $1.time }.prefix(2_000))
+    }
+
+    /// Queries the outcomes of the payments that the load has left in doubt.
+    private func resolve(_ payments: [TransactionID], in run: inout RunRecord) async throws {
+        guard !payments.isEmpty else { return }
+        let client = try Access.asRegulator(testbed.workspace)
+        defer { client.close() }
+        var open = payments
+        // Some payments may still wait for their banks.
+        let deadline = clock.now + 15
+        try await waitUntil(every: .milliseconds(500), for: .seconds(15)) {
+            // A shard that is unavailable must not hide what the others know.
+            let shards = Dictionary(grouping: open) { testbed.topology.slots.route($0) }
+            open = []
+            for ids in shards.values {
+                guard clock.now < deadline, !Task.isShuttingDownGracefully,
+                    let decisions = try? await client.query(ids, within: .seconds(3))
+                else {
+                    open += ids
+                    continue
+                }
+                for (id, decision) in zip(ids, decisions) where !run.count(decision) { open.append(id) }
+            }
+            return open.isEmpty || Task.isShuttingDownGracefully
+        }
+    }
+}
+
+extension RunRecord {
+    /// Counts a payment that was unknown. Returns whether it has ended.
+    fileprivate mutating func count(_ decision: Decision) -> Bool {
+        switch (decision.status, decision.outcome) {
+        // The cluster does not know it, so nothing was paid.
+        case (.notFound, _): refused += 1
+        case (.expired, _), (_, .reserved): return false
+        case (_, .accepted): accepted += 1
+        default: rejected += 1
+        }
+        unknown -= 1
+        return true
+    }
+}

@@ -1,0 +1,211 @@
+import ClearingModel
+import Faults
+import LocalCluster
+import ServiceLifecycle
+import SuanpanClient
+import Text
+import Workload
+
+/// The measurement of one experiment. One task takes all its steps, in `tick`. The load and the sampler have their own.
+final class Run {
+    /// How many seconds nodes and shards may take after a fault.
+    static let timeout = 60.0
+
+    /// The time after the last fault.
+    private struct Recovery {
+        let begin: Double
+        let decided = Clocks.wall()
+        /// The shards that have accepted nothing since then.
+        var silent: [ShardID]
+        var isWhole = false
+        var isOver = false
+    }
+
+    let experiment: Experiment
+    let parties: Parties
+    let load: RunLoad
+    let clock: RunClock
+    let sampler: ClusterSampler
+    var record: RunRecord
+    var timeline: RunTimeline
+    var faults: [InjectedFault] = []
+    /// How often a step could not begin, because a shard had no leader.
+    var tries: [Int: Int] = [:]
+    /// The usual gap between acceptances, for each shard that had some in the baseline.
+    private(set) var usualGaps: [ShardID: Double] = [:]
+    var meter: RunMeter
+    var logs: [(node: NodeID, lines: NodeLogs)]
+    private var hasBaseline = false
+    private var recovery: Recovery?
+    private var (seenSample, seenTenths, reportedSeconds) = (0.0, 0, 0)
+
+    var testbed: Testbed { experiment.testbed }
+    var supervisor: SupervisorClient { experiment.testbed.supervisor }
+    private var scenario: Scenario { experiment.scenario }
+
+    /// Starts the load, and returns when its warm-up is over.
+    init(_ experiment: Experiment, _ parties: Parties) async throws {
+        let (scenario, testbed) = (experiment.scenario, experiment.testbed)
+        self.experiment = experiment
+        self.parties = parties
+        timeline = RunTimeline(scenario.steps)
+        let nodes = testbed.topology.nodes
+        record = RunRecord(
+            scenario, nodes: nodes.map { .init(id: $0.id.rawValue, city: $0.city, dataCentre: $0.dataCentre) },
+            shards: testbed.topology.shardCount)
+        logs = (scenario.steps.isEmpty ? [] : nodes).map { node in
+            var lines = NodeLogs([node.id], in: testbed.workspace, lines: 0)
+            // From now on, it has only what is new.
+            _ = lines.next()
+            return (node.id, lines)
+        }
+        meter = try RunMeter(testbed)
+        sampler = ClusterSampler(try await testbed.status())
+        let plan = scenario.load.plan(isOpen: experiment.heals && !scenario.steps.isEmpty)
+        var configuration = try await testbed.workspace.loadConfiguration(plan: plan, asBureau: true)
+        scenario.load.configure(&configuration)
+        configuration.journalPath = experiment.journal
+        configuration.apart = parties.failingBanks.first
+        if experiment.recordsShards || !scenario.steps.isEmpty { configuration.acceptances = AcceptanceLog() }
+        experiment.configure(&configuration)
+        let load = RunLoad(configuration, isWarm: experiment.isWarm)
+        self.load = load
+        if let limit = experiment.lateLimitMs { load.setLateLimit(milliseconds: limit) }
+        do {
+            clock = try await load.awaitStart()
+        } catch {
+            await load.cancel()
+            throw error
+        }
+    }
+
+    func measure() async throws -> RunRecord {
+        // Without faults, nothing is urgent, and the CPU time of this process counts as the load's.
+        let isQuiet = scenario.steps.isEmpty
+        let sampling = Task { [sampler, testbed, clock] in
+            await sampler.run(every: .milliseconds(isQuiet ? 1_000 : 100), testbed, clock)
+        }
+        defer { sampling.cancel() }
+        do {
+            parties.feeds.begin()
+            try await meter.begin()
+            try await waitUntil(every: .milliseconds(isQuiet ? 20 : 4), for: .seconds(Scenario.Load.endless), tick)
+            record.interrupted = Task.isShuttingDownGracefully
+            return try await finish()
+        } catch {
+            await load.cancel()
+            throw error
+        }
+    }
+
+    /// Does what is due. Returns whether the measurement is over.
+    private func tick() async throws -> Bool {
+        guard !Task.isShuttingDownGracefully, record.lastingOutage == nil, load.isSending else { return true }
+        if !hasBaseline, clock.now >= scenario.load.steady { endBaseline() }
+        while let due = timeline.due(at: clock.now) {
+            switch due.action {
+            case .begin: try await begin(due.step)
+            case .end where experiment.heals: try await end(due.step.number)
+            case .end: timeline.end(due.step.number)
+            }
+        }
+        try await watchNodes()
+        try await reportSeconds()
+        if let isOver = experiment.isOver, load.tenths.count > seenTenths {
+            seenTenths = load.tenths.count
+            if isOver(recordSoFar) { return true }
+        }
+        let wanted = scenario.load
+        if experiment.heals, !scenario.steps.isEmpty {
+            guard timeline.isOver, try await hasRecovered() else { return false }
+        } else if wanted.seconds == nil, wanted.payments == nil {
+            return experiment.isOver == nil && hasBaseline
+        }
+        return clock.now >= wanted.seconds ?? 0 && load.accepted >= wanted.payments ?? 0
+    }
+
+    /// From now on, payments are late that take longer than 20 ms, and twice as long as the slow ones until now.
+    func endBaseline() {
+        guard !hasBaseline else { return }
+        hasBaseline = true
+        record.steady = min(record.steady, clock.now)
+        let slow = load.tenths.map(\.p99Ms).sorted()
+        record.lateLimitMs = experiment.lateLimitMs ?? max(20, slow.isEmpty ? 0 : 2 * slow[slow.count / 2])
+        load.setLateLimit(milliseconds: record.lateLimitMs)
+        guard !scenario.steps.isEmpty, let recorded = load.acceptances?.recorded(since: clock.start) else { return }
+        let end = clock.moment(record.steady)
+        for shard in testbed.topology.placements.map(\.shard)
+        where recorded.count(of: shard, from: clock.start, to: end) > 0 {
+            usualGaps[shard] = recorded.usualGap(of: shard, from: clock.start, to: end)
+        }
+    }
+
+    private func reportSeconds() async throws {
+        while load.tenths.count >= reportedSeconds * 10 + 10 {
+            let tenths = Array(load.tenths[(reportedSeconds * 10)...].prefix(10))
+            reportedSeconds += 1
+            // With faults, a node that ends is a finding. Without them, nothing is left to measure.
+            if scenario.steps.isEmpty { try await supervisor.requireChildren(during: "'\(scenario.name)'") }
+            let status = sampler.last.status
+            let bytes = status.nodes.compactMap { $0.pid.flatMap(ProcessUse.of)?.residentBytes }.reduce(0, +)
+            record.memory.append(.init(time: clock.now, accepted: load.accepted, residentBytes: bytes))
+            try await experiment.progress(.second(LoadInterval(joining: tenths, number: reportedSeconds), status))
+        }
+    }
+
+    /// Finds out which nodes are back, and whether any node is left.
+    private func watchNodes() async throws {
+        let sample = sampler.last
+        guard sample.time > seenSample else {
+            if clock.now - seenSample > Self.timeout {
+                record.lastingOutage = "\(testbed.workspace.root) cannot be read any more"
+            }
+            return
+        }
+        seenSample = sample.time
+        for position in faults.indices where !faults[position].isOver { try await watch(position, sample) }
+        if faults.allSatisfy(\.isOver), sample.status.nodes.allSatisfy({ $0.state == .stopped }) {
+            record.lastingOutage =
+                "all nodes have ended: see \(testbed.workspace.logFile(testbed.topology.nodes[0].id))"
+        }
+    }
+
+    // MARK: - After the last fault
+
+    /// Whether every shard accepts payments again, the cluster is healthy, and payments are as fast as in the baseline.
+    /// Notes an outage if a shard accepts nothing, or if a node does not come back.
+    private func hasRecovered() async throws -> Bool {
+        if recovery == nil { await heal() }
+        var state = recovery ?? Recovery(begin: clock.now, silent: usualGaps.keys.sorted())
+        defer { recovery = state }
+        guard !state.isOver else { return true }
+        // Older acceptances were looked at before.
+        if !state.silent.isEmpty,
+            let recorded = load.acceptances?.recorded(since: clock.moment(max(state.begin, clock.now - 1)))
+        {
+            let decided = state.decided
+            state.silent.removeAll { recorded.first(of: $0, decidedAfter: decided) != nil }
+        }
+        let (sample, seconds) = (sampler.last, clock.now - state.begin)
+        let isHealthy = sample.time > state.begin && sample.status.isOperational
+        state.isWhole = state.isWhole || isHealthy && state.silent.isEmpty && faults.allSatisfy(\.isOver)
+        guard state.isWhole else {
+            if seconds > Self.timeout { noteOutage(state.silent) }
+            return false
+        }
+        // A busy machine may never regain the steady state. But before a limit is missed, its time must have passed.
+        let longestLimit = scenario.limits.values.compactMap(\.recovery).max() ?? 0
+        let second = load.tenths.suffix(10).filter { $0.end - $0.seconds >= state.begin }
+        state.isOver = seconds > max(15, longestLimit + 2) || second.isSteadySecond(limit: record.lateLimitMs)
+        return state.isOver
+    }
+
+    private func noteOutage(_ silent: [ShardID]) {
+        let stopped = sampler.last.status.nodes.filter { $0.state == .stopped }.map { NodeID($0.id) }
+        var reasons: [String] = []
+        if !silent.isEmpty { reasons.append("\(silent.named) accepted nothing for \(Int(Self.timeout)) s") }
+        if !stopped.isEmpty { reasons.append("\(stopped.named) ended: see \(testbed.workspace.logFile(stopped[0]))") }
+        if reasons.isEmpty { reasons = ["some nodes did not catch up within \(Int(Self.timeout)) s"] }
+        record.lastingOutage = reasons.joined(separator: "; ")
+    }
+}

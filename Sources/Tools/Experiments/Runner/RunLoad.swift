@@ -1,0 +1,134 @@
+import ClearingModel
+import Faults
+import LocalCluster
+import ServiceLifecycle
+import SuanpanClient
+import Synchronization
+import Workload
+
+/// Counts seconds from the beginning of the measurement.
+struct RunClock: Sendable {
+    let start = Clocks.monotonic()
+    let wall = Clocks.wall()
+
+    var now: Double { seconds(at: Clocks.monotonic()) }
+    func seconds(at time: MonotonicTime) -> Double { Double((time - start).nanoseconds) / 1e9 }
+    func moment(_ seconds: Double) -> MonotonicTime { start + MonotonicTime.Span(nanoseconds: UInt64(seconds * 1e9)) }
+
+    /// When the wall clock showed this time.
+    func seconds(at time: WallTime) -> Double { Double(max(time, wall).rawValue - wall.rawValue) / 1e6 }
+}
+
+/// The load of a run, in a task of its own, and what it has measured so far.
+struct RunLoad {
+    /// What the load's event loop and the run share.
+    private struct State {
+        var clock: RunClock?
+        var warmUp: [LoadInterval] = []
+        var tenths: [LoadInterval] = []
+        var accepted: UInt64 = 0
+        var lateLimitMs = Double.infinity
+        var isSending = true
+    }
+
+    private final class Shared: Sendable {
+        let state = Mutex(State())
+        let isStopped = Atomic(false)
+    }
+
+    let acceptances: AcceptanceLog?
+    private let shared = Shared()
+    private let task: Task<LoadResult, any Error>
+
+    /// - Parameter isWarm: looks at the tenths of the warm-up, and ends it early.
+    init(_ load: LoadConfiguration, isWarm: @escaping @Sendable ([LoadInterval]) -> Bool) {
+        let shared = shared
+        var configuration = load
+        configuration.intervalSeconds = 0.1
+        configuration.slowMs = { shared.state.withLock { $0.lateLimitMs } }
+        configuration.endsWarmUp = { isWarm(shared.state.withLock { $0.warmUp }) }
+        configuration.stops = { shared.isStopped.load(ordering: .relaxed) ? 1 : 0 }
+        configuration.phase = { phase in
+            shared.state.withLock { if phase == .measuring { $0.clock = RunClock() } else { $0.isSending = false } }
+        }
+        configuration.interval = { interval in
+            shared.state.withLock { state in
+                guard !interval.isWarmUp else { return state.warmUp.append(interval) }
+                var tenth = interval
+                tenth.end = (state.tenths.last?.end ?? 0) + interval.seconds
+                state.tenths.append(tenth)
+                state.accepted += tenth.accepted
+            }
+        }
+        acceptances = load.acceptances
+        task = Task { [configuration] in
+            defer { shared.state.withLock { $0.isSending = false } }
+            return try await LoadRunner.run(configuration)
+        }
+    }
+
+    /// Waits until the warm-up is over.
+    func awaitStart() async throws -> RunClock {
+        let clock = try await poll(every: .milliseconds(5), for: .seconds(Scenario.Load.endless)) { () -> RunClock? in
+            if let clock = shared.state.withLock({ $0.clock }) { return clock }
+            if Task.isShuttingDownGracefully { throw LaunchError.interrupted }
+            if isSending { return nil }
+            _ = try await task.value
+            throw LaunchError.failed("the load was over before it began")
+        }
+        guard let clock else { throw LaunchError.failed("the warm-up of the load does not end") }
+        return clock
+    }
+
+    /// Ends the load, and waits for its last replies. A graceful shutdown ends that wait.
+    func finish() async throws -> LoadResult {
+        shared.isStopped.store(true, ordering: .relaxed)
+        return try await withTaskCancellationOrGracefulShutdownHandler {
+            try await task.value
+        } onCancelOrGracefulShutdown: { [task] in
+            task.cancel()
+        }
+    }
+
+    /// Ends the load at once.
+    func cancel() async {
+        task.cancel()
+        _ = await task.result
+    }
+
+    var isSending: Bool { shared.state.withLock { $0.isSending } }
+    var tenths: [LoadInterval] { shared.state.withLock { $0.tenths } }
+    var accepted: UInt64 { shared.state.withLock { $0.accepted } }
+
+    /// From now on, `LoadInterval.slow` counts the payments that take longer than this.
+    func setLateLimit(milliseconds: Double) { shared.state.withLock { $0.lateLimitMs = milliseconds } }
+}
+
+extension Scenario.Load {
+    /// The length of a load that the run ends, in seconds. Nobody waits that long.
+    package static let endless = 86_400.0
+
+    /// - Parameter isOpen: whether something other than its own time ends the load.
+    package func plan(isOpen: Bool) -> LoadPlan {
+        let end = isOpen || payments != nil ? Self.endless : seconds ?? Self.endless
+        let rate = rate.map(Double.init)
+        guard let from, end > steady else { return LoadPlan(steps: [.init(rate: rate, seconds: warmUp + end)]) }
+        return LoadPlan(steps: [
+            .init(rate: Double(from), seconds: warmUp + steady), .init(rate: rate, seconds: end - steady),
+        ])
+    }
+
+    func configure(_ load: inout LoadConfiguration) {
+        // `ScenarioFile` takes no other words.
+        load.mix = LoadMix(rawValue: mix)!
+        load.credits = LoadCredits(rawValue: credits)!
+        load.authorisations = LoadAuthorisations(rawValue: authorise)!
+        load.warmUpSeconds = warmUp
+        load.batch = batch
+        load.connections = connections
+        load.window = inFlight
+        load.requestsPerConnection = perConnection
+        load.requestsPerShard = perShard
+        load.seed = seed
+    }
+}

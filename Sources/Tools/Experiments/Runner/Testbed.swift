@@ -1,0 +1,143 @@
+import ClearingModel
+import Faults
+import Glibc
+import LocalCluster
+import ServiceLifecycle
+
+/// The cluster on which experiments run, one after the other: a new one with its own supervisor, or one that runs
+/// already. The processes of a new one end with this process, whatever happens to it.
+package struct Testbed: Sendable {
+    package typealias Log = @Sendable (String) -> Void
+    package static let participants = 3_000
+
+    package let supervisor: SupervisorClient
+    package let topology: ClusterTopology
+    /// `nil` if the cluster ran already.
+    package let startTimes: SupervisorClient.StartTimes?
+    /// Runs the supervisor until it is cancelled. `nil` if the cluster ran already.
+    private let owner: Task<Void, any Error>?
+
+    package var workspace: Workspace { supervisor.workspace }
+    package var isOwn: Bool { owner != nil }
+
+    // MARK: - Beginning
+
+    /// Makes and starts the cluster of a scenario.
+    package static func start(
+        for scenario: Scenario, in workspace: Workspace, log: @escaping Log = { _ in }
+    ) async throws -> Testbed {
+        try await start(
+            scenario.cluster ?? Scenario.Cluster(), in: workspace, hasBanks: scenario.load.mix == "clearing",
+            allowsFaults: scenario.steps.contains(where: \.fault.kind.isInsideNode), log: log)
+    }
+
+    /// Makes a cluster with generated participants, and returns when it is healthy. An earlier testbed in this
+    /// workspace is removed. If the start fails, the logs stay.
+    ///
+    /// - Parameters:
+    ///   - hasBanks: whether it has simulated banks, and larger payments need their authorisation.
+    ///   - cpus: how many CPUs each node may use; `nil` = as many as it needs.
+    package static func start(
+        _ shape: Scenario.Cluster, in workspace: Workspace, hasBanks: Bool = false, allowsFaults: Bool = true,
+        cpus: Double? = nil, log: @escaping Log = { _ in }
+    ) async throws -> Testbed {
+        try await removeEarlier(in: workspace)
+        let plan = try TopologyPlan(
+            nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
+        let new = try NewCluster(
+            plan: plan, allowFaults: allowsFaults, participants: participants, banksAuthorise: hasBanks)
+        let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
+        let owner = Task {
+            defer { sink.finish() }
+            try await Supervisor.run(workspace, creating: new, cpus: cpus, progress: log) { client in
+                try FileStore.replace(mark(workspace), with: try workspace.state().cluster)
+                sink.yield(client)
+                try await Task.sleep(for: .seconds(Int32.max))
+            }
+        }
+        do {
+            guard let supervisor = await clients.first(where: { _ in true }) else {
+                try await owner.value
+                throw CancellationError()
+            }
+            return try await cancelWhenGracefulShutdown {
+                let times = try await supervisor.up(caps: .ample)
+                try await supervisor.awaitHealth()
+                return Testbed(
+                    supervisor: supervisor, topology: try workspace.topology(), startTimes: times, owner: owner)
+            }
+        } catch {
+            owner.cancel()
+            _ = await owner.result
+            guard Task.isShuttingDownGracefully else { throw error }
+            await purge(workspace)
+            throw LaunchError.interrupted
+        }
+    }
+
+    /// Takes a cluster that runs. Ends its faults, and returns when it is healthy.
+    package static func attach(to workspace: Workspace, log: @escaping Log = { _ in }) async throws -> Testbed {
+        try workspace.requireNodesHere()
+        try workspace.requireRunning()
+        let supervisor = SupervisorClient(workspace, progress: log)
+        if let other = try await supervisor.faults().compactMap(\.keeper).first {
+            throw LaunchError.failed(
+                "process \(other) injects faults into this cluster now: wait until it has ended. "
+                    + "'suanpan cluster faults\(workspace.flag)' shows what it does")
+        }
+        for fault in try await supervisor.heal() { log("ended, because it was left behind: \(fault.text)") }
+        try await cancelWhenGracefulShutdown { try await supervisor.awaitHealth() }
+        return Testbed(supervisor: supervisor, topology: try workspace.topology(), startTimes: nil, owner: nil)
+    }
+
+    /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.
+    package static func removeEarlier(in workspace: Workspace) async throws {
+        guard workspace.hasCluster else { return }
+        guard try FileStore.read(mark(workspace)) == workspace.state().cluster else {
+            throw LaunchError.configuration(
+                "the cluster in \(workspace.root) was not made by an experiment: give it another --dir")
+        }
+        try await workspace.remove()
+    }
+
+    /// This file has the name of the cluster that a testbed has made. No other one is ever removed.
+    private static func mark(_ workspace: Workspace) -> String { "\(workspace.root)/testbed" }
+
+    // MARK: - Between experiments
+
+    package func status() async throws -> ClusterStatus { try await supervisor.status() }
+
+    /// Stops all nodes and starts them again. Returns the seconds from their start until every shard has a leader.
+    package func restart() async throws -> Double {
+        try await supervisor.stopAll()
+        // This time is measured, so the usual limit does not apply.
+        return try await supervisor.up(timeout: .seconds(600)).leaders / .seconds(1)
+    }
+
+    // MARK: - End
+
+    /// Shuts the nodes down cleanly if the cluster belongs to the testbed. Returns those that had to be killed.
+    @discardableResult
+    package func stop() async throws -> [NodeID] { isOwn ? try await supervisor.stopAll() : [] }
+
+    /// Ends all faults, and all processes that belong to the testbed. Its files stay.
+    package func close() async {
+        owner?.cancel()
+        // Healing has a task of its own, because the caller's may be cancelled.
+        _ = await (owner ?? Task { _ = try await supervisor.heal() }).result
+    }
+
+    /// Closes the testbed, and removes a cluster that belongs to it.
+    package func remove() async {
+        await close()
+        // The files of a cluster that another command has stopped may belong to the next run by now.
+        guard case .failure(is CancellationError) = await owner?.result else { return }
+        await Self.purge(workspace)
+    }
+
+    private static func purge(_ workspace: Workspace) async {
+        guard (try? await workspace.purge()) != nil else { return }
+        unlink(mark(workspace))
+        rmdir(workspace.root)
+    }
+}

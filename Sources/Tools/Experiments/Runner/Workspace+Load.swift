@@ -1,0 +1,79 @@
+import Audit
+import ClearingModel
+import LocalCluster
+import SuanpanClient
+import Workload
+
+/// What a load and an audit need to know about a cluster.
+extension Workspace {
+    /// - Parameter asBureau: whether the load has one certificate for all institutions.
+    package func loadConfiguration(plan: LoadPlan, asBureau: Bool = false) async throws -> LoadConfiguration {
+        let state = try state()
+        try requireRunning()
+        let client = try Access.asRegulator(self)
+        defer { client.close() }
+        let population =
+            state.participants > 0 ? Population.generate(count: state.participants) : try await population(client)
+        let institutions = population.instructing.map(\.participant)
+        var configuration = LoadConfiguration(
+            topology: try topology(),
+            identities: try asBureau ? Access.bureau(self) : Access.identities(institutions, self),
+            population: population, plan: plan)
+        configuration.firstDay = try await client.payableDay(of: ShardID(1))
+        let running = try supervision()?.children.filter(\.isRunning) ?? []
+        configuration.processes = running.filter { $0.node != nil || $0.name.hasPrefix("bank") }.map(\.pid)
+        return configuration
+    }
+
+    /// The participants in the directory. All banks send equally many payments, and so do all institutions with a
+    /// certificate.
+    private func population(_ client: SuanpanClient) async throws -> Population {
+        var population = Population.generate(count: Population.minimumCount)
+        (population.participants, population.permissions) = ([], [])
+        for item in try await client.list(.participants) + client.list(.permissions) {
+            if case .participant(let one) = item, one.status == .active { population.participants.append(one) }
+            if case .permission(let one) = item, one.status == .active { population.permissions.append(one) }
+        }
+        let certified = certificates.participants
+        let institutions = population.participants.map(\.id).filter { id in
+            certified.contains(id)
+                && population.permissions.contains { $0.instructing == id && $0.debtors == .every(.bank) }
+        }
+        let banks = population.participants.filter { $0.kind == .bank }.map(\.id)
+        guard !institutions.isEmpty, !banks.isEmpty else {
+            throw LaunchError.failed(
+                "no participants for a load: it needs active banks, and an institution with a certificate and a "
+                    + "permission over 'every bank'")
+        }
+        population.instructing = institutions.map { .init(participant: $0, share: 1 / Double(institutions.count)) }
+        population.banks = banks.map { .init(participant: $0, share: 1 / Double(banks.count)) }
+        return population
+    }
+
+    /// Replays the logs of all nodes, and compares them with the journals of a load and of its subscribers.
+    package func audit(
+        journal: String?, notifications: String? = nil, progress: @escaping @Sendable (String) -> Void = { _ in }
+    ) async throws -> AuditReport {
+        let topology = try topology()
+        let directories = Dictionary(uniqueKeysWithValues: topology.nodes.map { ($0.id, dataDirectory($0.id)) })
+        // Under another topology, a correct log would look invalid.
+        for node in topology.nodes {
+            try OriginalTopology(in: dataDirectory(node.id)).checkIfReadable(topology, from: topologyFile)
+        }
+        return try await onThread {
+            Auditor.run(
+                AuditInput(
+                    topology: topology, directories: directories, journal: journal, notifications: notifications,
+                    progress: progress))
+        }
+    }
+}
+
+extension RunRecord.Audit {
+    package init(_ report: AuditReport) {
+        self.init(
+            verdict: report.verdict.rawValue, acknowledged: report.acknowledged, lost: report.missing,
+            duplicated: report.duplicated, balances: report.imbalance == 0, problems: report.problems + report.unchecked
+        )
+    }
+}

@@ -1,0 +1,23 @@
+import Experiments
+import Faults
+import Testing
+import Workload
+
+struct BuiltInScenarioTests {
+    @Test func theFilesAreInTheProgram() {
+        let scenarios = Scenario.builtIn
+        #expect(scenarios.map(\.name).contains("leader-killed-under-load"))
+        #expect(Set(scenarios.flatMap(\.steps).map(\.fault.kind)) == Set(Fault.Kind.allCases))
+    }
+
+    @Test func thePlanOfALoad() {
+        var load = Scenario.Load()
+        (load.rate, load.warmUp, load.seconds) = (800, 2, 20)
+        #expect(load.plan(isOpen: false) == .rate(800, seconds: 22))
+        #expect(load.plan(isOpen: true).totalSeconds > Scenario.Load.endless)
+        load.from = 200
+        #expect(load.plan(isOpen: false).steps == [.init(rate: 200, seconds: 7), .init(rate: 800, seconds: 15)])
+        (load.rate, load.from) = (nil, nil)
+        #expect(load.plan(isOpen: false) == .maximum(seconds: 22))
+    }
+}
