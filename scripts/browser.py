@@ -1,193 +1,94 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Uses the console in a real Chromium, as a person would: tests it, or takes a picture of it.
 
-The language of this project is Swift. This file is the exception, because it drives a browser in a test. It needs
-Python 3.10 and no packages. scripts/with-console.sh runs it, and starts the console and all that belongs to it.
+The language of this project is Swift. This file is the exception, because it drives a browser with Selenium. It runs
+with the system's Python, which has Debian's packages. scripts/with-console.sh runs it, and starts all that it needs.
 """
 
 import argparse
-import base64
 import json
 import os
-import select
+import shutil
 import signal
 import subprocess
 import sys
-import tempfile
-import time
 from pathlib import Path
+
+from selenium import webdriver
+from selenium.common.exceptions import StaleElementReferenceException, WebDriverException
+from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.by import By
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.wait import WebDriverWait
 
 ROOT = Path(__file__).resolve().parent.parent
 WORK = ROOT / ".build/console"
 
 
-class Failure(Exception):
-    """Says what did not happen, or what is wrong."""
+def start_browser(scheme):
+    options = webdriver.ChromeOptions()
+    for flag in ["headless=new", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "hide-scrollbars"]:
+        options.add_argument(f"--{flag}")
+    options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
+    # With the path of the driver, Selenium does not try to download one.
+    browser = webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options)
+    features = [{"name": "prefers-color-scheme", "value": scheme}]
+    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": features})
+    return browser
 
 
-def require(fact, otherwise):
-    if not fact:
-        raise Failure(otherwise)
+def resize(browser, width, height):
+    size = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
+    browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", size)
 
 
-def wait(what, condition, seconds=10):
-    """Awaits a result that counts as true, and returns it."""
-    deadline = time.monotonic() + seconds
-    while not (result := condition()):
-        require(time.monotonic() < deadline, f"not within {seconds} s: {what}")
-        time.sleep(0.05)
-    return result
+def wait(browser, what, condition, seconds=10):
+    """Awaits a result that counts as true, and returns it. The page may replace an element at any time."""
+    waiting = WebDriverWait(browser, seconds, 0.05, ignored_exceptions=[StaleElementReferenceException])
+    return waiting.until(lambda _: condition(), f"not within {seconds} s: {what}")
 
 
-class Browser:
-    """A Chromium with one page.
+def find(browser, selector):
+    return browser.find_elements(By.CSS_SELECTOR, selector)
 
-    It speaks the DevTools protocol over two pipes: JSON, with a zero byte after each message.
-    https://chromedevtools.github.io/devtools-protocol/ describes the commands and events.
-    """
 
-    FLAGS = [
-        "--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
-        "--disable-background-networking", "--disable-component-update", "--no-first-run", "--hide-scrollbars",
-    ]
+def see(browser, selector, words="", seconds=10):
+    """Awaits that people see an element with these words."""
+    def is_seen():
+        return any(element.text and words in element.text for element in find(browser, selector))
+    wait(browser, f"'{words}' in {selector}", is_seen, seconds)
 
-    def __init__(self):
-        self.profile = tempfile.TemporaryDirectory(dir=WORK, prefix="profile-", ignore_cleanup_errors=True)
-        # Chromium reads from descriptor 3 and writes to descriptor 4. The shell puts the pipes there.
-        shell = ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >&2', "sh"]
-        chromium = ["chromium", *self.FLAGS, f"--user-data-dir={self.profile.name}", "about:blank"]
-        with open(WORK / "chromium.log", "w") as log:
-            self.process = subprocess.Popen(
-                shell + chromium, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0)
-        self.received = b""
-        self.commands = 0
-        self.session = {}
-        # The addresses that the page has requested, and what went wrong in it.
-        self.requests = []
-        self.errors = []
 
-    def __enter__(self):
-        return self
+def click(browser, selector):
+    """Clicks on the middle of an element, whatever lies on top of it."""
+    def clicked():
+        element = browser.find_element(By.CSS_SELECTOR, selector)
+        webdriver.ActionChains(browser, duration=0).click(element).perform()
+        return True
+    wait(browser, f"a click on {selector}", clicked)
 
-    def __exit__(self, *_):
-        # Chromium ends when its pipes close.
-        self.process.stdin.close()
-        self.process.stdout.close()
-        try:
-            self.process.wait(5)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-        self.profile.cleanup()
 
-    # The protocol
-
-    def call(self, method, **parameters):
-        """Sends a command, and returns its result."""
-        self.commands += 1
-        command = {"id": self.commands, "method": method, "params": parameters} | self.session
-        self.process.stdin.write(json.dumps(command).encode() + b"\0")
-        deadline = time.monotonic() + 30
-        while (reply := self.receive(deadline)).get("id") != self.commands:
-            self.note(reply)
-        require("error" not in reply, f"{method}: {reply.get('error')}")
-        return reply["result"]
-
-    def receive(self, deadline):
-        while b"\0" not in self.received:
-            rest = deadline - time.monotonic()
-            ready = rest > 0 and select.select([self.process.stdout], [], [], rest)[0]
-            require(ready, "Chromium does not respond")
-            part = self.process.stdout.read(1 << 20)
-            require(part, f"Chromium has ended. {WORK}/chromium.log may say why")
-            self.received += part
-        message, _, self.received = self.received.partition(b"\0")
-        return json.loads(message)
-
-    def note(self, event):
-        match event:
-            case {"method": "Network.requestWillBeSent", "params": {"request": {"url": address}}}:
-                self.requests.append(address)
-            # Chromium also logs each request that fails.
-            case {"method": "Log.entryAdded", "params": {"entry": {"level": "error", "text": text, **more}}}:
-                self.errors.append(f"{text} {more.get('url', '')}")
-            case {"method": "Runtime.exceptionThrown", "params": {"exceptionDetails": {"text": text, **more}}}:
-                self.errors.append(f"{text} {more.get('exception', {}).get('description', '')}")
-            case {"method": "Runtime.consoleAPICalled", "params": {"args": arguments}}:
-                self.errors.append(" ".join(str(argument.get("value")) for argument in arguments))
-
-    # The page
-
-    def create_page(self, scheme):
-        target = self.call("Target.createTarget", url="about:blank")["targetId"]
-        self.session = {"sessionId": self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]}
-        for domain in ["Network", "Log", "Runtime"]:
-            self.call(f"{domain}.enable")
-        self.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme}])
-
-    def resize(self, width, height):
-        size = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
-        self.call("Emulation.setDeviceMetricsOverride", **size)
-
-    def open(self, address):
-        """Loads a page anew."""
-        # Without this step, the browser would stay on a page that has the same address already.
-        self.call("Page.navigate", url="about:blank")
-        error = self.call("Page.navigate", url=address).get("errorText")
-        require(not error, f"cannot open {address}: {error}")
-
-    def run(self, function, *arguments):
-        """Calls a JavaScript function in the page, and returns its result."""
-        expression = f"({function})(...{json.dumps(arguments)})"
-        reply = self.call("Runtime.evaluate", expression=expression, returnByValue=True)
-        require("exceptionDetails" not in reply, f"{expression}: {reply.get('exceptionDetails')}")
-        return reply["result"].get("value")
-
-    def see(self, selector, words="", seconds=10):
-        """Awaits that people see an element with these words."""
-        find = """(selector, words) => [...document.querySelectorAll(selector)]
-            .filter(element => element.checkVisibility()).map(element => element.textContent)
-            .find(text => text && text.includes(words))"""
-        return wait(f"'{words}' in {selector}", lambda: self.run(find, selector, words), seconds)
-
-    def click(self, selector):
-        """Clicks on the middle of an element."""
-        middle = self.run("""selector => {
-            const element = document.querySelector(selector);
-            element.scrollIntoView({block: 'center'});
-            const {x, y, width, height} = element.getBoundingClientRect();
-            return {x: x + width / 2, y: y + height / 2};
-        }""", selector)
-        for event in ["mousePressed", "mouseReleased"]:
-            self.call("Input.dispatchMouseEvent", type=event, button="left", clickCount=1, **middle)
-
-    def enter(self, selector, text=""):
-        """Uses the keyboard: goes to an element, types a text if there is one, and presses Enter."""
-        self.run("selector => document.querySelector(selector).focus()", selector)
-        if text:
-            self.call("Input.insertText", text=text)
-        key = {"key": "Enter", "code": "Enter", "windowsVirtualKeyCode": 13}
-        self.call("Input.dispatchKeyEvent", type="keyDown", text="\r", **key)
-        self.call("Input.dispatchKeyEvent", type="keyUp", **key)
-
-    def capture(self, file):
-        Path(file).write_bytes(base64.b64decode(self.call("Page.captureScreenshot")["data"]))
+def enter(browser, selector, text=""):
+    """Uses the keyboard: goes to an element, types a text if there is one, and presses Enter."""
+    wait(browser, selector, lambda: browser.find_element(By.CSS_SELECTOR, selector).send_keys(text, Keys.ENTER) or True)
 
 
 def leader(browser):
     """The node that leads shard 1, as the page shows it. `None` = no node."""
-    title = browser.run("""() => document.querySelector('#shards [data-key="1"] [title$=" leader"]')?.title""")
-    return title and title.split()[1]
+    cells = find(browser, '#shards [data-key="1"] [title$=" leader"]')
+    return cells[0].get_attribute("title").split()[1] if cells else None
 
 
-def kill(browser, node):
-    """Kills a node with the buttons of the page."""
-    browser.click(f'#map [data-target="{node}"] .disc')
-    browser.see("#preview", "another leader")
-    browser.see("#inject:enabled", f"Kill node {node}")
-    browser.click("#inject")
-    browser.see(f'#map [data-target="{node}"]', "stopped")
-    wait("the end of the dialog", lambda: browser.run("() => !document.querySelector('dialog[open]')"))
+def kill_leader(browser):
+    """Kills the leader of shard 1 with the buttons of the page, and returns its id."""
+    node = wait(browser, "a leader of shard 1", lambda: leader(browser))
+    click(browser, f'#map [data-target="{node}"] .disc')
+    see(browser, "#preview", "another leader")
+    see(browser, "#inject:enabled", f"Kill node {node}")
+    click(browser, "#inject")
+    see(browser, f'#map [data-target="{node}"]', "stopped")
+    wait(browser, "the end of the dialog", lambda: not find(browser, "dialog[open]"))
+    return node
 
 
 def stopped_nodes():
@@ -204,73 +105,78 @@ def accepted_payment():
 
 
 def first_paint(browser, address):
-    """Loads the page. Returns the milliseconds until it shows anything."""
-    browser.open(address)
-    find = "() => performance.getEntriesByName('first-contentful-paint')[0]?.startTime"
-    return wait("the first paint", lambda: browser.run(find))
+    """Loads the page anew. Returns the milliseconds until it shows anything."""
+    # Without this step, the browser would stay on a page that has the same address already.
+    browser.get("about:blank")
+    browser.get(address)
+    script = "return performance.getEntriesByName('first-contentful-paint')[0]?.startTime"
+    return wait(browser, "the first paint", lambda: browser.execute_script(script))
+
+
+def requests(browser):
+    """The addresses that the page has requested."""
+    events = [json.loads(entry["message"])["message"] for entry in browser.get_log("performance")]
+    return [event["params"]["request"]["url"] for event in events if event["method"] == "Network.requestWillBeSent"]
+
+
+def errors(browser):
+    """What went wrong in the page, also each request that failed, and whatever its script has printed."""
+    log = browser.get_log("browser")
+    return [entry["message"] for entry in log if entry["level"] == "SEVERE" or entry["source"] == "console-api"]
 
 
 def test(browser, address):
+    # Chromium's own start page has made requests too.
+    browser.get("about:blank")
+    requests(browser)
     # It depends on how busy the machine is, so it is only reported.
     paint = min(first_paint(browser, address) for _ in range(3))
-    browser.see("#health", "replicas in sync")
+    see(browser, "#health", "replicas in sync")
     for node in range(1, 7):
-        browser.see(f'#map [data-target="{node}"]')
+        see(browser, f'#map [data-target="{node}"]')
     for shard in range(1, 13):
-        browser.see(f'#shards [data-key="{shard}"]')
-    size = browser.run("""() => performance.getEntries()
+        see(browser, f'#shards [data-key="{shard}"]')
+    size = browser.execute_script("""return performance.getEntries()
         .filter(entry => ['navigation', 'link', 'script', 'css', 'img'].includes(entry.initiatorType))
         .reduce((sum, entry) => sum + entry.decodedBodySize, 0)""")
-    require(0 < size < 150_000, f"the page and its files have {size} bytes, and 150000 is the limit")
+    assert 0 < size < 150_000, f"the page and its files have {size} bytes, and 150000 is the limit"
 
-    node = wait("a leader of shard 1", lambda: leader(browser))
-    kill(browser, node)
-    require(stopped_nodes() == [int(node)], f"the page says that node {node} is stopped, but the cluster does not")
-    wait("another leader of shard 1", lambda: leader(browser) not in [None, node])
+    node = kill_leader(browser)
+    assert stopped_nodes() == [int(node)], f"the page says that node {node} is stopped, but the cluster does not"
+    wait(browser, "another leader of shard 1", lambda: leader(browser) not in [None, node])
 
-    browser.enter("#payment-id", wait("an accepted payment in the load's journal", accepted_payment, 20))
-    browser.see("#trace", "accepted")
+    enter(browser, "#payment-id", wait(browser, "an accepted payment in the load's journal", accepted_payment, 20))
+    see(browser, "#trace", "accepted")
 
-    browser.enter('[data-heal="all"]')
-    browser.see("#health", "replicas in sync", 30)
+    enter(browser, '[data-heal="all"]')
+    see(browser, "#health", "replicas in sync", 30)
 
-    own = (address.split("#")[0], "about:", "data:", "blob:")
-    foreign = [request for request in browser.requests if not request.startswith(own)]
-    require(not foreign, f"the page sends requests to other servers: {foreign}")
-    require(not browser.errors, "something went wrong in the page")
+    requested = requests(browser)
+    foreign = [url for url in requested if not url.startswith((address.split("#")[0], "about:", "data:"))]
+    assert requested and not foreign, f"the page sends requests to other servers: {foreign}"
+    wrong = errors(browser)
+    assert not wrong, f"something went wrong in the page: {wrong}"
 
     os.kill(int(os.environ["CONSOLE_PROCESS"]), signal.SIGTERM)
-    browser.see("#problem", "the console has ended")
+    see(browser, "#problem", "the console has ended")
     print(f"The console works. Its page has {size / 1000:.0f} KB, and shows something after {paint:.0f} ms.")
 
 
 def take_picture(browser, address, width, file):
-    browser.open(address)
-    browser.see("#health", "replicas in sync")
-    wait("half a minute in the charts", lambda: browser.run("() => performance.now() > 30_000"), 40)
-    kill(browser, wait("a leader of shard 1", lambda: leader(browser)))
-    browser.see("#health", "failed over")
+    browser.get(address)
+    see(browser, "#health", "replicas in sync")
+    wait(browser, "half a minute in the charts", lambda: browser.execute_script("return performance.now() > 30e3"), 40)
+    kill_leader(browser)
+    see(browser, "#health", "failed over")
     # The mouse and the focus would leave marks on the picture.
-    browser.call("Input.dispatchMouseEvent", type="mouseMoved", x=0, y=0)
-    end = browser.run("""() => {
-        document.activeElement.blur();
+    browser.execute_cdp_cmd("Input.dispatchMouseEvent", {"type": "mouseMoved", "x": 0, "y": 0})
+    end = browser.execute_script("""document.activeElement.blur();
         scrollTo(0, 0);
-        return Math.ceil(document.querySelector('.desk').getBoundingClientRect().bottom);
-    }""")
-    browser.resize(width, end + 16)
-    browser.capture(file)
+        return Math.ceil(document.querySelector('.desk').getBoundingClientRect().bottom)""")
+    resize(browser, width, end + 16)
+    Path(file).write_bytes(browser.get_screenshot_as_png())
     # The page has few colours, so 256 are enough, and keep the file small.
     subprocess.run(["pngquant", "--force", "--output", file, "256", file], check=True)
-
-
-def explain(browser, failure):
-    print(f"console: {failure}", *browser.errors, sep="\n  ", file=sys.stderr)
-    try:
-        print(f"The page says:\n{browser.run('() => document.body.innerText')}", file=sys.stderr)
-        browser.capture(WORK / "failure.png")
-        print(f"{WORK}/failure.png shows it.", file=sys.stderr)
-    except (Failure, OSError) as error:
-        print(error, file=sys.stderr)
 
 
 def main():
@@ -280,19 +186,21 @@ def main():
     parser.add_argument("--dark", action="store_true")
     options = parser.parse_args()
     address = os.environ["CONSOLE_ADDRESS"]
-    with Browser() as browser:
+    # The browser must end too if somebody ends this program.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(130))
+    with start_browser("dark" if options.dark else "light") as browser:
         try:
-            browser.create_page("dark" if options.dark else "light")
-            browser.resize(options.width, 900)
+            resize(browser, options.width, 900)
             if options.picture:
                 take_picture(browser, address, options.width, options.picture)
             else:
                 test(browser, address)
-        except (Failure, OSError) as failure:
-            explain(browser, failure)
-            return 1
-    return 0
+        except (AssertionError, WebDriverException, OSError) as failure:
+            print(f"console: {getattr(failure, 'msg', failure)}", *errors(browser), sep="\n  ", file=sys.stderr)
+            print(f"The page says:\n{find(browser, 'body')[0].text}", file=sys.stderr)
+            browser.save_screenshot(str(WORK / "failure.png"))
+            sys.exit(f"{WORK}/failure.png shows it.")
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Checks that the packages for the build are installed. Arguments (COMMAND:PACKAGE) name further packages. If packages
-# are missing, root gets them installed with apt-get. Other users are told which command to run.
+# Checks that the packages for the build are installed. Arguments (COMMAND:PACKAGE or PATH:PACKAGE) name further ones.
+# If packages are missing, root gets them installed with apt-get. Other users are told which command to run.
 set -euo pipefail
 
 say() { printf 'suanpan: %s\n' "$*" >&2; }
@@ -18,7 +18,7 @@ fi
 [ -e /usr/include/stdio.h ] || missing+=(libc6-dev)
 compgen -G '/usr/lib/gcc/*/*/libstdc++.so' >/dev/null || missing+=(libstdc++-12-dev)
 for extra in "$@"; do
-    command -v "${extra%%:*}" >/dev/null 2>&1 || missing+=("${extra##*:}")
+    command -v "${extra%%:*}" >/dev/null 2>&1 || [[ $extra == /* && -e ${extra%%:*} ]] || missing+=("${extra##*:}")
 done
 
 if [ ${#missing[@]} -gt 0 ]; then

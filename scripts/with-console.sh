@@ -6,7 +6,8 @@
 # SUANPAN_DIR. .build/console has the load's journal, and what the processes have printed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-scripts/prerequisites.sh python3:python3 chromium:chromium chromium:fonts-dejavu-core
+scripts/prerequisites.sh chromium:chromium chromedriver:chromium-driver chromium:fonts-dejavu-core \
+    /usr/lib/python3/dist-packages/selenium:python3-selenium
 scripts/build.sh
 suanpan=$PWD/.build/release/suanpan
 work=$PWD/.build/console
@@ -22,7 +23,8 @@ remove_cluster() {
 
 started=()
 finish() {
-    kill -KILL "${started[@]}" 2>/dev/null || true
+    # With SIGTERM, the command ends its browser first.
+    kill -TERM "${started[@]}" 2>/dev/null || true
     wait "${started[@]}" 2>/dev/null || true
     remove_cluster
 }
