@@ -1,6 +1,7 @@
 import ClearingModel
 import LocalCluster
 import Testing
+import Text
 import Wire
 
 struct ClusterHealthTests {
@@ -123,7 +124,7 @@ struct ClusterHealthTests {
         let stops = [.clockAheadOfLog, .ordinalsUsedUp].contains(kind)
         let head = stops ? "down: shards 1 2 cannot clear payments\n" : "degraded: "
         #expect(status.health.text(in: here) == head + "in shards 1 2, it waits: suanpan settle\n")
-        #expect(status.isOperational == !stops && status.json.contains("\"kind\":\"\(kind)\""))
+        #expect(status.isOperational == !stops && JSON.text(status).contains("\"kind\":\"\(kind)\""))
     }
 
     @Test func aShardWithoutALeaderExplainsWhyOthersWait() throws {

@@ -8,7 +8,8 @@ import Wire
 /// What faults do to processes, and that healing undoes it.
 @Suite(.serialized) struct SupervisorFaultTests {
     private let cluster: StandInCluster
-    private let (one, two) = (Target.node(NodeID(1)), Target.node(NodeID(2)))
+    private let one = Target.node(NodeID(1))
+    private let two = Target.node(NodeID(2))
     private var workspace: Workspace { cluster.workspace }
 
     init() throws { cluster = try StandInCluster() }

@@ -123,16 +123,18 @@ import Testing
         try await cluster.run { supervisor in
             await #expect(throws: LaunchError.self) { try await supervisor.restart([NodeID(2)]) }
             await #expect(throws: LaunchError.self) { try await supervisor.start(.node(NodeID(2))) }
-            #expect(try cluster.running() == [1, 3])
+            let running = try cluster.running()
+            #expect(running == [1, 3])
         }
     }
 
     @Test(.enabled(if: (try? CPULimits.check(cpus: 0.5)) != nil, "only root can limit the CPU"))
     func aNodeIsInItsControlGroup() async throws {
-        let folder = "\(try #require(CPUCgroups.ofThisMachine).top)/suanpan-\(getpid())"
+        let machine = try #require(CPUCgroups.ofThisMachine)
+        let folder = "\(machine.top)/suanpan-\(getpid())"
         try await cluster.run { supervisor in
             func isLimited() throws -> Bool {
-                let groups = FileStore.read("/proc/\(try #require(try cluster.process(1)).pid)/cgroup") ?? ""
+                let groups = FileStore.read("/proc/\(try cluster.process(1)?.pid ?? 0)/cgroup") ?? ""
                 return groups.contains("/suanpan-\(getpid())/node-1\n")
             }
             #expect(try !isLimited())
@@ -142,7 +144,8 @@ import Testing
             try await supervisor.end(supervisor.inject(.kill(.node(NodeID(1)))))
             #expect(try isLimited())
             try await supervisor.limitCPU(nil)
-            #expect(try !isLimited() && !FileManager.default.fileExists(atPath: folder))
+            #expect(try !isLimited())
+            #expect(!FileManager.default.fileExists(atPath: folder))
             try await supervisor.limitCPU(0.2)
             #expect(FileManager.default.fileExists(atPath: folder))
         }
