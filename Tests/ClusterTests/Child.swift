@@ -90,6 +90,22 @@ final class Child {
         }
     }
 
+    /// Whether it has a file of this name open now.
+    func hasOpened(_ name: String) -> Bool {
+        let (files, list) = (FileManager.default, "/proc/\(pid)/fd")
+        return ((try? files.contentsOfDirectory(atPath: list)) ?? []).contains { descriptor in
+            (try? files.destinationOfSymbolicLink(atPath: "\(list)/\(descriptor)"))?.hasSuffix("/\(name)") == true
+        }
+    }
+
+    /// Waits until it has opened a file of this name. If the test holds a lock on that file, the process waits there.
+    func awaitOpening(_ name: String) throws {
+        try awaitWhileRunning("the wait of '\(command)' for \(name)") {
+            // A new process has the files of the test until it has a command line.
+            FileManager.default.contents(atPath: "/proc/\(pid)/cmdline")?.isEmpty == false && hasOpened(name)
+        }
+    }
+
     /// Waits for a condition that this process brings about. If the process ends first, the error has its output.
     func awaitWhileRunning(_ what: String, _ condition: () throws -> Bool) throws {
         try eventually(what, seconds: 60) {

@@ -203,6 +203,19 @@ final class LocalCluster {
         return up
     }
 
+    /// Holds a lock of the workspace meanwhile. A command that needs the lock waits at that step.
+    func holding<Result>(_ lock: String, _ body: () throws -> Result) throws -> Result {
+        let descriptor = open("\(path)/\(lock)", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw Failure("cannot open \(lock): \(String(cString: strerror(errno)))") }
+        defer {
+            // A child that another test starts at this moment still has a copy of the descriptor.
+            flock(descriptor, LOCK_UN)
+            close(descriptor)
+        }
+        try eventually("the lock \(lock)") { flock(descriptor, LOCK_EX | LOCK_NB) == 0 }
+        return try body()
+    }
+
     // MARK: - Processes
 
     /// The ids of all processes that have this directory on their command line, the leash left out.

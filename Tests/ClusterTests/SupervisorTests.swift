@@ -70,7 +70,8 @@ extension RealProcesses {
         // Rolling restarts take turns, so a quorum always runs.
         let restarts = try (1...3).map { try cluster.start("cluster", "restart", "\($0)") }
         try eventually("the end of the restarts", seconds: 120) {
-            #expect(try cluster.status().nodes.count { $0.pid == nil } <= 1)
+            let nodes = try cluster.status().nodes
+            #expect(nodes.count { $0.pid == nil } <= 1)
             return !restarts.contains(where: \.isRunning)
         }
         #expect(try restarts.map { try $0.wait().code } == [0, 0, 0])
