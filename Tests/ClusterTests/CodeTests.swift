@@ -116,7 +116,7 @@ extension RealProcesses {
 
     @Test(
         arguments: [
-            (["make"], 64, "give --merchant or --payer"), (["make", "--payer", "17"], 64, "give BANK:ACCOUNT"),
+            (["make"], 64, "give --merchant or --payer"), (["make", "--payer", "17"], 64, "BANK:ACCOUNT, as in"),
             (
                 ["make", "--payer", "17:9", "--amount", "0.05"], 64,
                 "--amount, --currency and --bill go with --merchant"
@@ -128,7 +128,7 @@ extension RealProcesses {
             (["read", "000201X"], 1, "its checksum is wrong"),
             (["pay", "103740922185006364715298"], 64, "missing: --merchant and --amount"),
             (["pay", "103740922185006364715298", "--from", "17:9"], 64, "this is a payer's code"),
-            (["pay", "103740922185006364715298", "--id", "2"], 64, "'2' is no transaction id"),
+            (["pay", "103740922185006364715298", "--id", "2"], 64, "'2' is invalid for '--id <id>'"),
         ] as [([String], Int32, String)])
     func aCodeThatCannotBe(arguments: [String], code: Int32, says: String) throws {
         let cluster = try LocalCluster()

@@ -121,8 +121,8 @@ struct CommandTests {
         (["--currency", "156"], "The ISO 4217 code, as in CNY"),
         (["--authorise", "--authorise-creditor"], "not both"),
         (["--response-timeout", "3s"], "--response-timeout goes with --authorise"),
-        (["--authorise", "--response-timeout", "11m"], "--response-timeout '11m': give 100ms to 10m"),
-        (["--authorise", "--wait", "soon"], "--wait 'soon': give a time"),
+        (["--authorise", "--response-timeout", "11m"], "'--response-timeout <response-timeout>': give 100ms to 10m"),
+        (["--authorise", "--wait", "soon"], "'--wait <wait>': give 0s to 24h"),
     ])
     func aPaymentThatCannotBe(arguments: [String], says: String) throws {
         let outcome = try run(["pay"] + arguments)
@@ -130,12 +130,12 @@ struct CommandTests {
     }
 
     @Test(arguments: [
-        (["payment", "refund", "17"], "'17' is no transaction id"),
-        (["payment", "refund", "17-1-20261123-1", "--id", "2"], "'2' is no transaction id"),
+        (["payment", "refund", "17"], "DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in"),
+        (["payment", "refund", "17-1-20261123-1", "--id", "2"], "'2' is invalid for '--id <id>'"),
         (["payment", "refund", "17-1-20261123-1", "--amount", "0.5", "--currency", "CNY"], "write 0.50"),
         (["payment", "refund", "17-1-20261123-1", "--payee", "2"], "give --payee and --paid together"),
-        (["payment", "resume", "17-1-20261123-1", "--from", "18"], "--from '18': give BANK:ACCOUNT"),
-        (["payment", "resume", "17-1-20261123-1", "--wait", "soon"], "--wait 'soon': give a time"),
+        (["payment", "resume", "17-1-20261123-1", "--from", "18"], "BANK:ACCOUNT, as in"),
+        (["payment", "resume", "17-1-20261123-1", "--wait", "soon"], "'--wait <wait>': give 0s to 24h"),
         (["load", "--resume", "2"], "--resume '2': give a share"),
         (["load", "--resume", "0.5:luck"], "The kinds of guidance are fund, "),
         (["load", "--resume", "0.5:fund:soon"], "--resume '0.5:fund:soon'"),
@@ -148,9 +148,12 @@ struct CommandTests {
     @Test(arguments: [
         (["agreement", "sign"], "--debtor"),
         (["agreement", "sign", "--debtor", "0", "--instructing", "1"], "--debtor 0: participants are numbered"),
-        (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--until", "soon"], "--until 'soon': give"),
-        (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--wait", "soon"], "--wait 'soon': give"),
-        (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--id", "2"], "'2' is no transaction id"),
+        (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--until", "soon"], "as in 20271231"),
+        (
+            ["agreement", "sign", "--debtor", "17", "--instructing", "1", "--wait", "soon"],
+            "'--wait <wait>': give 0s to 24h"
+        ),
+        (["agreement", "sign", "--debtor", "17", "--instructing", "1", "--id", "2"], "'2' is invalid for '--id <id>'"),
         (["pay", "--kind", "payout", "--agreement", "5"], "--agreement goes with --kind agreementDebit"),
     ])
     func anAgreementThatCannotBe(arguments: [String], says: String) throws {

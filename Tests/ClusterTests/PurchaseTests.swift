@@ -118,7 +118,7 @@ extension RealProcesses {
         #expect(mistaken.code == 64 && mistaken.error.contains("has shown begins with 2-2-"), "\(mistaken)")
         let whole = try refund().wait()
         #expect(whole.code == 1 && whole.json["outcome"] as? String == "refundExceeded", "\(whole)")
-        #expect(whole.error.contains("CNY 20.00 of CNY 52.00 were refunded before, so CNY 32.00 are"), "\(whole)")
+        #expect(whole.error.contains("together may give back CNY 52.00"), "\(whole)")
         // The command does not believe a wrong amount while the cluster knows the right one.
         let wrong = try refund("--payee", "2", "--paid", "99.99").wait()
         #expect(wrong.code == 64 && wrong.error.contains("leave out --payee and --paid"), "\(wrong)")
@@ -143,7 +143,7 @@ extension RealProcesses {
         }
         #expect(try refundForgotten(paid: "52.00").code == 0)
         let other = try refundForgotten(paid: "99.99")
-        #expect(other.code == 1 && other.error.contains("CNY 52.00 were paid, and this one says CNY 99.99"), "\(other)")
+        #expect(other.code == 1 && other.error.contains("each one must have the same --paid"), "\(other)")
         // Nobody has made this payment. The payee has given away its own money, and the cluster is sound.
         try cluster.expectValidAudit()
     }
@@ -159,9 +159,10 @@ extension RealProcesses {
         #expect(try cluster.submit(payment).code == 0)
         try cluster.mustRun(["participants", "set", "2", "--net-debit-cap", "0.00"])
         #expect(try refund(2_000).code == 0)
-        let tooMuch = try refund(4_000)
+        #expect(try refund(4_000).out.contains("if earlier refunds have left this much, deposit"))
+        let tooMuch = try refund(6_000)
         #expect(tooMuch.code == 1 && tooMuch.out.contains("insufficientFunds"), "\(tooMuch)")
-        #expect(tooMuch.error.contains("CNY 20.00 of CNY 52.00 were refunded before, so CNY 32.00 are"), "\(tooMuch)")
+        #expect(tooMuch.out.contains("only CNY 52.00 were paid: refund less"), "\(tooMuch)")
         #expect(!tooMuch.out.contains("suanpan"), "money would not help: \(tooMuch)")
 
         let purchase = Payment(debtor: 2, instructing: 2, sequence: 1, creditor: 3, amount: 3_200)
@@ -173,18 +174,15 @@ extension RealProcesses {
         #expect(try refund(3_200).code == 0)
     }
 
-    /// A node allows a regulator 16 subscriptions to a participant's payments. For a moment, all of them are taken.
-    @Test func aRefundWaitsForOtherCommands() throws {
+    /// A node allows a regulator 16 subscriptions to a participant's payments. All of them are taken.
+    @Test func aRefundScansNoShard() throws {
         let cluster = try LocalCluster.up(nodes: 1, shards: 1, "--replicas", "1")
         defer { cluster.end() }
         let payment = Payment(sequence: 1, creditor: 2)
         #expect(try cluster.submit(payment).code == 0)
-        let refund = try withExtendedLifetime(cluster.takeSubscriptions()) { () throws -> Child in
-            let refund = try cluster.start("payment", "refund", "\(payment.id)")
-            try eventually("the refund waits") { refund.error.contains("too many commands read payments now") }
-            return refund
+        let end = try withExtendedLifetime(cluster.takeSubscriptions()) {
+            try cluster.run("payment", "refund", "\(payment.id)")
         }
-        let end = try refund.wait()
         #expect(end.code == 0, "\(end)")
     }
 

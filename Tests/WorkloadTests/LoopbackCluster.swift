@@ -16,6 +16,7 @@ final class LoopbackCluster {
     final class Counts: Sendable {
         let submits = Atomic<Int>(0)
         let refunds = Atomic<Int>(0)
+        let subscriber = Mutex<NIOLoopBound<SecureConnection>?>(nil)
     }
     private let counts = Counts()
     /// Requests of payments that came in.
@@ -42,6 +43,8 @@ final class LoopbackCluster {
         var firstAnswer: Outcome?
         /// The bank that gets no more requests. Its payments are rejected at once.
         var offline = ParticipantID.none
+        /// Full frames that a subscriber gets at once.
+        var backlog = 0
     }
 
     init(nodes count: Int = 3, shards: Int = 6, behaviour: Behaviour = Behaviour()) throws {
@@ -66,6 +69,12 @@ final class LoopbackCluster {
             cluster: Self.id, nodes: nodes,
             placements: try Placement.spread(shardCount: shards, replicas: count, nodes: nodes),
             slots: SlotMap(shardCount: shards, largest: Population.generate().largest))
+    }
+
+    /// What waits for the last subscriber that has a backlog.
+    func unsentBytes() throws -> Int {
+        guard let subscriber = counts.subscriber.withLock({ $0 }) else { return 0 }
+        return try subscriber.eventLoop.submit { subscriber.value.queuedBytes }.wait()
     }
 
     func stop() throws { try group.syncShutdownGracefully() }
@@ -194,6 +203,12 @@ private final class Server: SecureConnectionDelegate {
         case .subscribe:
             let shard = (try? Subscribe.decode(body))!.shard
             listeners.append((connection, header.request, shard))
+            for _ in 0..<behaviour.backlog {
+                let lines = [UInt8](repeating: 0, count: FeedFrame.maximumLines * FeedLine.size)
+                FeedFrame.encode(request: header.request, shard: shard, next: Ordinal(1), lines: lines, into: &writer)
+                let subscriber = NIOLoopBound(connection, eventLoop: connectionLoop(connection))
+                counts.subscriber.withLock { $0 = subscriber }
+            }
             FeedFrame.encode(request: header.request, shard: shard, next: Ordinal(1), lines: [], into: &writer)
         case .query:
             let query = (try? Query.decode(body))!

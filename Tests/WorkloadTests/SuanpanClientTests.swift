@@ -9,32 +9,30 @@ import TestKit
 import Testing
 import Wire
 
-@Suite("The client for commands", .serialized)
+@Suite("The client library", .serialized)
 struct SuanpanClientTests {
     @Test("payments, queries, orders and refusals")
-    func calls() throws {
+    func calls() async throws {
         let cluster = try LoopbackCluster(behaviour: .init(refusing: 2))
         defer { try? cluster.stop() }
-        let client = try SuanpanClient(
-            topology: cluster.topology, credentials: try cluster.credentials([.participant(ParticipantID(1))]),
-            timeoutSeconds: 5)
+        let client = try cluster.client()
         defer { client.close() }
         let instructions = (1...40).map {
             payment(UInt32(100 + $0), 3, 5, sequence: UInt64($0), instructing: 1, kind: .payout)
         }
-        let completions = try client.submit(instructions)
+        let completions = try await client.submit(instructions)
         #expect(completions.map(\.id) == instructions.map(\.id))
         for completion in completions {
             guard case .decided(let decision) = completion.result else { return #expect(Bool(false), "\(completion)") }
             #expect(decision.outcome == .accepted)
         }
-        let operation = try client.operate(.recoverShard(ShardID(1)), at: .node(NodeID(1)))
+        let operation = try await client.send(OperateRequest(.recoverShard(ShardID(1)), at: NodeID(1)))
         #expect(operation == OperateReply(.started, message: "as requested"))
         let changes = (1...2_500).map { DirectoryChange.participant(bank(UInt32($0), netDebitCap: 1)) }
-        let change = try client.change(changes)
+        let change = try await client.change(changes)
         #expect(change.applied == 1_000 && change.reply.failures.map(\.change) == [1_001], "nothing follows a refusal")
         do {
-            _ = try client.position(of: ParticipantID(1))
+            _ = try await client.position(of: ParticipantID(1))
             #expect(Bool(false))
         } catch let error as ClientError {
             guard case .refused(let refusal) = error else { return #expect(Bool(false), "\(error)") }
@@ -43,17 +41,16 @@ struct SuanpanClientTests {
     }
 
     @Test("a query goes to each id's shard, and keeps the order of the ids")
-    func query() throws {
+    func query() async throws {
         let cluster = try LoopbackCluster(nodes: 1)
         defer { try? cluster.stop() }
-        let client = try SuanpanClient(
-            topology: cluster.topology, credentials: try cluster.credentials([.participant(ParticipantID(1))]))
+        let client = try cluster.client()
         defer { client.close() }
         let ids = (1...30).map {
             TransactionID(
                 debtor: ParticipantID(UInt32($0)), instructing: ParticipantID(1), day: BusinessDay(1), sequence: 1)
         }
-        let answers = try client.query(ids)
+        let answers = try await client.query(ids)
         #expect(answers.count == 30)
         for (id, answer) in zip(ids, answers) {
             #expect(answer.status == .notFound && answer.shard == cluster.topology.slots.route(id))
@@ -61,18 +58,17 @@ struct SuanpanClientTests {
     }
 
     @Test("nobody there: no reply within the time given, with the reason")
-    func nobody() throws {
+    func nobody() async throws {
         let cluster = try LoopbackCluster(nodes: 1)
-        let credentials = try cluster.credentials([.participant(ParticipantID(1))])
         try cluster.stop()
-        let client = try SuanpanClient(topology: cluster.topology, credentials: credentials, timeoutSeconds: 0.3)
+        let client = try cluster.client(timeout: .milliseconds(300))
         defer { client.close() }
-        let error = #expect(throws: ClientError.self) { try client.cluster(node: NodeID(1)) }
+        let error = await #expect(throws: ClientError.self) { try await client.cluster(node: NodeID(1)) }
         #expect(error.map { "\($0)" } == "refused: no reply from node 1")
     }
 
     @Test("after a refusal by the node or by the client, the certificate is loaded again", arguments: [true, false])
-    func renewal(refusedByNode: Bool) throws {
+    func renewal(refusedByNode: Bool) async throws {
         let cluster = try LoopbackCluster(nodes: 1)
         defer { try? cluster.stop() }
         let roles = [CertificateHolder.participant(ParticipantID(1))]
@@ -82,11 +78,59 @@ struct SuanpanClientTests {
         let renewed = try cluster.credentials(roles)
         let client = try SuanpanClient(
             topology: cluster.topology, identities: [ClientIdentity(credentials: outdated, renew: { renewed })],
-            timeoutSeconds: 5)
+            timeout: .seconds(5))
         defer { client.close() }
         let id = TransactionID(
             debtor: ParticipantID(2), instructing: ParticipantID(1), day: BusinessDay(1), sequence: 1)
-        #expect(try client.query([id])[0].status == .notFound)
+        #expect(try await client.query([id])[0].status == .notFound)
+    }
+
+    private func authorised(_ sequence: UInt64) -> Instruction {
+        var record = payment(101, 3, 5, sequence: sequence, instructing: 1, kind: .payout)
+        record.requestAuthorisation()
+        return record
+    }
+
+    @Test("'pay' waits for the bank's response, and a decline is no error", arguments: [nil, Outcome.accountBlocked])
+    func finalOutcome(decline: Outcome?) async throws {
+        let cluster = try LoopbackCluster(nodes: 1, behaviour: .init(bankTime: .milliseconds(50), firstAnswer: decline))
+        defer { try? cluster.stop() }
+        #expect(try await cluster.client().pay(authorised(1)).outcome == decline ?? .accepted)
+    }
+
+    @Test("a payment that is still reserved has an unknown outcome: after the timeout, a cancellation or 'close'")
+    func unknownOutcome() async throws {
+        let cluster = try LoopbackCluster(nodes: 1, behaviour: .init(bankTime: nil))
+        defer { try? cluster.stop() }
+        let client = try cluster.client(timeout: .seconds(600))
+        let (record, cancelled) = (authorised(1), ClientError.outcomeUnknown(.cancelled))
+        #expect(try await client.submit(record).outcome == .reserved)
+        let late = await #expect(throws: ClientError.self) { try await client.pay(record, within: .seconds(1)) }
+        guard case .outcomeUnknown(.notFinal) = late else { return #expect(Bool(false), "\(String(describing: late))") }
+        let (first, second) = (Task { try await client.pay(record) }, Task { try await client.pay(record) })
+        while cluster.submits < 4 { await Task.yield() }
+        first.cancel()
+        await #expect(throws: cancelled) { try await first.value }
+        client.close()
+        await #expect(throws: cancelled) { try await second.value }
+        await #expect(throws: cancelled) { try await client.windows() }
+    }
+
+    @Test("a slow reader of events leaves them with the node, and gets all of them later")
+    func backpressure() async throws {
+        let frames = 400
+        let cluster = try LoopbackCluster(nodes: 1, shards: 1, behaviour: .init(backlog: frames))
+        defer { try? cluster.stop() }
+        let client = try cluster.client()
+        var batches = client.events().makeAsyncIterator()
+        _ = try await batches.next()
+        // Longer than the silence after which the client leaves a node.
+        try await Task.sleep(for: .seconds(4))
+        #expect(try cluster.unsentBytes() > frames / 2 * FeedFrame.maximumLines * FeedLine.size)
+        for _ in 1..<frames { #expect(try await batches.next()?.events.count == FeedFrame.maximumLines) }
+        #expect(try await batches.next()?.events.isEmpty == true, "nothing comes twice")
+        client.close()
+        #expect(try await batches.next() == nil)
     }
 
     @Test("an event loop that has ended gets no more work")
@@ -125,5 +169,13 @@ struct SuanpanClientTests {
     private final class Nobody: ClientDriverOwner {
         func driver(_ driver: ClientDriver, ended output: ClientOutput) {}
         func driverWillSend(_ driver: ClientDriver, now: MonotonicTime, isTick: Bool) {}
+    }
+}
+
+extension LoopbackCluster {
+    /// A client of participant 1.
+    fileprivate func client(timeout: Duration = .seconds(10)) throws -> SuanpanClient {
+        let identity = ClientIdentity(credentials: try credentials([.participant(ParticipantID(1))]))
+        return try SuanpanClient(topology: topology, identities: [identity], timeout: timeout)
     }
 }

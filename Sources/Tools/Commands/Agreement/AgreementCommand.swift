@@ -3,8 +3,8 @@ import ClearingModel
 import CommandSupport
 import LocalCluster
 import Participants
+import SuanpanClient
 import Text
-import Workload
 
 struct AgreementCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -38,7 +38,7 @@ struct AgreementRescind: ParsableCommand {
     func run() throws { try choice.change(to: .rescinded) }
 }
 
-struct AgreementShow: ParsableCommand {
+struct AgreementShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "Show the agreements that the banks keep, or one of them.",
         discussion: """
@@ -51,49 +51,47 @@ struct AgreementShow: ParsableCommand {
 
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The agreement's number. Default: all agreements.") var number: UInt64?
-    @Flag(help: "Print JSON, with all agreements, their accounts and their signings.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    private struct Row: Encodable {
+        let number, account, maximumAmount: UInt64
+        let bank, institution: ParticipantID
+        let validUntil: String?
+        let status, signing: String
+    }
+
+    func run() async throws {
         let book = try AgreementBook(in: location.workspace)
-        let agreements = try number.map { [try book.get($0, in: location.workspace)] } ?? book.all()
-        if json { return Terminal.out("[" + agreements.map(Self.object).map(\.json).joined(separator: ",\n ") + "]") }
-        let currencies = currencies()
-        func maximum(_ one: Agreement) -> String {
-            if one.maximumAmount == 0 { return "-" }
-            return currencies[one.signing.debtor].map { "\(Money(one.maximumAmount, currency: $0))" }
-                ?? "\(one.maximumAmount.grouped) minor units"
+        let rows = try (number.map { [try book.get($0, in: location.workspace)] } ?? book.all()).map {
+            Row(
+                number: $0.number, account: $0.account, maximumAmount: $0.maximumAmount, bank: $0.signing.debtor,
+                institution: $0.signing.instructing,
+                validUntil: $0.validUntil == .none ? nil : $0.validUntil.compactText,
+                status: $0.status.rawValue, signing: "\($0.signing)")
         }
-        let names = ParticipantNames(of: agreements.prefix(Self.shown).map(\.signing.debtor), in: location.workspace)
-        let rows = agreements.prefix(Self.shown).map { one in
-            [
-                "\(one.number)", names.label(one.signing.debtor), "\(one.signing.instructing)",
-                maximum(one), Self.end(one) ?? "-", one.status.rawValue,
-            ]
+        let text = output.json ? "" : await text(rows)
+        output.render(rows, text: text)
+    }
+
+    private func text(_ rows: [Row]) async -> String {
+        let shown = rows.prefix(Self.shown)
+        // While the cluster is down, there are no currencies and no names. But the agreements are in a file.
+        let client = try? Access.asRegulator(location.workspace, timeout: .seconds(2))
+        defer { client?.close() }
+        let participants = (try? await client?.allParticipants()) ?? []
+        let names = await ParticipantNames(of: shown.map(\.bank), in: location.workspace)
+        func maximum(_ row: Row) -> String {
+            if row.maximumAmount == 0 { return "-" }
+            return participants.first { $0.id == row.bank }.map { "\(Money(row.maximumAmount, currency: $0.currency))" }
+                ?? "\(row.maximumAmount.grouped) minor units"
+        }
+        let cells = shown.map {
+            ["\($0.number)", names.label($0.bank), "\($0.institution)", maximum($0), $0.validUntil ?? "-", $0.status]
         }
         let header = ["number", "bank", "institution", "maximum", "until", "status"]
-        Terminal.out(Table(header, rows: rows, right: [3], left: [1]).shortening(column: 1).text)
-        let rest = agreements.count - rows.count
-        if rest > 0 { Terminal.out("… and \(rest) more; --json shows all") }
-    }
-
-    /// The participants' currencies. There are none while the cluster is down, but the agreements are in a file.
-    private func currencies() -> [ParticipantID: UInt16] {
-        guard let client = try? Access.asRegulator(location.workspace, timeoutSeconds: 2) else { return [:] }
-        defer { client.close() }
-        let participants = (try? DirectoryContents(client).participants) ?? []
-        return Dictionary(uniqueKeysWithValues: participants.map { ($0.id, $0.currency) })
-    }
-
-    private static func object(_ one: Agreement) -> JSONObject {
-        [
-            "number": one.number, "bank": one.signing.debtor.rawValue, "institution": one.signing.instructing.rawValue,
-            "account": one.account, "maximumAmount": one.maximumAmount, "validUntil": end(one),
-            "status": one.status.rawValue, "signing": "\(one.signing)",
-        ]
-    }
-
-    private static func end(_ one: Agreement) -> String? {
-        one.validUntil == .none ? nil : one.validUntil.compactText
+        let rest = rows.count - shown.count
+        return Table(header, rows: cells, right: [3], left: [1]).shortening(column: 1).text
+            + (rest > 0 ? "\n… and \(rest) more; --json shows all" : "")
     }
 }
 

@@ -13,14 +13,14 @@ import Wire
 extension ClusterSource {
     func payment(_ id: TransactionID) async throws -> PaymentTrace {
         let result = try regulator.run { try $0.result(of: id) }
-        let advice = PaymentText.advice(id, result, isRepeated: true, in: workspace).joined(separator: " ")
+        let report = PaymentReport(id, result, isRepeated: true, in: workspace)
         var trace = PaymentTrace(
-            headline: PaymentText.describe(id, result, isRepeated: true, in: workspace), mark: .doubt,
-            advice: advice.isEmpty ? nil : advice, facts: [])
+            headline: report.headline, mark: .doubt,
+            advice: report.advice, facts: [])
         guard case .decided(let decision) = result, decision.status != .notFound else { return trace }
         let reason = decision.outcome?.isoReason.map { " (\($0))" } ?? ""
-        trace.headline = PaymentText.name(decision) + reason
-        switch PaymentText.exitStatus(result, isRepeated: true) {
+        trace.headline = decision.outcomeName + reason
+        switch report.exitStatus {
         case ExitStatus.ok: trace.mark = .good
         case ExitStatus.failed: trace.mark = .bad
         default: break

@@ -3,7 +3,6 @@ import ClearingModel
 import CommandSupport
 import LocalCluster
 import Participants
-import Settlement
 import Text
 
 struct ExchangeCommand: ParsableCommand {
@@ -24,7 +23,7 @@ struct ExchangeCommand: ParsableCommand {
     }
 }
 
-struct ExchangeList: ParsableCommand {
+struct ExchangeList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "Show exchanges, and who owes money.",
         discussion: """
@@ -50,15 +49,14 @@ struct ExchangeList: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Print a line of JSON for each exchange.") var json = false
 
-    func run() throws {
-        let watch = try ExchangeWatch(location.workspace)
-        defer { watch.close() }
-        try watch.catchUp()
-        // What the providers do in this moment is over soon.
-        _ = Deadline(seconds: 2).await { () -> Bool? in watch.exchanges.contains(where: \.isWrong) ? nil : true }
-        let exchanges = watch.exchanges
+    func run() async throws {
+        let exchanges = try await ExchangeWatch.run(in: location.workspace) { watch in
+            // What the providers do in this moment is over soon.
+            _ = try await poll(for: .seconds(2)) { watch.exchanges.contains(where: \.isWrong) ? nil : true }
+            return watch.exchanges
+        }
         if json {
-            for exchange in exchanges { Terminal.out(Self.object(exchange).json) }
+            for exchange in exchanges { Terminal.out(JSON.text(ExchangeLine(exchange))) }
         } else {
             show(exchanges)
         }
@@ -90,21 +88,32 @@ struct ExchangeList: ParsableCommand {
         }
         return rows
     }
+}
 
-    private static func object(_ exchange: Exchange) -> JSONObject {
-        let debt = exchange.debt
-        return [
-            "state": exchange.state.rawValue, "sourceLeg": exchange.sourceLeg.map(payment),
-            "destinationLeg": exchange.destinationLeg.map(payment), "debtor": debt?.debtor.rawValue,
-            "creditor": debt?.creditor.rawValue, "owed": debt?.amount, "currency": debt?.currency,
-        ]
+/// An exchange as JSON.
+private struct ExchangeLine: Encodable {
+    struct Leg: Encodable {
+        let id, outcome: String
+        let amount, refunded: UInt64
+        let currency: UInt16
+
+        init(_ leg: Exchange.Leg) {
+            (id, outcome) = ("\(leg.payment.id)", leg.outcome.name)
+            (amount, refunded, currency) = (leg.payment.amount, leg.refunded, leg.payment.currency)
+        }
     }
 
-    private static func payment(_ leg: Exchange.Leg) -> JSONObject {
-        [
-            "id": "\(leg.payment.id)", "outcome": leg.outcome.name, "amount": leg.payment.amount,
-            "currency": leg.payment.currency, "refunded": leg.refunded,
-        ]
+    let state: String
+    let sourceLeg, destinationLeg: Leg?
+    let debtor, creditor: ParticipantID?
+    let owed: UInt64?
+    let currency: UInt16?
+
+    init(_ exchange: Exchange) {
+        let debt = exchange.debt
+        state = exchange.state.rawValue
+        (sourceLeg, destinationLeg) = (exchange.sourceLeg.map(Leg.init), exchange.destinationLeg.map(Leg.init))
+        (debtor, creditor, owed, currency) = (debt?.debtor, debt?.creditor, debt?.amount, debt?.currency)
     }
 }
 

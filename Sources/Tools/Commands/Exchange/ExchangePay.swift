@@ -6,7 +6,7 @@ import LocalCluster
 import SuanpanClient
 import Text
 
-struct ExchangePay: ParsableCommand {
+struct ExchangePay: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay in one currency, and let the payee get another one.",
         discussion: """
@@ -23,7 +23,6 @@ struct ExchangePay: ParsableCommand {
               suanpan exchange pay --debtor 17 --source-amount 77.50 \\
                 --source-currency CNY --creditor 5003 --amount 10.00 --currency EUR
             """)
-    @OptionGroup var location: WorkspaceOptions
     @Option(help: "Who pays: an id, name, BIC or member id.") var debtor: ParticipantOption
     @Option(help: "Who submits the payment: a participant with a certificate in the workspace.")
     var instructing = ParticipantOption.first
@@ -32,73 +31,66 @@ struct ExchangePay: ParsableCommand {
     @Option(help: "Who is paid: a participant with another currency.") var creditor: ParticipantOption
     @Option(help: "What the payee gets, as in 10.00.") var amount: MoneyOption
     @Option(help: "Its ISO 4217 code, as in EUR (default: the creditor's currency).") var currency: CurrencyOption?
-    @Option(help: "To try again: the id of the source leg, as the first try has shown it.") var id: String?
-    @Option(help: "How long the provider may take, as in 30s. Its own response timeout applies if that is longer.")
-    var responseTimeout = "10s"
-    @Option(help: "How long to wait for each reply of the cluster.") var timeout = DurationOption(seconds: 10)
-    @Flag(help: "Print a line of JSON for each leg.") var json = false
+    @Option(help: "To try again: the id of the source leg, as the first try has shown it.") var id: TransactionID?
+    @Option(
+        in: DurationOption.responseTimeouts,
+        help: "How long the provider may take, as in 30s. Its own response timeout applies if that is longer.")
+    var responseTimeout = DurationOption(seconds: 10)
+    @OptionGroup var options: PaymentOptions
 
-    func run() throws {
-        let given = try id.map { try parseID($0) }
-        let time = try parseResponseTimeout(responseTimeout)
-        let workspace = location.workspace
-        let debtor = try debtor.id(in: workspace, flag: "--debtor")
-        let creditor = try creditor.id(in: workspace, flag: "--creditor")
-        let institution = try instructing.id(in: workspace, flag: "--instructing")
-        let reader = try Access.asRegulator(workspace, timeoutSeconds: timeout.seconds)
+    private var workspace: Workspace { options.workspace }
+
+    func run() async throws {
+        let debtor = try await debtor.id(in: workspace, flag: "--debtor")
+        let creditor = try await creditor.id(in: workspace, flag: "--creditor")
+        let institution = try await instructing.id(in: workspace, flag: "--instructing")
+        let reader = try options.regulator()
         defer { reader.close() }
-        let (receiver, order, delivered) = try parties(from: debtor, to: creditor, DirectoryContents(reader))
+        let (receiver, order, delivered) = try parties(from: debtor, to: creditor, await reader.allParticipants())
         let paid = try sourceAmount.minorUnits(in: receiver.currency, flag: "--source-amount")
-        let client = try Access.asParticipant(institution, workspace, timeoutSeconds: timeout.seconds)
+        let client = try options.client(of: institution)
         defer { client.close() }
         let payment = Instruction.sourceLeg(
-            try client.id(given: given, debtor: debtor, instructing: institution), paying: paid,
-            currency: receiver.currency, to: receiver.id, for: order, timeout: .tenths(time))
+            try await client.id(given: id, debtor: debtor, instructing: institution), paying: paid,
+            currency: receiver.currency, to: receiver.id, for: order, timeout: responseTimeout.duration)
         // After the timeout, the shard may need a moment to end the payment.
-        let maximumWait = Double(max(time, receiver.responseTimeout)) / 10 + 5
-        let names = ParticipantNames(of: json ? [] : [debtor, creditor], in: workspace)
-        let plan = "submitting \(payment.money) for \(delivered), \(names.label(debtor)) → \(names.label(creditor))"
-        let result = try payOnce(payment.id, plan, in: workspace) {
-            try client.pay(
-                payment, maximumWait: maximumWait,
-                hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(workspace.flag)'")
-        }
-        if case .decided(let decision) = result, decision.outcome == .authorisationRequired {
+        let wait = max(responseTimeout.duration, .tenths(receiver.responseTimeout)) + .seconds(5)
+        let plan = await "submitting \(payment.money) for \(delivered), \(options.route(from: debtor, to: creditor))"
+        let source = try await options.payOnce(
+            payment, plan, with: client, isRepeated: id != nil, wait: wait,
+            hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(workspace.flag)'")
+        if source.outcome == .authorisationRequired {
             // The usual advice is to confirm the payment. But the provider is its only authoriser.
             Terminal.note(
                 "nothing was paid: participant \(debtor) must send the payment itself, with --instructing \(debtor)")
-            return try report(payment.id, result)
+            return try options.finish(source, text: "\(source.id)  \(source.headline)")
         }
-        let isRepeated = given != nil
-        if PaymentText.exitStatus(result, isRepeated: isRepeated) == ExitStatus.failed {
-            Terminal.note("nothing was paid")
-        }
-        try PaymentText.report(payment.id, result, isRepeated: isRepeated, json: json, in: workspace)
+        if source.exitStatus == ExitStatus.failed { Terminal.note("nothing was paid") }
+        try options.finish(source)
 
-        let destinationLeg = payment.id.destinationLeg(by: order.provider)
-        let end = reader.outcome(of: destinationLeg, within: maximumWait)
+        let leg = payment.id.destinationLeg(by: order.provider)
+        let end = try? await reader.finalOutcome(of: leg, within: wait)
         if end?.outcome != .accepted {
             Terminal.note(
                 "participant \(creditor) is not paid yet. 'suanpan exchange list\(workspace.flag)' says who owes money "
                     + "now. If participant \(receiver.id) does, 'suanpan simulate fx-provider\(workspace.flag)' pays "
                     + "participant \(creditor), or refunds the source leg")
         }
-        try report(destinationLeg, end.map { RecordResult.decided($0) } ?? .unknown)
+        let destination = PaymentReport(leg, end.map { .decided($0) } ?? .unknown, isRepeated: true, in: workspace)
+        // The payer can do nothing about the destination leg, so it gets no advice.
+        try options.finish(destination, text: "\(leg)  \(destination.headline)")
     }
 
     /// Which participant of the FX provider gets the source leg, and what the payee gets from whom.
-    private func parties(from debtor: ParticipantID, to creditor: ParticipantID, _ contents: DirectoryContents) throws
-        -> (
-            receiver: Participant, order: ExchangeOrder, delivered: Money
-        )
-    {
-        let workspace = location.workspace
+    private func parties(
+        from debtor: ParticipantID, to creditor: ParticipantID, _ all: [Participant]
+    ) throws -> (receiver: Participant, order: ExchangeOrder, delivered: Money) {
         func participant(_ id: ParticipantID) throws -> Participant {
-            if let known = contents.participants.first(where: { $0.id == id }) { return known }
+            if let known = all.first(where: { $0.id == id }) { return known }
             throw LaunchError.unknownParticipant(id, in: workspace)
         }
         func provider(of currency: UInt16) throws -> Participant {
-            let known = contents.exchangeProviders.first { $0.currency == currency && $0.status == .active }
+            let known = all.first { $0.kind == .fxProvider && $0.currency == currency && $0.status == .active }
             guard let known else { throw LaunchError.noExchangeProvider(of: currency, in: workspace) }
             return known
         }
@@ -114,15 +106,5 @@ struct ExchangePay: ParsableCommand {
             amount: try amount.minorUnits(in: payee.currency), payee: payee.id,
             provider: try provider(of: payee.currency).id)
         return (try provider(of: payer.currency), order, Money(order.amount, currency: payee.currency))
-    }
-
-    /// Prints the outcome of a leg, without the usual guidance. For example, the payer can do nothing about the
-    /// destination leg.
-    private func report(_ id: TransactionID, _ result: RecordResult) throws {
-        let workspace = location.workspace
-        if json { return try PaymentText.report(id, result, isRepeated: true, json: true, in: workspace) }
-        Terminal.out("\(id)  \(PaymentText.describe(id, result, isRepeated: true, in: workspace))")
-        let status = PaymentText.exitStatus(result, isRepeated: true)
-        if status != ExitStatus.ok { throw ExitCode(status) }
     }
 }

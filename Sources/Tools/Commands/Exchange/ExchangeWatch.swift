@@ -2,56 +2,61 @@ import ClearingModel
 import Client
 import LocalCluster
 import Participants
-import Settlement
 import SuanpanClient
+import Synchronization
 import Text
-import Wire
 
-extension DirectoryContents {
-    /// An organisation has a participant for each currency. Together they exchange one for the other.
-    var exchangeProviders: [Participant] { participants.filter { $0.kind == .fxProvider } }
-
-    /// The participants that simulated banks may play. An FX provider that approves a source leg must also pay the
-    /// payee, so 'suanpan simulate fx-provider' plays it.
-    var banks: [ParticipantID] { participants.filter { $0.kind != .fxProvider }.map(\.id) }
-}
-
-/// Subscribes to all payments that the FX providers make and get, from the oldest one that the cluster keeps.
-struct ExchangeWatch {
+/// Follows all payments that the FX providers make and get, from the oldest one that the cluster keeps.
+final class ExchangeWatch: Sendable {
     /// Its certificate names all FX providers.
     let client: SuanpanClient
-    private let payments: PastPayments<ExchangeBook>
+    private let book: Mutex<ExchangeBook>
 
-    init(_ workspace: Workspace) throws {
-        let reader = try Access.asRegulator(workspace, timeoutSeconds: 5)
-        defer { reader.close() }
-        let providers = try workspace.query { try DirectoryContents(reader).exchangeProviders }
-        guard !providers.isEmpty else { throw LaunchError.noExchangeProvider(in: workspace) }
-        client = try SuanpanClient(
-            topology: reader.topology, identities: [Access.bureau(for: providers.map(\.id), workspace)],
-            timeoutSeconds: 2)
-        payments = PastPayments(
-            of: .none, .all, from: client.clearingShards, in: workspace, client,
-            into: ExchangeBook(providers: providers)
-        ) { book, lines in book.receive(lines) }
+    private init(_ client: SuanpanClient, _ book: ExchangeBook) {
+        self.client = client
+        self.book = Mutex(book)
     }
 
-    func close() { client.close() }
+    /// Calls `body` when the watch knows everything that was decided before, and keeps it current meanwhile.
+    static func run<Result: Sendable>(
+        in workspace: Workspace, _ body: @escaping @Sendable (ExchangeWatch) async throws -> Result
+    ) async throws -> Result {
+        let reader = try Access.asRegulator(workspace, timeout: .seconds(5))
+        defer { reader.close() }
+        // An organisation has a participant for each currency. Together they exchange one for the other.
+        let providers = try await workspace.query { try await reader.allParticipants() }.filter {
+            $0.kind == .fxProvider
+        }
+        guard !providers.isEmpty else { throw LaunchError.noExchangeProvider(in: workspace) }
+        let client = try SuanpanClient(
+            topology: reader.topology, identities: [Access.bureau(for: providers.map(\.id), workspace)],
+            timeout: .seconds(2))
+        defer { client.close() }
+        let (book, _, cursor) = try await client.pastPayments(
+            of: .none, .all, from: client.clearingShards, in: workspace, into: ExchangeBook(providers: providers)
+        ) { book, lines in book.receive(lines) }
+        let watch = ExchangeWatch(client, book)
+        return try await withThrowingTaskGroup { group in
+            group.addTask { try await body(watch) }
+            group.addTask {
+                for try await batch in client.events(filter: .all, from: cursor) {
+                    watch.book.withLock { $0.receive(batch.events) }
+                }
+                throw CancellationError()
+            }
+            defer { group.cancelAll() }
+            return try await group.next()!
+        }
+    }
 
-    /// Waits for the notifications of everything that was decided before. Ctrl-C ends the wait with an error.
-    func catchUp() throws { try payments.catchUp() }
-
-    /// Throws an error if the subscription was refused.
-    func requireSubscription() throws { try payments.requireSubscription() }
-
-    var exchanges: [Exchange] { payments.use { $0.exchanges } }
+    var exchanges: [Exchange] { book.withLock { $0.exchanges } }
 
     /// Learns from the reply to a record of a provider. No subscription notifies a provider that a payer has cancelled
     /// its source leg, or that a business day is over.
     func receive(_ result: RecordResult, of record: Instruction) {
         switch result {
-        case .decided(let decision): payments.use { $0.receive([FeedLine(decision, record)]) }
-        case .expired: payments.use { $0.markExpired(record) }
+        case .decided(let decision): book.withLock { $0.receive([FeedLine(decision, record)]) }
+        case .expired: book.withLock { $0.markExpired(record) }
         // These results do not say how the record has ended.
         case .conflict, .refused, .unknown: break
         }
@@ -60,7 +65,7 @@ struct ExchangeWatch {
     /// What the providers have to do now.
     func takeSteps() -> [ExchangeBook.Step] {
         let now = Clocks.wall()
-        return payments.use { $0.takeSteps(at: now) }
+        return book.withLock { $0.takeSteps(at: now) }
     }
 }
 

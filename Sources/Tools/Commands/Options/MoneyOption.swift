@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClearingModel
 import LocalCluster
-import SuanpanClient
 import Text
 
 /// An amount on the command line, as in `52.00`. Its value depends on the currency, which may be known only later.
@@ -52,29 +51,5 @@ extension CurrencyOption {
         throw FlagError(
             "\(flag) \(code.letters): \(owner) has the currency \(Money.letters(currency)): correct the amount and "
                 + "the currency")
-    }
-}
-
-extension SuanpanClient {
-    /// The participant's currency. Only regulators, operators and the participant itself may query it.
-    func currency(of participant: ParticipantID, in workspace: Workspace) throws -> UInt16 {
-        let position = try position(of: participant)
-        guard position.status != nil else { throw LaunchError.unknownParticipant(participant, in: workspace) }
-        return position.currency
-    }
-}
-
-extension Access {
-    /// The currency of a payment without `--currency`: that of the debtor. If it cannot be read, the option is
-    /// required.
-    static func currency(of debtor: ParticipantID, _ workspace: Workspace, timeoutSeconds: Double) throws -> UInt16 {
-        do {
-            let client = try asRegulator(workspace, timeoutSeconds: timeoutSeconds)
-            defer { client.close() }
-            return try client.currency(of: debtor, in: workspace)
-        } catch {
-            // A usage error, because exit code 1 would say that an earlier try with the same id was rejected too.
-            throw FlagError("give --currency, because that of debtor \(debtor) cannot be read: \(error)")
-        }
     }
 }

@@ -1,17 +1,18 @@
+import ArgumentParser
 import ClearingModel
 import LocalCluster
 
 /// An account of a bank's customer, as in `17:9001`. The bank is a `ParticipantOption`, so it may have a colon too.
-struct CustomerAccount {
-    let bank: ParticipantID
+struct CustomerAccount: ExpressibleByArgument {
+    let bank: ParticipantOption
     /// The token of the account at the bank.
     let number: UInt64
 
-    init(_ text: String, flag: String, in workspace: Workspace) throws {
-        guard let colon = text.lastIndex(of: ":"), let number = UInt64(text[colon...].dropFirst()) else {
-            throw FlagError("--\(flag) '\(text)': give BANK:ACCOUNT, as in 17:9001")
+    init?(argument: String) {
+        guard let colon = argument.lastIndex(of: ":"), let number = UInt64(argument[colon...].dropFirst()) else {
+            return nil
         }
-        bank = try ParticipantOption(argument: String(text[..<colon])).id(in: workspace, flag: "--\(flag)")
+        bank = ParticipantOption(argument: String(argument[..<colon]))
         self.number = number
     }
 }

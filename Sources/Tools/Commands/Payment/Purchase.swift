@@ -3,7 +3,6 @@ import Client
 import CommandSupport
 import LocalCluster
 import SuanpanClient
-import Wire
 
 /// The payments for one purchase. Each of them replaces the one before, which has failed.
 ///
@@ -14,22 +13,24 @@ struct Purchase {
     let first: TransactionID
     let client: SuanpanClient
     let workspace: Workspace
-    /// How many seconds another program has to send a payment that it has named.
-    let maximumWait: Double
+    /// How long another program has to send a payment that it has named.
+    let maximumWait: Duration
 
     /// Registers `next` as the successor of the last payment. `nil` = `next` may be sent now.
     ///
     /// - Returns: the payment that pays already, or may still pay, and its result.
-    func register(_ next: TransactionID) throws -> (id: TransactionID, result: RecordResult)? {
+    func register(_ next: TransactionID) async throws -> (id: TransactionID, result: RecordResult)? {
         var last = first
         var passed: Set = [first]
         while true {
-            if let result = try liveResult(for: last) { return (last, result) }
-            let reply = try client.submit([.note(last, resumedBy: next)])[0].result
+            if let result = try await liveResult(for: last) { return (last, result) }
+            let reply = try await client.submit([.note(last, resumedBy: next)])[0].result
             switch reply {
             case .decided(let decision) where decision.outcome == .noted: return nil
             case .conflict:
-                let other = try findRecord(of: last.note, in: workspace).payment.resumption?.successor ?? last
+                guard let other = try await workspace.query({ try await client.successor(of: last) }) else {
+                    throw LaunchError.failed("nothing was paid, because the note about \(last) cannot be read")
+                }
                 Terminal.note("\(last) was resumed before: \(other) has replaced it")
                 guard passed.insert(other).inserted else {
                     throw LaunchError.failed(
@@ -42,7 +43,7 @@ struct Purchase {
                     "\(last) cannot be resumed any more, because its business day is over. Begin again with a new "
                         + "payment")
             default:
-                let state = PaymentText.describe(last.note, reply, isRepeated: false, in: workspace)
+                let state = PaymentReport(last.note, reply, isRepeated: false, in: workspace).headline
                 throw LaunchError.failed(
                     "nothing was paid, because the cluster has not noted that \(next) replaces \(last): "
                         + "\(state). Run the command again")
@@ -51,12 +52,12 @@ struct Purchase {
     }
 
     /// The result of a payment that pays already, or may still pay. `nil` = it has failed for ever.
-    func liveResult(for id: TransactionID) throws -> RecordResult? {
+    func liveResult(for id: TransactionID) async throws -> RecordResult? {
         // Another program may be sending this payment now, or its bank has not responded yet.
-        if id != first { _ = client.outcome(of: id, within: maximumWait) }
-        var result = try client.result(of: id)
+        if id != first { _ = try? await client.finalOutcome(of: id, within: maximumWait) }
+        var result = try await client.result(of: id)
         if id != first, case .decided(let decision) = result, decision.status == .notFound {
-            result = try client.submit([.queryOrVoid(id)])[0].result
+            result = try await client.submit([.queryOrVoid(id)])[0].result
         }
         guard case .decided(let decision) = result, decision.status != .notFound else { return result }
         return switch decision.outcome {
@@ -68,19 +69,20 @@ struct Purchase {
 
 extension SuanpanClient {
     /// The payment that has paid for the purchase of a failed one. `nil` = nothing has.
-    func payment(insteadOf failed: TransactionID, in workspace: Workspace) throws -> TransactionID? {
+    func payment(insteadOf failed: TransactionID) async throws -> TransactionID? {
         var last = failed
         var passed: Set = [failed]
-        while try isDecided(last.note, as: .noted) {
-            last = try findRecord(of: last.note, in: workspace).payment.resumption?.successor ?? last
+        while let next = try await successor(of: last) {
             // Wrong notes may form a cycle.
-            guard passed.insert(last).inserted else { return nil }
+            guard passed.insert(next).inserted else { return nil }
+            last = next
         }
-        return try last != failed && isDecided(last, as: .accepted) ? last : nil
+        return last == failed ? nil : try await payment(last)?.decision.outcome == .accepted ? last : nil
     }
 
-    private func isDecided(_ id: TransactionID, as outcome: Outcome) throws -> Bool {
-        let decision = try query([id])[0]
-        return decision.status == .decided && decision.outcome == outcome
+    /// The payment that a note has named in place of a failed one.
+    fileprivate func successor(of failed: TransactionID) async throws -> TransactionID? {
+        guard let note = try await payment(failed.note), note.decision.outcome == .noted else { return nil }
+        return note.instruction?.resumption?.successor
     }
 }

@@ -5,9 +5,8 @@ import LocalCluster
 import Settlement
 import SuanpanClient
 import Text
-import Wire
 
-struct StatisticsCommand: ParsableCommand {
+struct StatisticsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "statistics",
         abstract: "Show how many failed purchases were recovered, by bank and reason.",
@@ -18,53 +17,56 @@ struct StatisticsCommand: ParsableCommand {
             Example:
               suanpan payment statistics
             """)
-    private static let shown = 50
-
     @OptionGroup var location: WorkspaceOptions
-    @Flag(help: "Print JSON, with all rows.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    func run() async throws {
         let workspace = location.workspace
         let client = try Access.asRegulator(workspace)
         defer { client.close() }
-        let past = try PastPayments.read(
+        let past = try await client.pastPayments(
             of: .none, .instructed, from: client.clearingShards, in: workspace, into: Recoveries()
         ) { recoveries, lines in recoveries.receive(lines) }
         if past.isExpired { Terminal.note("only the business days that the cluster still keeps are counted") }
         let last = past.collected.lastPayments
-        let accepted = zip(last, try client.query(last)).filter { $1.status == .decided && $1.outcome == .accepted }
-        let rows = past.collected.rows(accepted: Set(accepted.map { $0.0 }))
-        let sums = (
-            failed: rows.reduce(0) { $0 + $1.failed }, resumed: rows.reduce(0) { $0 + $1.resumed },
-            recovered: rows.reduce(0) { $0 + $1.recovered }
-        )
-        if json {
-            let objects = rows.map(Self.object)
-            let fields: JSONObject = [
-                "failed": sums.failed, "resumed": sums.resumed, "recovered": sums.recovered, "rows": objects,
-            ]
-            return Terminal.out(fields.json)
+        let accepted = zip(last, try await client.query(last)).filter {
+            $1.status == .decided && $1.outcome == .accepted
         }
-        Terminal.out(
-            "\(sums.failed.counted("purchase")) failed: \(sums.resumed.grouped) resumed, "
-                + "\(sums.recovered.grouped) recovered")
-        guard !rows.isEmpty else { return }
-        let header = ["bank", "reason", "guidance", "failed", "resumed", "recovered"]
-        Terminal.out("\n" + Table(header, rows: rows.prefix(Self.shown).map(Self.cells), left: [0]).text)
-        if rows.count > Self.shown { Terminal.out("… and \(rows.count - Self.shown) more rows; --json shows all") }
+        output.render(Statistics(past.collected.rows(accepted: Set(accepted.map { $0.0 }))))
+    }
+}
+
+private struct Statistics: Output {
+    struct Row: Encodable {
+        let bank: ParticipantID
+        let reason, guidance: String
+        let failed, resumed, recovered: Int
     }
 
-    private static func object(_ row: Recoveries.Row) -> JSONObject {
-        [
-            "bank": row.bank.rawValue, "reason": row.reason.name, "guidance": row.reason.row.guidance.rawValue,
-            "failed": row.failed, "resumed": row.resumed, "recovered": row.recovered,
-        ]
+    private static let shown = 50
+
+    let rows: [Row]
+    let failed, resumed, recovered: Int
+
+    init(_ all: [Recoveries.Row]) {
+        rows = all.map {
+            Row(
+                bank: $0.bank, reason: $0.reason.name, guidance: $0.reason.row.guidance.rawValue, failed: $0.failed,
+                resumed: $0.resumed, recovered: $0.recovered)
+        }
+        failed = all.reduce(0) { $0 + $1.failed }
+        resumed = all.reduce(0) { $0 + $1.resumed }
+        recovered = all.reduce(0) { $0 + $1.recovered }
     }
 
-    private static func cells(_ row: Recoveries.Row) -> [String] {
-        [
-            "\(row.bank)", row.reason.name, row.reason.row.guidance.rawValue, "\(row.failed)", "\(row.resumed)",
-            "\(row.recovered)",
-        ]
+    var text: String {
+        let sum = "\(failed.counted("purchase")) failed: \(resumed.grouped) resumed, \(recovered.grouped) recovered"
+        guard !rows.isEmpty else { return sum }
+        let cells = rows.prefix(Self.shown).map {
+            ["\($0.bank)", $0.reason, $0.guidance, "\($0.failed)", "\($0.resumed)", "\($0.recovered)"]
+        }
+        let table = Table(["bank", "reason", "guidance", "failed", "resumed", "recovered"], rows: cells, left: [0])
+        let rest = rows.count - cells.count
+        return "\(sum)\n\n\(table.text)" + (rest > 0 ? "\n… and \(rest) more rows; --json shows all" : "")
     }
 }

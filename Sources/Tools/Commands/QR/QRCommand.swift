@@ -5,7 +5,6 @@ import CommandSupport
 import LocalCluster
 import SuanpanClient
 import Text
-import Wire
 
 struct QRCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -17,7 +16,7 @@ struct QRCommand: ParsableCommand {
         subcommands: [QRMake.self, QRRead.self, QRPay.self])
 }
 
-struct QRRead: ParsableCommand {
+struct QRRead: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "read",
         abstract: "Show what a QR code says.",
@@ -30,64 +29,63 @@ struct QRRead: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The QR code's text, in quotes.") var code: String
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        let code = try Code(code)
-        let fields: [(String, any JSONValue)] =
-            switch code {
-            case .merchant(let code): try describe(code)
-            case .foreign(let code): describe(code)
-            // Only the wallet knows whose code it is.
-            case .payer(let code): [("wallet", code.wallet.institution.rawValue)]
-            }
-        Terminal.out(json ? JSONObject(fields).json : Table(rows: fields.map { [$0, Self.text($1)] }).text)
-        if case .foreign = code { Terminal.note("\(CodeError.otherWallets)") }
-    }
-
-    private func describe(_ code: MerchantCode) throws -> [(String, any JSONValue)] {
-        let client = try Access.asRegulator(location.workspace)
-        defer { client.close() }
-        let shop = try client.known(code.merchant, in: location.workspace)
-        var fields: [(String, any JSONValue)] = [
-            ("merchant", shop.id.rawValue), ("name", shop.name), ("city", shop.city), ("status", "\(shop.status)"),
-            ("acquirer", shop.acquirer.rawValue), ("currency", code.currency.letters),
-        ]
-        if let amount = code.amount { fields.append(("amount", Money(amount, currency: code.currency.number))) }
-        if let bill = code.bill { fields.append(("bill", bill)) }
-        return fields
-    }
-
-    /// The directory does not know the merchant. So these are the words of whoever has made the code.
-    private func describe(_ code: PrintedCode) -> [(String, any JSONValue)] {
-        var fields: [(String, any JSONValue)] = [
-            ("name", code.name), ("city", code.city), ("wallets", code.wallets), ("currency", code.currency.letters),
-        ]
-        if let amount = code.amount { fields.append(("amount", Money(amount, currency: code.currency.number))) }
-        return fields
-    }
-
-    private static func text(_ value: any JSONValue) -> String {
-        switch value {
-        case let words as [String]: words.joined(separator: ", ")
-        case let money as Money: money.description
-        default: value as? String ?? value.json
+    func run() async throws {
+        var facts = CodeFacts()
+        switch try Code(code) {
+        case .merchant(let code):
+            let client = try Access.asRegulator(location.workspace)
+            defer { client.close() }
+            let shop = try await client.known(code.merchant, in: location.workspace)
+            facts = CodeFacts(
+                merchant: shop.id, name: shop.name, city: shop.city, status: "\(shop.status)", acquirer: shop.acquirer,
+                currency: code.currency.letters, amount: code.amount, bill: code.bill)
+        // The directory does not know the merchant. So these are the words of whoever has made the code.
+        case .foreign(let code):
+            facts = CodeFacts(
+                name: code.name, city: code.city, wallets: code.wallets, currency: code.currency.letters,
+                amount: code.amount)
+        // Only the wallet knows whose code it is.
+        case .payer(let code): facts.wallet = code.wallet.institution
         }
+        output.render(facts)
+        if facts.wallets != nil { Terminal.note("\(CodeError.otherWallets)") }
+    }
+}
+
+/// What a QR code says. Each kind of code has some of these.
+private struct CodeFacts: Output {
+    var merchant: MerchantID?
+    var name, city, status: String?
+    var acquirer, wallet: ParticipantID?
+    var wallets: [String]?
+    var currency: String?
+    var amount, bill: UInt64?
+
+    var text: String {
+        let number = currency.flatMap { CurrencyCode(letters: $0) }?.number ?? 0
+        let rows: [(String, (any CustomStringConvertible)?)] = [
+            ("merchant", merchant), ("name", name), ("city", city), ("status", status), ("acquirer", acquirer),
+            ("wallet", wallet), ("wallets", wallets?.joined(separator: ", ")), ("currency", currency),
+            ("amount", amount.map { Money($0, currency: number) }), ("bill", bill),
+        ]
+        return Table(rows: rows.compactMap { name, value in value.map { [name, $0.description] } }).text
     }
 }
 
 extension SuanpanClient {
     /// What the directory says about a merchant.
-    func known(_ merchant: MerchantID, in workspace: Workspace) throws -> Merchant {
-        if let known = try self.merchant(merchant) { return known }
+    func known(_ merchant: MerchantID, in workspace: Workspace) async throws -> Merchant {
+        if let known = try await self.merchant(merchant) { return known }
         throw LaunchError.failed(
             "there is no merchant \(merchant): 'suanpan participants list --merchants\(workspace.flag)' shows all of "
                 + "them")
     }
 
     /// The currency in which a merchant is paid. Only regulators and operators may query it.
-    func currency(of merchant: Merchant) throws -> CurrencyCode {
-        let number = try position(of: merchant.acquirer).currency
+    func currency(of merchant: Merchant) async throws -> CurrencyCode {
+        let number = try await position(of: merchant.acquirer).currency
         if let currency = CurrencyCode(number: number) { return currency }
         throw LaunchError.failed(
             "acquirer \(merchant.acquirer) has the currency \(number), and ISO 4217 has none with this number")
@@ -96,8 +94,8 @@ extension SuanpanClient {
 
 extension WalletGroup {
     /// Reads the option `--wallet`.
-    init(flag option: ParticipantOption?, in workspace: Workspace) throws {
-        let institution = try (option ?? .first).id(in: workspace, flag: "--wallet")
+    init(flag option: ParticipantOption?, in workspace: Workspace) async throws {
+        let institution = try await (option ?? .first).id(in: workspace, flag: "--wallet")
         guard let known = WalletGroup.run(by: institution) else {
             let all = WalletGroup.all.map { "\($0.institution)" }.joined(separator: ", ")
             throw FlagError("--wallet \(institution): only these institutions run wallets: \(all)")

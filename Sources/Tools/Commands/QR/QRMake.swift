@@ -6,7 +6,7 @@ import LocalCluster
 import SuanpanClient
 import Text
 
-struct QRMake: ParsableCommand {
+struct QRMake: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "make", abstract: "Make the QR code that a merchant or a payer presents.",
         discussion: """
@@ -23,13 +23,13 @@ struct QRMake: ParsableCommand {
     var amount: MoneyOption?
     @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
     @Option(help: "In a merchant's code: the number of the bill.") var bill: UInt64?
-    @Option(help: "A payer's bank and account: BANK:ACCOUNT.") var payer: String?
+    @Option(help: "A payer's bank and account: BANK:ACCOUNT, as in 17:9001.") var payer: CustomerAccount?
     @Option(help: "In a payer's code: the institution that runs the wallet (default: 1).") var wallet:
         ParticipantOption?
     @Option(help: "Also draw the code into this file.", completion: .file(extensions: ["svg"])) var svg: String?
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    func run() async throws {
         guard (merchant == nil) != (payer == nil) else {
             throw FlagError("give --merchant or --payer, and not both: whose code is it?")
         }
@@ -37,38 +37,37 @@ struct QRMake: ParsableCommand {
             throw FlagError("--amount, --currency and --bill go with --merchant")
         }
         if merchant != nil, wallet != nil { throw FlagError("--wallet goes with --payer") }
-        let wallet = try WalletGroup(flag: wallet, in: location.workspace)
-        let account = try payer.map { try CustomerAccount($0, flag: "payer", in: location.workspace) }
+        let wallet = try await WalletGroup(flag: wallet, in: location.workspace)
+        let bank = try await payer?.bank.id(in: location.workspace, flag: "--payer")
         try LoadSetup.requireWritable(svg, flag: "svg")
         let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
         if let merchant {
-            let shop = try client.known(MerchantID(merchant), in: location.workspace)
-            let own = try client.currency(of: shop)
+            let shop = try await client.known(MerchantID(merchant), in: location.workspace)
+            let own = try await client.currency(of: shop)
             try currency?.require(own.number, of: "merchant \(shop.id)")
             let code = MerchantCode(
                 merchant: shop.id, currency: own, amount: try amount?.minorUnits(in: own.number), bill: bill)
             let example = amount == nil ? " --amount \(Money(1_999, currency: own.number).decimal)" : ""
             try show(code.text(for: shop), for: "\(shop.name), \(shop.city)", options: "--from 17:9001\(example)")
-        } else if let account {
-            let code = try issue(by: wallet, to: account, client)
-            try show(
-                code.text, for: "a customer of bank \(account.bank)", options: "--merchant 5001 --amount 19.99")
+        } else if let payer, let bank {
+            let code = try await issue(by: wallet, to: payer.number, at: bank, client)
+            try show(code.text, for: "a customer of bank \(bank)", options: "--merchant 5001 --amount 19.99")
         }
     }
 
     /// Makes a code, and lets the wallet remember whose it is.
     private func issue(
-        by wallet: WalletGroup, to account: CustomerAccount, _ client: SuanpanClient
-    ) throws -> PayerCode {
+        by wallet: WalletGroup, to account: UInt64, at bank: ParticipantID, _ client: SuanpanClient
+    ) async throws -> PayerCode {
         var random = SystemRandomNumberGenerator()
         let code = PayerCode(of: wallet, using: &random)
-        let id = try client.newID(debtor: account.bank, instructing: wallet.institution)
+        let id = try await client.newID(debtor: bank, instructing: wallet.institution)
         let end = Clocks.wall().milliseconds + 60_000
         // If today was closed early, the payment belongs to tomorrow, and the code is good until midnight.
         let midnight = client.topology.calendar.start(of: id.day).milliseconds
         let issued = IssuedCode(
-            payment: id, account: account.number, acceptBy: end > midnight ? UInt32(end - midnight) : 1)
+            payment: id, account: account, acceptBy: end > midnight ? UInt32(end - midnight) : 1)
         try location.workspace.remember(code.text, issued)
         return code
     }
@@ -81,9 +80,10 @@ struct QRMake: ParsableCommand {
             throw LaunchError.failed("the text has \(text.utf8.count) bytes, too many for a QR code")
         }
         if let svg { try LoadSetup.write(picture.svg, to: svg) }
-        if json { return Terminal.out((["code": text] as JSONObject).json) }
-        Terminal.out(picture.picture(hasColours: Terminal.hasColours))
-        Terminal.out("The QR code of \(owner). To pay with it, for example:")
-        Terminal.out("  suanpan qr pay \(text.shellWord) \(options)\(location.workspace.flag)")
+        let lines = [
+            picture.picture(hasColours: Terminal.hasColours), "The QR code of \(owner). To pay with it, for example:",
+            "  suanpan qr pay \(text.shellWord) \(options)\(location.workspace.flag)",
+        ]
+        output.render(["code": text], text: lines.joined(separator: "\n"))
     }
 }

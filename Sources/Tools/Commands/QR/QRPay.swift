@@ -7,7 +7,7 @@ import LocalCluster
 import SuanpanClient
 import Text
 
-struct QRPay: ParsableCommand {
+struct QRPay: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay with a QR code.",
         discussion: """
@@ -21,34 +21,31 @@ struct QRPay: ParsableCommand {
               suanpan qr make --merchant 5001 --json | cut -d'"' -f4 > code.txt
               suanpan qr pay "$(cat code.txt)" --from 17:9001 --amount 19.99
             """)
-    @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The QR code's text, in quotes.") var code: String
-    @Option(help: "With a merchant's code: the payer's bank and account, BANK:ACCOUNT.") var from: String?
+    @Option(help: "With a merchant's code: the payer's bank and account, BANK:ACCOUNT.") var from: CustomerAccount?
     @Option(help: "With a merchant's code: the institution that runs the payer's wallet (default: 1).")
     var wallet: ParticipantOption?
     @Option(help: "With a payer's code: the merchant's number in the directory.") var merchant: UInt64?
     @Option(help: "The amount, as in 19.99, unless the merchant's code has it.") var amount: MoneyOption?
     @Option(help: "The ISO 4217 code, as in CNY (default: the merchant's currency).") var currency: CurrencyOption?
-    @Option(help: "To try again: the id of the payment, as the first try has shown it.") var id: String?
+    @Option(help: "To try again: the id of the payment, as the first try has shown it.") var id: TransactionID?
     @Flag(help: "Request authorisation from the payer's bank.") var authorise = false
-    @Option(help: "With --authorise: how long to wait for the outcome, as in 5s.") var wait = "10s"
-    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
-    @Flag(help: "Print JSON.") var json = false
+    @Option(in: DurationOption.waits, help: "With --authorise: how long to wait for the outcome, as in 5s.")
+    var wait = DurationOption(seconds: 10)
+    @OptionGroup var options: PaymentOptions
 
-    func run() throws {
-        let given = try id.map { try parseID($0) }
+    func run() async throws {
         switch try Code(code) {
-        case .merchant(let code): try pay(code, as: given)
-        case .payer(let code): try pay(code, as: given)
+        case .merchant(let code): try await pay(code)
+        case .payer(let code): try await pay(code)
         case .foreign: throw CodeError.otherWallets
         }
     }
 
-    /// - Parameter given: the id of the first try; `nil` = this is the first try.
-    private func pay(_ code: MerchantCode, as given: TransactionID?) throws {
+    private func pay(_ code: MerchantCode) async throws {
         if merchant != nil { throw FlagError("--merchant goes with a payer's code, and this is a merchant's code") }
         guard let from else { throw FlagError("missing: --from BANK:ACCOUNT, the account that pays") }
-        let account = try CustomerAccount(from, flag: "from", in: location.workspace)
+        let bank = try await from.bank.id(in: options.workspace, flag: "--from")
         try currency?.require(code.currency.number, of: "the QR code")
         let entered = try self.amount?.minorUnits(in: code.currency.number)
         if let wanted = code.amount, let entered, entered != wanted {
@@ -57,48 +54,47 @@ struct QRPay: ParsableCommand {
         guard let amount = code.amount ?? entered else {
             throw FlagError("missing: --amount, because the code leaves it to the payer")
         }
-        let institution = try WalletGroup(flag: wallet, in: location.workspace).institution
-        let client = try Access.asParticipant(institution, location.workspace, timeoutSeconds: timeout.seconds)
+        let institution = try await WalletGroup(flag: wallet, in: options.workspace).institution
+        let client = try options.client(of: institution)
         defer { client.close() }
-        let shop = try payee(code.merchant, client)
-        var id = try client.id(given: given, debtor: account.bank, instructing: institution)
-        if code.isForOnePurchase { id = id.forPurchase(with: self.code, from: account.number) }
+        let shop = try await payee(code.merchant, client)
+        var id = try await client.id(given: id, debtor: bank, instructing: institution)
+        if code.isForOnePurchase { id = id.forPurchase(with: self.code, from: from.number) }
         var payment = shop.payment(
-            id, kind: .qrMerchantPresented, amount: amount, currency: code.currency.number, from: account.number)
+            id, kind: .qrMerchantPresented, amount: amount, currency: code.currency.number, from: from.number)
         payment.reference = code.bill ?? 0
-        try send(payment, as: given, to: shop, client, isForOnePurchase: code.isForOnePurchase)
+        try await send(payment, to: shop, client, isForOnePurchase: code.isForOnePurchase)
     }
 
-    private func pay(_ code: PayerCode, as given: TransactionID?) throws {
+    private func pay(_ code: PayerCode) async throws {
         if from != nil || wallet != nil {
             throw FlagError("--from and --wallet go with a merchant's code, and this is a payer's code")
         }
         guard let merchant, let amount else {
             throw FlagError("missing: --merchant and --amount, because a payer's code does not say them")
         }
-        let reader = try Access.asRegulator(location.workspace, timeoutSeconds: timeout.seconds)
+        let reader = try options.regulator()
         defer { reader.close() }
-        let shop = try payee(MerchantID(merchant), reader)
-        let currency = try reader.currency(of: shop)
+        let shop = try await payee(MerchantID(merchant), reader)
+        let currency = try await reader.currency(of: shop)
         try self.currency?.require(currency.number, of: "merchant \(shop.id)")
         let minorUnits = try amount.minorUnits(in: currency.number)
-        guard let issued = try location.workspace.issuedCode(code.text) else {
+        guard let issued = try options.workspace.issuedCode(code.text) else {
             throw LaunchError.failed(
                 "the wallets of institution \(code.wallet.institution) have not issued this code: the payer's wallet "
                     + "must make a new one")
         }
-        let client = try Access.asParticipant(
-            code.wallet.institution, location.workspace, timeoutSeconds: timeout.seconds)
+        let client = try options.client(of: code.wallet.institution)
         defer { client.close() }
         var payment = shop.payment(
             issued.payment, kind: .qrConsumerPresented, amount: minorUnits, currency: currency.number,
             from: issued.account)
         payment.acceptBy = issued.acceptBy
-        try send(payment, as: given, to: shop, client, isForOnePurchase: true)
+        try await send(payment, to: shop, client, isForOnePurchase: true)
     }
 
-    private func payee(_ id: MerchantID, _ client: SuanpanClient) throws -> Merchant {
-        let shop = try client.known(id, in: location.workspace)
+    private func payee(_ id: MerchantID, _ client: SuanpanClient) async throws -> Merchant {
+        let shop = try await client.known(id, in: options.workspace)
         guard shop.status == .active else {
             throw LaunchError.failed("merchant \(id) is \(shop.status), so nobody may pay it")
         }
@@ -107,35 +103,24 @@ struct QRPay: ParsableCommand {
 
     /// - Parameter isForOnePurchase: whether the id of the payment follows from the code.
     private func send(
-        _ payment: Instruction, as given: TransactionID?, to shop: Merchant,
+        _ payment: Instruction, to shop: Merchant,
         _ client: SuanpanClient, isForOnePurchase: Bool
-    ) throws {
-        if let given, given != payment.id {
-            throw FlagError("--id \(given) belongs to another code or account: repeat those of the first try")
+    ) async throws {
+        if let id, id != payment.id {
+            throw FlagError("--id \(id) belongs to another code or account: repeat those of the first try")
         }
         var payment = payment
         if authorise { payment.requestAuthorisation() }
-        let maximumWait = try parseWait(wait)
-        let plan = "submitting \(payment.money) to \(shop.name), \(shop.city)"
         let maker = payment.kind == .qrMerchantPresented ? "the merchant" : "the payer's wallet"
-        let conflict =
-            isForOnePurchase
-            ? "\(maker) must make a new code, because this one was used for another payment"
-            : "the first payment with this id was different"
-        let result = try payOnce(payment.id, plan, in: location.workspace, conflict: conflict) {
-            try client.pay(payment, maximumWait: maximumWait)
-        }
-        let isTooLate =
-            switch result {
-            case .decided(let decision): decision.outcome == .acceptByPassed || decision.outcome == .dayClosed
-            case .expired: true
-            default: false
-            }
+        let conflict = "\(maker) must make a new code, because this one was used for another payment"
+        let report = try await options.payOnce(
+            payment, "submitting \(payment.money) to \(shop.name), \(shop.city)", with: client,
+            isRepeated: isForOnePurchase || id != nil, wait: wait.duration, conflict: isForOnePurchase ? conflict : nil)
+        let isTooLate = report.result == .expired || report.outcome == .acceptByPassed || report.outcome == .dayClosed
         if isTooLate, payment.acceptBy != 0 {
             Terminal.note("this code is too old: the payer's wallet must make a new one")
         }
-        try PaymentText.report(
-            payment.id, result, isRepeated: isForOnePurchase || given != nil, json: json, in: location.workspace)
+        try options.finish(report)
     }
 }
 

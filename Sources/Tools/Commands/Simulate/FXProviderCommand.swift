@@ -4,11 +4,11 @@ import Client
 import CommandSupport
 import LocalCluster
 import Participants
-import Settlement
+import ServiceLifecycle
 import SuanpanClient
 import Text
 
-struct FXProviderCommand: ParsableCommand {
+struct FXProviderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fx-provider", abstract: "Simulate the FX providers of a cluster, until Ctrl-C.",
         discussion: """
@@ -26,31 +26,33 @@ struct FXProviderCommand: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
 
-    func run() throws {
-        Interrupts.install()
-        let watch = try ExchangeWatch(location.workspace)
-        defer { watch.close() }
-        try watch.catchUp()
+    func run() async throws {
+        try await interruptible {
+            try await cancelWhenGracefulShutdown { try await ExchangeWatch.run(in: location.workspace, serve) }
+        }
+    }
+
+    @Sendable private func serve(_ watch: ExchangeWatch) async throws {
         Terminal.note("the FX providers exchange money now")
-        while Interrupts.count == 0 {
-            try watch.requireSubscription()
-            let records = watch.takeSteps().compactMap { record(of: $0, watch) }
-            for (record, completion) in zip(records, try watch.client.submit(records)) {
+        while true {
+            var records: [Instruction] = []
+            for step in watch.takeSteps() { if let record = await record(of: step, watch) { records.append(record) } }
+            for (record, completion) in zip(records, try await watch.client.submit(records)) {
                 watch.receive(completion.result, of: record)
                 report(record, completion.result)
             }
-            if records.isEmpty { Deadline.pause(milliseconds: 10) }
+            // Steps become due with time too, not only with events.
+            if records.isEmpty { try await Task.sleep(for: .milliseconds(10)) }
         }
-        throw ExitCode(ExitStatus.interrupted)
     }
 
     /// `nil` if there is no id for a refund, because its shard has no leader now. Then the step comes again.
-    private func record(of step: ExchangeBook.Step, _ watch: ExchangeWatch) -> Instruction? {
+    private func record(of step: ExchangeBook.Step, _ watch: ExchangeWatch) async -> Instruction? {
         switch step {
         case .send(let record): return record
         case .refund(let amount, let payment):
             let provider = payment.creditor
-            guard let id = try? watch.client.newID(debtor: provider, instructing: provider) else { return nil }
+            guard let id = try? await watch.client.newID(debtor: provider, instructing: provider) else { return nil }
             return Instruction.refund(amount, of: payment, id: id)
         }
     }
@@ -62,7 +64,7 @@ struct FXProviderCommand: ParsableCommand {
             case .reject: "decline of"
             default: record.kind == .refund ? "refund" : "destination leg"
             }
-        let outcome = PaymentText.describe(record.id, result, isRepeated: true, in: location.workspace)
+        let outcome = PaymentReport(record.id, result, isRepeated: true, in: location.workspace).headline
         Terminal.out("\(action) \(record.id), \(record.money) to \(record.creditor): \(outcome)")
     }
 }

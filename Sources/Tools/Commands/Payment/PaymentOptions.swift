@@ -1,0 +1,122 @@
+import ArgumentParser
+import ClearingModel
+import Client
+import CommandSupport
+import LocalCluster
+import SuanpanClient
+
+/// What all commands that pay have in common: their options, and how they submit, wait and report.
+struct PaymentOptions: ParsableArguments {
+    @OptionGroup var location: WorkspaceOptions
+    @Option(in: DurationOption.timeouts, help: "How long to wait for the cluster's reply.")
+    var timeout = DurationOption(seconds: 10)
+    @OptionGroup var output: OutputOptions
+
+    var workspace: Workspace { location.workspace }
+
+    func client(of participant: ParticipantID) throws -> SuanpanClient {
+        try Access.asParticipant(participant, workspace, timeout: timeout.duration)
+    }
+
+    func regulator() throws -> SuanpanClient { try Access.asRegulator(workspace, timeout: timeout.duration) }
+
+    /// The currency of a payment without `--currency`: that of the debtor. If it cannot be read, the option is
+    /// required.
+    func currency(_ given: CurrencyOption?, of debtor: ParticipantID) async throws(FlagError) -> UInt16 {
+        if let given { return given.number }
+        do {
+            let client = try regulator()
+            defer { client.close() }
+            return try await client.currency(of: debtor, in: workspace)
+        } catch {
+            // A usage error, because exit code 1 would say that an earlier try with the same id was rejected too.
+            throw FlagError("give --currency, because that of debtor \(debtor) cannot be read: \(error)")
+        }
+    }
+
+    /// `17 → 2`, with names for people.
+    func route(from debtor: ParticipantID, to creditor: ParticipantID) async -> String {
+        let names = await ParticipantNames(of: output.json ? [] : [debtor, creditor], in: workspace)
+        return "\(names.label(debtor)) → \(names.label(creditor))"
+    }
+
+    /// Submits a payment. If it needs authorisation, waits for the response.
+    ///
+    /// - Parameters:
+    ///   - isRepeated: whether this id may have been sent before.
+    ///   - wait: how long to wait for the response. After that the payment is still `reserved`.
+    ///   - hint: what Ctrl-C does meanwhile.
+    func pay(
+        _ payment: Instruction, with client: SuanpanClient, isRepeated: Bool, wait: Duration,
+        hint: String = Self.usualHint
+    ) async throws -> PaymentReport {
+        let result = try await RecordResult {
+            let first = try await client.submit(payment)
+            guard first.outcome == .reserved, let authoriser = payment.authoriser else { return first }
+            Terminal.note(
+                "\(payment.id)  awaiting authorisation by participant \(authoriser)" + (wait > .zero ? "; \(hint)" : "")
+            )
+            return (try? await client.finalOutcome(of: payment.id, within: wait)) ?? first
+        }
+        return PaymentReport(payment.id, result, to: payment.creditor, isRepeated: isRepeated, in: workspace)
+    }
+
+    /// The same for a payment that the user can type again with `--id`. Then it is paid only once.
+    ///
+    /// - Parameters:
+    ///   - plan: what the payment does, as in `submitting CNY 52.00, 17 → 2`.
+    ///   - conflict: what to say if another payment has this id; `nil` = just that.
+    func payOnce(
+        _ payment: Instruction, _ plan: String, with client: SuanpanClient, isRepeated: Bool, wait: Duration,
+        hint: String = Self.usualHint, conflict: String? = nil
+    ) async throws -> PaymentReport {
+        // Ctrl-C may end the command at any time, so the user must know the id before the payment is sent.
+        Terminal.note("\(payment.id)  \(plan); to retry, give this --id")
+        let report = try await pay(payment, with: client, isRepeated: isRepeated, wait: wait, hint: hint)
+        if case .conflict = report.result {
+            throw LaunchError.failed(
+                (conflict ?? "the first payment with this id was different")
+                    + ": 'suanpan payment \(payment.id)\(workspace.flag)' shows its outcome")
+        }
+        if report.result == .unknown {
+            Terminal.note("no reply in time: run the command again with --id \(payment.id), and nobody is paid twice")
+        }
+        return report
+    }
+
+    /// Prints the report. Unless the payment is accepted, ends the command with its exit code.
+    ///
+    /// - Parameters:
+    ///   - more: further fields of the JSON object.
+    ///   - text: what people read in place of the report's own text.
+    func finish(_ report: PaymentReport, adding more: some Encodable = [String: Int](), text: String? = nil) throws {
+        output.render(Joined(first: report, second: more), text: text ?? report.text)
+        if report.exitStatus != ExitStatus.ok { throw ExitCode(report.exitStatus) }
+    }
+
+    static let usualHint = "Ctrl-C ends the wait, not the payment"
+}
+
+/// One JSON object with the fields of two.
+private struct Joined<Second: Encodable>: Encodable {
+    let first: PaymentReport
+    let second: Second
+
+    func encode(to encoder: any Encoder) throws {
+        try first.encode(to: encoder)
+        try second.encode(to: encoder)
+    }
+}
+
+extension SuanpanClient {
+    /// The id of a payment that the user can type again with `--id`. Then it is paid only once.
+    ///
+    /// - Parameter given: the id of the first try; `nil` = this is the first try, so it gets a new id.
+    func id(given: TransactionID?, debtor: ParticipantID, instructing: ParticipantID) async throws -> TransactionID {
+        guard let given else { return try await newID(debtor: debtor, instructing: instructing) }
+        guard given.debtor == debtor, given.instructing == instructing else {
+            throw FlagError("--id \(given): the id that the first try has shown begins with \(debtor)-\(instructing)-")
+        }
+        return given
+    }
+}

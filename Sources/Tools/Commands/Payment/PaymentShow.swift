@@ -1,0 +1,132 @@
+import ArgumentParser
+import ClearingModel
+import Client
+import CommandSupport
+import LocalCluster
+import SuanpanClient
+import Text
+import Wire
+
+struct PaymentShow: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show", abstract: "Show a payment, its outcome, and what to do next.",
+        discussion: """
+            Its debtor, instructing participant and creditor may look too (--as). Others find nothing.
+
+            Exit codes: 0 accepted, 1 rejected, voided or not found, 2 unknown or awaiting authorisation.
+
+            Examples:
+              suanpan pay --id 17-1-$(TZ=UTC-8 date +%Y%m%d)-1 --creditor 2 --amount 52.00
+              suanpan payment 17-1-$(TZ=UTC-8 date +%Y%m%d)-1
+            """)
+    @Argument(help: "\(TransactionID.form).") var id: TransactionID
+    @Option(name: .customLong("as"), help: "Look with this participant's certificate (default: the regulator's).")
+    var viewer: ParticipantOption?
+    @Flag(help: "If it has no final outcome yet, void it: it can never be paid.") var void = false
+    @OptionGroup var options: PaymentOptions
+
+    func run() async throws {
+        let workspace = options.workspace
+        let viewer = try await chosenViewer()
+        let client = try viewer.map(options.client) ?? options.regulator()
+        defer { client.close() }
+        var fetched: FetchReply?
+        let result = try await RecordResult {
+            let voided = void ? try await client.submit(.queryOrVoid(id)) : nil
+            do { fetched = try await client.send(FetchRequest(id)) } catch  where voided != nil {
+                // The outcome is known. So no error may hide it.
+            }
+            return voided ?? fetched!.decision
+        }
+        let report = PaymentReport(id, result, to: fetched?.payment?.creditor, isRepeated: true, in: workspace)
+        guard case .decided(let decision) = result, decision.status != .notFound else {
+            if case .decided = result, let viewer, viewer != id.debtor, viewer != id.instructing {
+                // The payment may be accepted, so the exit code must not be 1.
+                Terminal.note("participant \(viewer) sees only its own payments, and this id does not name it")
+                options.output.render(report, text: "\(id)  \(report.headline)")
+                throw ExitCode(ExitStatus.unknown)
+            }
+            return try options.finish(report)
+        }
+        var details = PaymentDetails(id, fetched?.payment, decision.outcome)
+        // The outcome is known. So no error may hide it.
+        if decision.outcome?.repairedBy != nil {
+            details.paidBy = try? await client.payment(insteadOf: id)?.description
+        }
+        if decision.outcome == .accepted { details.isSettled = try? await client.windows().settled >= decision.window }
+        let names = await ParticipantNames(of: options.output.json ? [] : details.parties, in: workspace)
+        // Not every payment has money: a signing may only make an agreement. So this is about the window.
+        let window = details.isSettled.map { "window \(decision.window) is \($0 ? "settled" : "not settled yet")" }
+        let last = details.paidBy.map { "paid instead by \($0)" } ?? report.advice ?? window
+        let lines = ["\(id)  \(report.headline)", details.text(names), last].compactMap { $0 }
+        try options.finish(report, adding: details, text: lines.joined(separator: "\n"))
+    }
+
+    /// Whose certificate to use; `nil` = the regulator's. A participant's own workspace has only its own certificate.
+    private func chosenViewer() async throws -> ParticipantID? {
+        let certificates = options.workspace.certificates
+        if let viewer { return try await viewer.id(in: options.workspace, flag: "--as") }
+        if void { return id.instructing }
+        if FileStore.exists(certificates.certificate("regulator")) { return nil }
+        let own = certificates.participants
+        return [id.instructing, id.debtor].first(where: own.contains) ?? own.first
+    }
+}
+
+/// What `suanpan payment` shows besides the outcome. A voided id has no body, and a creditor may not see every one.
+package struct PaymentDetails: Encodable {
+    let debtor, instructing: ParticipantID
+    var creditor, authoriser: ParticipantID?
+    /// In minor units.
+    var amount: UInt64?
+    var currency: UInt16?
+    var kind: String?
+    var reference, merchant, agreement: UInt64?
+    /// The payment that this one refunds, or that a note names.
+    var related: String?
+    /// What has become of the authorisation request.
+    var authorisation: String?
+    var isSettled: Bool?
+    /// The payment that has paid for the purchase after this one had failed.
+    var paidBy: String?
+
+    package init(_ id: TransactionID, _ record: Instruction?, _ outcome: Outcome?) {
+        (debtor, instructing) = (id.debtor, id.instructing)
+        guard let record, record.kind != .queryOrVoid else { return }
+        func given(_ number: UInt64) -> UInt64? { number == 0 ? nil : number }
+        kind = record.kind.map { "\($0)" }
+        related = record.relatedPayment?.description
+        if record.kind != .note { (amount, currency) = (record.amount, record.currency) }
+        creditor = record.creditor == .none ? nil : record.creditor
+        reference = given(record.reference)
+        // Refunds and exchanges keep other things in these fields.
+        if record.product == .payment || record.kind == .sign {
+            (merchant, agreement) = (given(record.merchant), given(record.agreement))
+        }
+        authoriser = record.authoriser
+        authorisation =
+            switch record.act {
+            case .accept: "approved"
+            case .reject: "declined"
+            case .cancel: "cancelled"
+            case .expire: "timed out"
+            default: authoriser == nil ? nil : outcome == .reserved ? "pending" : "not requested"
+            }
+    }
+
+    var parties: [ParticipantID] { [debtor, instructing] + [creditor].compactMap { $0 } }
+
+    package func text(_ names: ParticipantNames) -> String {
+        let response = authoriser.map { "\(authorisation ?? ""); authoriser \(names.label($0))" }
+        let rows: [(String, String?)] = [
+            ("amount", amount.map { "\(Money($0, currency: currency ?? 0))" }), ("debtor", names.label(debtor)),
+            ("creditor", creditor.map { names.label($0) }), ("instructed by", names.label(instructing)), ("kind", kind),
+            ("reference", reference?.description), ("merchant", merchant?.description),
+            ("agreement", agreement?.description), ("related to", related),
+            ("authorisation", response ?? (amount == nil ? nil : "none")),
+        ]
+        return rows.compactMap { name, value in
+            value.map { "  " + name + String(repeating: " ", count: 15 - name.count) + $0 }
+        }.joined(separator: "\n")
+    }
+}
