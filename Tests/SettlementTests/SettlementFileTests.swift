@@ -2,6 +2,7 @@ import ClearingModel
 import ISO20022
 import Settlement
 import Testing
+import Text
 
 /// The settlement file: CSV with the sums in the last line, and an ISO 20022 message.
 struct SettlementFileTests {

@@ -31,12 +31,12 @@ package struct OwnPayments: Sendable {
         var lines = CSVLines(bytes)
         var errors = Errors()
         var names: [String] = []
-        if lines.advance() { names = lines.fields.indices.map { lines.text($0).lowercased() } }
+        if lines.advance(), lines.error == nil { names = lines.texts.map { $0.lowercased() } }
         let amountColumns = Self.amountNames.map { names.firstIndex(of: $0.lowercased()) }
         guard let idColumn = names.firstIndex(of: "id"), let amountColumn = amountColumns[0] ?? amountColumns[1],
             amountColumns.contains(nil), !names.contains("amount")
         else {
-            errors.add(Self.headerError(names, currency))
+            errors.add(lines.error ?? Self.headerError(names, currency))
             throw errors
         }
         let isDecimal = amountColumns[0] == nil
@@ -51,9 +51,9 @@ package struct OwnPayments: Sendable {
         payments.reserveCapacity(bytes.count / 32)
         var ids = IDReader()
         while lines.advance() {
-            guard lines.fields.count == names.count else {
-                let reason = "\(lines.fields.count) fields where the first line has \(names.count)"
-                errors.add(FileError(line: lines.number, reason: reason))
+            guard lines.error == nil, lines.count == names.count else {
+                let reason = "\(lines.count) fields where the first line has \(names.count)"
+                errors.add(lines.error ?? FileError(line: lines.number, reason: reason))
                 continue
             }
             let id = ids.id(lines.field(idColumn))

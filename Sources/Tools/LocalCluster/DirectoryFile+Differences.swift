@@ -93,7 +93,7 @@ extension DirectoryFile {
     }
 
     private static func fields(csv: String) -> [(column: String, text: String)] {
-        var errors: [CSVTable.FieldError] = []
+        var errors: [FileError] = []
         let table = CSVTable(csv, errors: &errors)
         return zip(table.header, table.rows.joined()).map { ($0.text, $1.text) }
     }

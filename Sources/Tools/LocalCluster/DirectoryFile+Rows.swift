@@ -7,7 +7,7 @@ import Wire
 struct RowReader {
     let names: [String]
     let fields: [CSVTable.Field]
-    private(set) var errors: [CSVTable.FieldError] = []
+    private(set) var errors: [FileError] = []
     /// The columns in which the row has a value, without their units.
     var named: Set<String> { Set(names.filter { field($0) != nil }.map(DirectoryFile.withoutUnit)) }
     /// Names the participant, permission or merchant of the row, also if other fields are wrong.

@@ -79,9 +79,9 @@ package struct DirectoryFile: Sendable {
     /// All errors in a file. If there is one, nothing from the file is imported.
     package struct ImportError: Error, Sendable, CustomStringConvertible {
         package var file: String
-        package var errors: [CSVTable.FieldError]
+        package var errors: [FileError]
 
-        package init(file: String, errors: [CSVTable.FieldError]) {
+        package init(file: String, errors: [FileError]) {
             self.file = file
             self.errors = errors
         }
@@ -104,7 +104,7 @@ package struct DirectoryFile: Sendable {
     package init(text: String, file: String) throws(ImportError) {
         changes = []
         lines = []
-        var errors: [CSVTable.FieldError] = []
+        var errors: [FileError] = []
         let table = CSVTable(text, errors: &errors)
         let names = table.header.map(\.text)
         let content = Content(columns: names)
@@ -132,16 +132,17 @@ package struct DirectoryFile: Sendable {
         }
         if table.rows.isEmpty && errors.isEmpty {
             errors.append(
-                CSVTable.FieldError(line: table.header[0].line, column: 1, reason: "no line follows the header"))
+                FileError(line: table.header[0].line, column: 1, reason: "no line follows the header"))
         }
         guard errors.isEmpty else {
-            throw ImportError(file: file, errors: errors.sorted { ($0.line, $0.column) < ($1.line, $1.column) })
+            throw ImportError(
+                file: file, errors: errors.sorted { ($0.line, $0.column ?? 0) < ($1.line, $1.column ?? 0) })
         }
     }
 
     /// Checks the names of the columns. Returns whether the rows can be read with them.
     private static func hasEveryColumn(
-        _ header: [CSVTable.Field], _ content: Content, _ errors: inout [CSVTable.FieldError]
+        _ header: [CSVTable.Field], _ content: Content, _ errors: inout [FileError]
     ) -> Bool {
         let (known, required) = content.columns
         func choices(_ name: String) -> String {
@@ -168,7 +169,7 @@ package struct DirectoryFile: Sendable {
         let needed = required + (hasDecimals && !required.contains("currency") ? ["currency"] : [])
         let missing = needed.filter { !names.contains($0) }
         errors += missing.map { name in
-            CSVTable.FieldError(
+            FileError(
                 line: header.first?.line ?? 1, column: 1,
                 reason: "column \(choices(name)) is missing: the first line names the columns")
         }
@@ -200,12 +201,12 @@ package struct DirectoryFile: Sendable {
     package func errors(
         existing: [Participant], permissions: [Permission], merchants: Set<MerchantID> = [],
         profiles: [ParticipantProfile] = [], in topology: ClusterTopology
-    ) -> [CSVTable.FieldError] {
+    ) -> [FileError] {
         var known = Dictionary(existing.map { ($0.id, $0) }) { $1 }
         // A permission for the same participants as another one replaces it.
         var allPermissions = Set(permissions.map { Self.key(.permission($0)) })
         var allMerchants = merchants
-        var errors: [CSVTable.FieldError] = []
+        var errors: [FileError] = []
         // The participant that has each BIC and member id, in each currency.
         var owners: [String: ParticipantID] = [:]
         func identifiers(_ profile: ParticipantProfile) -> [(column: String, text: String)] {
@@ -217,7 +218,7 @@ package struct DirectoryFile: Sendable {
         }
         for (change, (line, currency)) in zip(changes, zip(lines, currencies)) {
             func report(_ field: String, because reason: String) {
-                errors.append(CSVTable.FieldError(line: line, column: 1, field: field, reason: reason))
+                errors.append(FileError(line: line, column: 1, field: field, reason: reason))
             }
             func report(_ field: String, _ error: DirectoryError) { report(field, because: error.message) }
             switch change {
@@ -264,13 +265,13 @@ package struct DirectoryFile: Sendable {
             }
         }
         do throws(TooManyParticipants) { try topology.check(participants: known.count) } catch {
-            errors.append(CSVTable.FieldError(line: 1, column: 1, reason: error.description))
+            errors.append(FileError(line: 1, column: 1, reason: error.description))
         }
         if allPermissions.count > Limits.maximumPermissions {
-            errors.append(CSVTable.FieldError(line: 1, column: 1, reason: DirectoryError.tooManyPermissions.message))
+            errors.append(FileError(line: 1, column: 1, reason: DirectoryError.tooManyPermissions.message))
         }
         if allMerchants.count > Limits.maximumMerchants {
-            errors.append(CSVTable.FieldError(line: 1, column: 1, reason: DirectoryError.tooManyMerchants.message))
+            errors.append(FileError(line: 1, column: 1, reason: DirectoryError.tooManyMerchants.message))
         }
         return errors
     }

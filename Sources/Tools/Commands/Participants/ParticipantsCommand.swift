@@ -153,7 +153,7 @@ struct ParticipantsList: ParsableCommand {
     /// The JSON has the columns of the CSV. It also shows defaults, which no import can change.
     private func show(_ table: @autoclosure () -> Table, _ file: @autoclosure () -> String, inDefault: [Bool]? = nil) {
         guard json else { return Terminal.out(csv ? file() : table().text) }
-        var errors: [CSVTable.FieldError] = []
+        var errors: [FileError] = []
         let read = CSVTable(file(), errors: &errors)
         let objects = read.rows.enumerated().map { index, row in
             var fields = zip(read.header, row).map { ($0.text, Self.value($1.text, of: $0.text)) }
