@@ -34,7 +34,7 @@ struct SuanpanClientTests {
         do {
             _ = try await client.position(of: ParticipantID(1))
             #expect(Bool(false))
-        } catch let error as ClientError {
+        } catch {
             guard case .refused(let refusal) = error else { return #expect(Bool(false), "\(error)") }
             #expect(refusal.code == .unauthorised)
         }
