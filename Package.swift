@@ -9,159 +9,152 @@ let strict: [SwiftSetting] =
     [.treatAllWarnings(as: .error)]
     + (Context.environment["SUANPAN_MUTATIONS"] == nil ? [] : [.define("SUANPAN_MUTATIONS")])
 
-/// For code that waits most of its time: commands, the launcher and tests. Without optimisation they compile three
-/// times as fast.
-let quickToBuild = strict + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+/// For tests only. Without optimisation they compile three times as fast.
+let unoptimised = strict + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 
-/// A target of ours. The order of the list below is the order of the layers: a target imports only from rows above it.
-func layer(
-    _ name: String, _ dependencies: [Target.Dependency] = [], settings: [SwiftSetting] = strict
-) -> Target {
-    .target(name: name, dependencies: dependencies, swiftSettings: settings)
+/// The package of each module that is not ours.
+let packages = [
+    "ArgumentParser": "swift-argument-parser", "AsyncAlgorithms": "swift-async-algorithms",
+    "DequeModule": "swift-collections", "Histogram": "hdrhistogram-swift", "Logging": "swift-log",
+    "Mustache": "swift-mustache", "NIOCore": "swift-nio", "NIOEmbedded": "swift-nio", "NIOHTTP1": "swift-nio",
+    "NIOPosix": "swift-nio", "ServiceLifecycle": "swift-service-lifecycle", "Subprocess": "swift-subprocess",
+    "SystemPackage": "swift-system", "UnixSignals": "swift-service-lifecycle", "Yams": "Yams",
+]
+
+/// A target may also import what these modules import.
+func modules(_ names: [String]) -> [Target.Dependency] {
+    names.map { name in packages[name].map { .product(name: name, package: $0) } ?? .target(name: name) }
+}
+
+func name(_ path: String) -> String { String(path.split(separator: "/")[1]) }
+
+func library(_ path: String, _ uses: [String]) -> Target {
+    .target(name: name(path), dependencies: modules(uses), path: "Sources/\(path)", swiftSettings: strict)
+}
+
+func program(_ path: String, _ uses: [String]) -> Target {
+    .executableTarget(name: name(path), dependencies: modules(uses), path: "Sources/\(path)", swiftSettings: strict)
+}
+
+func systemLibrary(_ path: String, pkgConfig: String, apt: String) -> Target {
+    .systemLibrary(name: name(path), path: "Sources/\(path)", pkgConfig: pkgConfig, providers: [.apt([apt])])
+}
+
+/// An example sees only what a program in another package sees.
+func example(_ folder: String) -> Target {
+    .executableTarget(
+        name: "example-\(folder.lowercased())", dependencies: ["SuanpanClient"], path: "docs/examples/\(folder)",
+        packageAccess: false, swiftSettings: strict)
 }
 
 func tests(
-    _ name: String, _ dependencies: [Target.Dependency], resources: [Resource] = [],
-    settings: [SwiftSetting] = quickToBuild
+    _ name: String, _ uses: [String], resources: [Resource] = [], settings: [SwiftSetting] = unoptimised
 ) -> Target {
-    .testTarget(name: name, dependencies: dependencies, resources: resources, swiftSettings: settings)
+    .testTarget(name: name, dependencies: modules(uses), resources: resources, swiftSettings: settings)
 }
-
-let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
-let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
-let nioEmbedded = Target.Dependency.product(name: "NIOEmbedded", package: "swift-nio")
-let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
-let arguments = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
-let collections = Target.Dependency.product(name: "DequeModule", package: "swift-collections")
-let histogram = Target.Dependency.product(name: "Histogram", package: "hdrhistogram-swift")
-let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 
 let package = Package(
     name: "suanpan",
-    products: [.executable(name: "suanpan", targets: ["suanpan"])],
+    products: [
+        .executable(name: "suanpan", targets: ["suanpan"]),
+        .library(name: "SuanpanClient", targets: ["SuanpanClient"]),
+    ],
     dependencies: [
-        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-        .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
+        .package(url: "https://github.com/apple/swift-async-algorithms", from: "1.1.0"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
+        .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
+        .package(url: "https://github.com/apple/swift-system", from: "1.8.0"),
+        .package(url: "https://github.com/swiftlang/swift-subprocess", from: "1.0.0"),
+        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
+        .package(url: "https://github.com/hummingbird-project/swift-mustache", from: "2.1.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
     ],
     targets: [
-        // Sans-IO: no clock, socket, file, thread, random source or Foundation.
-        .target(name: "CChecksum"),
-        layer("ClearingModel"),
-        layer("Text", ["ClearingModel"]),
-        layer("Wire", ["ClearingModel", "CChecksum"]),
-        layer("Raft", ["ClearingModel", "Wire", collections]),
-        layer("Ledger", ["ClearingModel", "Wire"]),
-        layer("LogStore", ["ClearingModel", "Wire", "Raft", "Ledger"]),
-        layer("Engine", ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", collections]),
-        layer("Client", ["ClearingModel", "Wire"]),
-        layer("Settlement", ["ClearingModel", "Text", "Wire", "Ledger"]),
-        // What merchants and payers show: texts and QR codes.
-        layer("Codes", ["ClearingModel", "Text"], settings: quickToBuild),
-        // The machine.
-        .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-        .target(name: "CPlatform"),
-        layer("TLS", ["ClearingModel", "Wire", "COpenSSL", nioCore, nioPosix]),
-        layer(
-            "Node",
+        .target(name: "CChecksum", path: "Sources/Core/CChecksum"),
+        library("Core/ClearingModel", []),
+        library("Core/Wire", ["CChecksum", "ClearingModel"]),
+        library("Core/Ledger", ["Wire"]),
+        library("Core/Raft", ["Wire", "DequeModule"]),
+        library("Core/LogStore", ["Ledger", "Raft"]),
+        library("Core/Engine", ["LogStore"]),
+
+        systemLibrary("Server/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
+        .target(name: "CPlatform", path: "Sources/Server/CPlatform"),
+        library("Server/Configuration", ["Yams"]),
+        library("Server/HTTP", ["NIOCore", "NIOHTTP1", "NIOPosix"]),
+        library("Server/TLS", ["COpenSSL", "Wire", "NIOCore", "NIOPosix"]),
+        library("Server/Node", ["CPlatform", "Engine", "HTTP", "TLS", "Text", "Logging"]),
+
+        library("Client/Client", ["Wire"]),
+        library("Client/SuanpanClient", ["CPlatform", "Client", "TLS"]),
+
+        systemLibrary("Clearing/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
+        library("Clearing/Codes", ["CQREncode", "Text"]),
+        library("Clearing/Settlement", ["Ledger", "Text"]),
+        library("Clearing/ISO20022", ["Settlement"]),
+        library("Clearing/Participants", ["LocalCluster", "Settlement", "Workload"]),
+
+        library("Verification/Audit", ["CChecksum", "Text"]),
+        program("Verification/microbench", ["CPlatform", "LogStore", "TLS"]),
+        library("Verification/Simulation", ["Audit", "Client", "Engine"]),
+        program("Verification/simulator", ["CommandSupport", "Faults", "Simulation", "ArgumentParser"]),
+
+        .target(name: "CEmbedded", path: "Sources/Tools/CEmbedded", exclude: ["console"]),
+        library("Tools/Text", ["ClearingModel"]),
+        library("Tools/Reports", ["Text"]),
+        library("Tools/CommandSupport", ["CPlatform", "Text"]),
+        library("Tools/Embedded", ["CEmbedded", "Text", "Mustache"]),
+        library("Tools/Faults", ["Configuration", "Text"]),
+        library("Tools/Workload", ["SuanpanClient", "Text", "Histogram"]),
+        library(
+            "Tools/LocalCluster",
             [
-                "ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Engine", "TLS", "CPlatform", "Text", nioCore,
-                nioPosix, logging,
+                "CommandSupport", "Faults", "HTTP", "LogStore", "SuanpanClient", "AsyncAlgorithms", "ServiceLifecycle",
+                "Subprocess", "SystemPackage",
             ]),
-        layer("ClientConnection", ["ClearingModel", "Wire", "Client", "TLS", "CPlatform", nioCore, nioPosix]),
-        layer(
-            "Workload",
-            ["ClearingModel", "Wire", "Client", "ClientConnection", "CPlatform", "Text", nioCore, nioPosix, histogram]),
-        layer("Audit", ["ClearingModel", "CChecksum", "Text"]),
-        layer(
-            "Simulation",
-            ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Engine", "Client", "Audit", "Text", collections]),
-        // Files in YAML, and errors that name a line.
-        layer("Settings", [yams], settings: quickToBuild),
-        layer("Faults", ["ClearingModel", "Text", "Settings"], settings: quickToBuild),
-        layer(
-            "LocalCluster", ["ClearingModel", "Wire", "Settlement", "TLS", "CPlatform", "Text", "Settings", "Faults"],
-            settings: quickToBuild),
-        layer("Reports", ["Text"], settings: quickToBuild),
-        // Alerts and a dashboard for Prometheus and Grafana.
-        layer("Monitoring", ["ClearingModel", "Text"], settings: quickToBuild),
-        layer("Chaos", ["ClearingModel", "Text", "Faults", "Reports"], settings: quickToBuild),
-        layer(
-            "Bench", ["ClearingModel", "Workload", "Audit", "LocalCluster", "Text", "Reports"], settings: quickToBuild),
-        // The files of the console's page, as bytes.
-        .target(name: "CConsolePage", exclude: ["console.html", "console.css", "console.js"]),
-        layer(
-            "Console",
+        library("Tools/Admin", ["LocalCluster"]),
+        library("Tools/Console", ["Embedded", "LocalCluster", "Reports"]),
+        library("Tools/Experiments", ["Audit", "Embedded", "LocalCluster", "Reports", "Workload"]),
+        library(
+            "Tools/Commands",
             [
-                "ClearingModel", "Wire", "Text", "Settings", "Faults", "LocalCluster", "Reports", "CConsolePage",
-                nioCore, nioPosix,
-            ],
-            settings: quickToBuild),
-        // What a cluster carries, how long it is enough, and what it costs.
-        layer("Planning", ["ClearingModel", "Text", "LocalCluster", "Reports"], settings: quickToBuild),
-        layer("CommandSupport", ["CPlatform", "Text"], settings: quickToBuild),
-        .executableTarget(
-            name: "simulator",
-            dependencies: [
-                "ClearingModel", "Simulation", "Text", "Settings", "Faults", "CPlatform", "CommandSupport", arguments,
-            ],
-            swiftSettings: strict),
-        .executableTarget(
-            name: "suanpan",
-            dependencies: [
-                "ClearingModel", "Wire", "LogStore", "Client", "Settlement", "Codes", "TLS", "Node", "ClientConnection",
-                "Workload", "Audit", "LocalCluster", "Bench", "CPlatform", "Text", "CommandSupport", "Settings",
-                "Faults", "Chaos", "Reports", "Console", "Planning", "Monitoring", arguments, logging, yams, nioCore,
-                nioPosix,
-            ],
-            swiftSettings: quickToBuild),
-        .executableTarget(
-            name: "microbench",
-            dependencies: ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "TLS", "CPlatform", nioCore],
-            swiftSettings: strict),
-        // What tests share: no product has it.
-        .target(
-            name: "TestKit", dependencies: ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Engine"],
-            path: "Tests/TestKit", swiftSettings: strict),
-        // Tests mirror the sources; ClusterTests starts real processes. Two of them run thousands of random histories,
-        // and are optimised for that.
+                "Admin", "Codes", "Console", "Experiments", "ISO20022", "Node", "Participants", "ArgumentParser",
+                "UnixSignals",
+            ]),
+        program("Tools/suanpan", ["Commands"]),
+
+        example("Bank"),
+        example("Payer"),
+
+        // What tests share.
+        .target(name: "TestKit", dependencies: modules(["Engine"]), path: "Tests/TestKit", swiftSettings: strict),
+        // Two suites run thousands of random histories, and are optimised for that. ClusterTests starts real processes.
+        tests("AuditTests", ["Audit", "TestKit"]),
         tests("ClearingModelTests", ["ClearingModel"]),
-        tests("TextTests", ["ClearingModel", "Text"]),
-        tests("WireTests", ["ClearingModel", "CChecksum", "Wire"]),
-        tests("RaftTests", ["ClearingModel", "Wire", "Raft"], resources: [.copy("Scripts")], settings: strict),
-        tests("LedgerTests", ["ClearingModel", "Wire", "Ledger", "TestKit"]),
-        tests(
-            "LogStoreTests", ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "TestKit"], settings: strict),
-        tests("EngineTests", ["ClearingModel", "Wire", "LogStore", "Engine", "TestKit"]),
-        tests("ClientTests", ["ClearingModel", "Wire", "Client", "TestKit"]),
-        tests("SettlementTests", ["ClearingModel", "Text", "Wire", "Ledger", "Settlement"]),
-        tests("CodesTests", ["ClearingModel", "Text", "Codes"]),
-        tests("TLSTests", ["ClearingModel", "Wire", "TLS", "COpenSSL", nioCore, nioPosix, nioEmbedded]),
-        tests(
-            "NodeTests",
-            ["ClearingModel", "Wire", "LogStore", "TLS", "Text", "Node", "TestKit", nioCore, nioPosix, logging]),
-        tests(
-            "WorkloadTests",
-            ["ClearingModel", "Wire", "Client", "TLS", "ClientConnection", "Workload", "TestKit", nioCore, nioPosix]),
-        tests("AuditTests", ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Audit", "TestKit"]),
-        tests(
-            "SimulationTests",
-            [
-                "ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Engine", "Client", "Audit", "Simulation",
-                "TestKit",
-            ]),
-        tests("FaultsTests", ["ClearingModel", "Settings", "Faults"]),
-        tests("ChaosTests", ["Faults", "Chaos", "Reports", "TestKit"]),
-        tests("LocalClusterTests", ["ClearingModel", "Wire", "TLS", "Settings", "Faults", "LocalCluster", "Text"]),
-        tests(
-            "ConsoleTests",
-            ["ClearingModel", "Wire", "Faults", "LocalCluster", "Reports", "Console", "TestKit", nioCore, nioPosix]),
-        tests("MonitoringTests", ["ClearingModel", "Text", "Engine", "Node", "Monitoring", logging]),
-        tests("PlanningTests", ["ClearingModel", "LocalCluster", "Planning", "TestKit"]),
-        tests("BenchTests", ["ClearingModel", "Workload", "Audit", "LocalCluster", "Bench", "TestKit"]),
-        tests("ClusterTests", ["ClearingModel", "Wire", "TLS", "COpenSSL", "Text", nioCore, yams]),
+        tests("ClientTests", ["Client", "TestKit"]),
+        tests("ClusterTests", ["Node", "SuanpanClient", "Yams"]),
+        tests("CodesTests", ["Codes"]),
+        tests("CommandsTests", ["Commands"]),
+        tests("ConsoleTests", ["Console", "TestKit"]),
+        tests("EmbeddedTests", ["Embedded"]),
+        tests("EngineTests", ["TestKit"]),
+        tests("ExperimentsTests", ["Experiments", "TestKit"]),
+        tests("FaultsTests", ["Faults"]),
+        tests("HTTPTests", ["HTTP"]),
+        tests("LedgerTests", ["TestKit"]),
+        tests("LocalClusterTests", ["LocalCluster"]),
+        tests("LogStoreTests", ["TestKit"], settings: strict),
+        tests("MonitoringTests", ["Embedded", "Node", "Yams"]),
+        tests("NodeTests", ["Node", "TestKit"]),
+        tests("RaftTests", ["Raft"], resources: [.copy("Scripts")], settings: strict),
+        tests("SettlementTests", ["ISO20022", "Participants"]),
+        tests("SimulationTests", ["Simulation", "TestKit"]),
+        tests("TLSTests", ["TLS", "NIOEmbedded"]),
+        tests("TextTests", ["Text"]),
+        tests("WireTests", ["Wire"]),
+        tests("WorkloadTests", ["Participants", "TestKit"]),
     ]
 )

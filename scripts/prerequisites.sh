@@ -12,9 +12,9 @@ fail() { say "$*"; exit 1; }
 missing=()
 command -v git >/dev/null 2>&1 || missing+=(git ca-certificates)
 command -v pkg-config >/dev/null 2>&1 || missing+=(pkg-config)
-if ! { command -v pkg-config && pkg-config --atleast-version=3.0 openssl; } >/dev/null 2>&1; then
-    missing+=(libssl-dev)
-fi
+for library in 'openssl >= 3.0:libssl-dev' libxml-2.0:libxml2-dev libqrencode:libqrencode-dev; do
+    pkg-config --exists "${library%:*}" 2>/dev/null || missing+=("${library##*:}")
+done
 [ -e /usr/include/stdio.h ] || missing+=(libc6-dev)
 compgen -G '/usr/lib/gcc/*/*/libstdc++.so' >/dev/null || missing+=(libstdc++-12-dev)
 for extra in "$@"; do

@@ -3,7 +3,7 @@
 # `scripts/test-clusters.sh` runs all others.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-scripts/prerequisites.sh
+scripts/prerequisites.sh xmllint:libxml2-utils zbarimg:zbar-tools
 unset SUANPAN_MUTATIONS
 printf '\n%(%T)T  %s\n' -1 "Building everything, about 7 minutes the first time; then the tests, about a minute."
 exec swift test --configuration release --disable-testable-imports --disable-xctest \

@@ -33,18 +33,22 @@ struct SourceFile {
         }
     }
 
-    struct NoSources: Error { var folder: String }
+    struct NoSources: Error { var target: String }
 
     /// Every Swift file of a target, in order of name.
     static func all(of target: String) throws -> [SourceFile] {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent().appendingPathComponent("Sources/\(target)")
+        let all = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent().appendingPathComponent("Sources")
+        let root = try FileManager.default.contentsOfDirectory(atPath: all.path)
+            .map { all.appendingPathComponent("\($0)/\(target)") }
+            .first { FileManager.default.fileExists(atPath: $0.path) }
+        guard let root else { throw NoSources(target: target) }
         let names = FileManager.default.enumerator(atPath: root.path)?.compactMap { $0 as? String } ?? []
         let sources = names.filter { $0.hasSuffix(".swift") }.sorted()
-        guard !sources.isEmpty else { throw NoSources(folder: root.path) }
+        guard !sources.isEmpty else { throw NoSources(target: target) }
         return try sources.map { name in
             SourceFile(
-                path: "Sources/\(target)/\(name)",
+                path: "\(target)/\(name)",
                 text: try String(contentsOf: root.appendingPathComponent(name), encoding: .utf8))
         }
     }

@@ -1,50 +1,19 @@
 import Foundation
 import Testing
 
-/// Style that tests itself: the sans-IO targets stay free of clocks, randomness, tasks and unordered iteration, and a
-/// target imports only from the rows above it.
+/// Style that tests itself: the sans-IO targets stay free of clocks, randomness, tasks and unordered iteration, and the
+/// parts that must be independent import nothing of each other.
 struct TidyTests {
-    /// The layers, lowest first: every target with the modules of ours that it may import.
-    private static let layers: [(target: String, above: Set<String>)] = [
-        ("ClearingModel", []),
-        ("Text", ["ClearingModel"]),
-        ("Wire", ["ClearingModel", "CChecksum"]),
-        ("Raft", ["ClearingModel", "Wire"]),
-        ("Ledger", ["ClearingModel", "Wire"]),
-        ("LogStore", ["ClearingModel", "Wire", "Raft", "Ledger"]),
-        ("Engine", ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore"]),
-        ("Client", ["ClearingModel", "Wire"]),
-        ("Settlement", ["ClearingModel", "Text", "Wire", "Ledger"]),
-        ("Codes", ["ClearingModel", "Text"]),
-        ("TLS", ["ClearingModel", "Wire", "COpenSSL"]),
-        ("Node", ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Engine", "TLS", "CPlatform", "Text"]),
-        ("ClientConnection", ["ClearingModel", "Wire", "Client", "TLS", "CPlatform"]),
-        ("Workload", ["ClearingModel", "Wire", "Client", "ClientConnection", "CPlatform", "Text"]),
-        ("Audit", ["ClearingModel", "CChecksum", "Text"]),
-        ("Simulation", ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Engine", "Client", "Audit", "Text"]),
-        ("Settings", []),
-        ("Faults", ["ClearingModel", "Text", "Settings"]),
-        ("LocalCluster", ["ClearingModel", "Wire", "Settlement", "TLS", "CPlatform", "Text", "Settings", "Faults"]),
-        ("Reports", ["Text"]),
-        ("Monitoring", ["ClearingModel", "Text"]),
-        ("Chaos", ["ClearingModel", "Text", "Faults", "Reports"]),
-        ("Bench", ["ClearingModel", "Workload", "Audit", "LocalCluster", "Text", "Reports"]),
-        ("Console", ["ClearingModel", "Wire", "Text", "Settings", "Faults", "LocalCluster", "Reports"]),
-        ("Planning", ["ClearingModel", "Text", "LocalCluster", "Reports"]),
-        ("CommandSupport", ["CPlatform", "Text"]),
-        ("simulator", ["ClearingModel", "Simulation", "Text", "Settings", "Faults", "CPlatform", "CommandSupport"]),
-    ]
-    private static let sansIO = [
-        "ClearingModel", "Text", "Wire", "Raft", "Ledger", "LogStore", "Engine", "Client", "Settlement", "Codes",
-        "Audit", "Simulation",
-    ]
-    /// Files of the audit that read a data directory; its decoder and its model run inside the simulated world.
+    private static let core = ["ClearingModel", "Wire", "Raft", "Ledger", "LogStore", "Engine"]
+    private static let sansIO = core + ["Text", "Client", "Settlement", "Codes", "Audit", "Simulation"]
+    /// Files of the audit that read a data directory; its decoder and its model run inside the simulated world. And the
+    /// one file that uses Foundation's JSON coder.
     private static let withIO: Set<String> = [
-        "Sources/Audit/Decoder/DataFile.swift", "Sources/Audit/Decoder/JournalFile.swift",
-        "Sources/Audit/Decoder/NodeReader.swift",
+        "Audit/Decoder/DataFile.swift", "Audit/Decoder/JournalFile.swift", "Audit/Decoder/NodeReader.swift",
+        "Text/JSON.swift",
     ]
-    /// What a sans-IO target may import besides the rows above it.
-    private static let pureModules: Set<String> = ["DequeModule", "Synchronization"]
+    /// What a sans-IO target may import besides the others.
+    private static let pureModules = ["CChecksum", "CQREncode", "DequeModule", "Synchronization"]
 
     /// Words that have no place in a sans-IO target, with what to use instead.
     private static let forbidden: [(pattern: String, instead: String)] = [
@@ -75,22 +44,27 @@ struct TidyTests {
         }
     }
 
-    @Test func importsGoOnlyUpward() throws {
-        let ours = Set(Self.layers.map(\.target)).union(["CChecksum", "COpenSSL", "CPlatform"])
-        for (target, above) in Self.layers {
-            for file in try SourceFile.all(of: target) {
-                for (number, module) in file.imports {
-                    if ours.contains(module), !above.contains(module) {
-                        Issue.record("\(file.path):\(number): \(target) must not import \(module)")
-                    }
-                    if Self.sansIO.contains(target), !Self.withIO.contains(file.path), !above.contains(module),
-                        !Self.pureModules.contains(module)
-                    {
-                        Issue.record("\(file.path):\(number): sans-IO target \(target) must not import \(module)")
-                    }
-                }
+    private func expectImports(of files: [SourceFile], where isAllowed: (String) -> Bool) {
+        for file in files {
+            for (number, module) in file.imports where !isAllowed(module) {
+                Issue.record("\(file.path):\(number): must not import \(module)")
             }
         }
+    }
+
+    @Test(arguments: sansIO)
+    func sansIOTargetsImportOnlyEachOther(target: String) throws {
+        let allowed = (Self.core.contains(target) ? Self.core : Self.sansIO) + Self.pureModules
+        expectImports(of: try Self.sansIOFiles(of: target), where: allowed.contains)
+    }
+
+    @Test func theAuditSharesNoCodeWithLogAndLedger() throws {
+        expectImports(of: try SourceFile.all(of: "Audit")) { $0 == "ClearingModel" || !Self.core.contains($0) }
+    }
+
+    @Test(arguments: ["Client", "SuanpanClient", "Participants", "Workload", "Console", "Experiments"])
+    func clientsUseNothingOfTheNode(target: String) throws {
+        expectImports(of: try SourceFile.all(of: target)) { !["Raft", "LogStore", "Engine", "Node"].contains($0) }
     }
 
     /// The order of a Set or Dictionary is seeded per process, so two runs of a deterministic target would differ.
