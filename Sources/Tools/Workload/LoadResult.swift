@@ -71,6 +71,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
 
     package init() {}
 
+    package var decidedPerSecond: Double { Double(decidedInTime) / max(seconds, 1e-3) }
     package var rejectedCount: UInt64 { rejected.values.reduce(0, +) }
     package var refusedCount: UInt64 { refused.values.reduce(0, +) }
 

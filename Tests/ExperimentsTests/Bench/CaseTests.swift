@@ -1,95 +1,53 @@
 import ClearingModel
 import Experiments
+import Faults
 import LocalCluster
-import TestKit
 import Testing
-import Workload
 
 @Suite("The benchmark's cases")
 struct CaseTests {
-    static var load: LoadConfiguration {
-        LoadConfiguration(
-            topology: .sample(shards: 6), identities: [], population: Population.generate(), plan: .maximum(seconds: 1))
+    static func named(_ name: String) -> Scenario { Benchmark.cases.first { $0.name == name }! }
+
+    @Test func theStandardCasesComeFirst() {
+        let names = Benchmark.cases.map(\.name)
+        #expect(Array(names.dropLast(2)) == Benchmark.standard && Set(names.suffix(2)) == ["long", "unread-80k"])
+        #expect(Benchmark.cases.allSatisfy { $0.cluster?.nodes == 3 && $0.cluster?.shards == 6 && !$0.about.isEmpty })
     }
 
-    @Test("without a name all standard ones run, in the order of the table")
-    func standard() throws {
-        let names = try BenchCase.chosen([]).map(\.name)
-        #expect(
-            names == [
-                "single-max", "single-80k", "subscribed-80k", "authorised-80k", "windows-1s", "batch-max",
-                "authorised-max",
-                "batch-64", "lone", "cross-0", "cross-100", "step", "failover", "authorised-dead-bank",
-            ])
-        #expect(try BenchCase.chosen(["long", "lone"]).map(\.name) == ["lone", "long"])
-        #expect(Set(BenchCase.all.map(\.name)).count == BenchCase.all.count)
-    }
-
-    @Test("what cannot be is a usage error that says what can")
-    func usage() {
-        let bad: [(cases: [String], duration: String, kills: Int, shards: Int, says: String)] = [
-            (["lon"], "20", 10, 6, "choose one of single-max"), ([], "0", 10, 6, "--duration '0'"),
-            ([], "20x", 10, 6, "--duration '20x'"), ([], "20", 0, 6, "--kills 0"), ([], "20", 10, 257, "--shards 257"),
-        ]
-        for (cases, duration, kills, shards, says) in bad {
-            do {
-                _ = try BenchPlan(cases: cases, duration: duration, kills: kills, shards: shards)
-                Issue.record("\(says) is taken")
-            } catch {
-                #expect("\(error)".contains(says))
-            }
+    @Test("cases that are compared differ only in what their summaries say")
+    func pairs() {
+        let (single, batches) = (Self.named("single-80k").load, Self.named("batch-max").load)
+        #expect(single.rate == 80_000 && single.batch == 1 && single.connections == 16)
+        #expect(batches.rate == nil && batches.batch == 8_000 && batches.perShard == 4 && batches.connections == 16)
+        #expect([single, batches].allSatisfy { $0.warmUp == 5 && $0.seconds == 20 })
+        for name in ["subscribed-80k", "unread-80k", "windows-1s"] { #expect(Self.named(name).load == single) }
+        for (name, base) in [("authorised-80k", single), ("authorised-max", batches)] {
+            var load = base
+            load.authorise = "always"
+            #expect(Self.named(name).load == load && Self.named(name).banks == .instant)
+        }
+        for (name, credits) in [("cross-0", "inside"), ("cross-100", "across")] {
+            var load = batches
+            load.credits = credits
+            #expect(Self.named(name).load == load)
         }
     }
 
-    @Test("what is less than the standard is said to be")
-    func shortcomings() throws {
-        let short = try BenchPlan(cases: [], duration: "2s", kills: 1, shards: 6)
-        let full = try BenchPlan(cases: [], duration: "20", kills: 10, shards: 6)
-        for one in try BenchCase.chosen([]) {
-            #expect(short.shortcomings(of: one).count == 1)
-            #expect(full.shortcomings(of: one).isEmpty)
-        }
+    @Test func aShorterCaseKeepsItsProportions() {
+        var scenario = Self.named("authorised-dead-bank")
+        scenario.resize(toSeconds: 2)
+        scenario.resize(toKills: 3)
+        #expect(scenario.load.warmUp == 0.5 && scenario.load.steady == 1 && scenario.load.seconds == 2)
+        let largest = Population.generate().banks[0].participant
+        #expect(scenario.steps == [.init(1, .at(1), .bank(largest), seconds: 1)])
     }
 
-    @Test("a case makes the load that the table says")
-    func loads() throws {
-        for one in BenchCase.all {
-            var load = Self.load
-            one.configure(&load, seconds: 20)
-            #expect(load.connections == one.connections && load.batch == one.batch && load.journalKept != nil)
-            #expect((load.apart != nil) == (one.banks == .dying))
-            switch one.name {
-            case "single-max": #expect(load.plan == .maximum(seconds: 25) && load.warmUpSeconds == 5 && load.batch == 1)
-            case "single-80k": #expect(load.plan == .rate(80_000, seconds: 25))
-            case "subscribed-80k", "unread-80k":
-                // Only the subscribers differ.
-                var alone = Self.load
-                BenchCase.all[1].configure(&alone, seconds: 20)
-                #expect(load.plan == alone.plan && load.connections == alone.connections)
-                #expect(one.subscribers != .nobody)
-            case "windows-1s": #expect(load.plan == .rate(80_000, seconds: 25) && one.settles)
-            case "authorised-80k": #expect(load.plan == .rate(80_000, seconds: 25) && load.authorisations == .always)
-            case "authorised-max":
-                #expect(load.batch == 8_000 && load.requestsPerShard == 4 && load.authorisations == .always)
-            case "authorised-dead-bank":
-                #expect(load.plan == .rate(40_000, seconds: 25) && load.authorisations == .always)
-                #expect(load.apart == load.population.banks[0].participant)
-            case "batch-max": #expect(load.batch == 8_000 && load.requestsPerShard == 4)
-            case "batch-64": #expect(load.connections == 32 && load.requestsPerConnection == 1 && load.window == 2_048)
-            case "lone": #expect(load.window == 1 && load.batch == 1)
-            case "cross-0": #expect(load.credits == .inside)
-            case "cross-100": #expect(load.credits == .across)
-            case "step":
-                #expect(load.plan.steps.map(\.rate) == [20_000, 80_000] && load.intervalSeconds == 0.1)
-                #expect(load.plan.steps.map(\.seconds) == [15, 20])
-            case "failover": #expect(load.plan.steps[0].rate == 80_000)
-            case "long": #expect(load.warmUpSeconds == 0 && !one.isStandard)
-            default: Issue.record("\(one.name) is not in the table")
-            }
-        }
-        var short = Self.load
-        BenchCase.all[0].configure(&short, seconds: 2)
-        #expect(short.warmUpSeconds == 0.5 && short.plan.totalSeconds == 2.5)
+    @Test(arguments: [1, 10, 25])
+    func kills(count: Int) {
+        var scenario = Self.named("failover")
+        scenario.resize(toKills: count)
+        #expect(scenario.steps.map(\.number) == Array(1...count))
+        #expect(scenario.steps.dropFirst().allSatisfy { $0.begins == .after($0.number - 1) })
     }
 
     @Test("a data directory in memory is refused")

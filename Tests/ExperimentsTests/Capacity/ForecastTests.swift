@@ -10,7 +10,7 @@ struct ForecastTests {
         var requirements = PlanSample.requirements
         ask(&requirements)
         let forecast = Forecast(PlanSample.record(change), requirements)
-        return (forecast.exitCode, forecast.text)
+        return (forecast.verdict.exitCode, forecast.text)
     }
 
     /// The text without its line breaks.

@@ -12,6 +12,10 @@ struct PlanPageTests {
         }
     }
 
+    private static func comparison(_ old: PlanRecord, _ new: PlanRecord) -> RunComparison {
+        RunComparison(old: RunFile(plan: old), new: RunFile(plan: new))
+    }
+
     @Test func thePageShowsAllParts() {
         let html = PlanPage.html(Self.record(), PlanSample.requirements)
         #expect(PageTags.problems(ofReport: html) == [])
@@ -38,7 +42,7 @@ struct PlanPageTests {
 
     @Test func textsFromOutsideStayTexts() {
         let record = Self.record { $0.command = "</code><script src='http://x'>'\"&\u{1b}" }
-        for html in [PlanPage.html(record, PlanSample.requirements), PlanPage.html(old: record, new: record)] {
+        for html in [PlanPage.html(record, PlanSample.requirements), Self.comparison(record, record).html] {
             #expect(PageTags.problems(ofReport: html) == [])
         }
     }
@@ -49,20 +53,19 @@ struct PlanPageTests {
             record.searches[0].found.rate = 1_200_000
             record.cluster.shards = 24
         }
-        let html = PlanPage.html(old: old, new: new)
+        let html = Self.comparison(old, new).html
         #expect(PageTags.problems(ofReport: html) == [])
         #expect(html.contains("<td>600,000</td><td>1,200,000</td>") && html.contains("✓ better, +100%"))
         #expect(html.contains("? not the same"))
 
         let noisy = Self.record { $0.references = [1, 2] }
-        let doubtful = PlanComparison(old: old, new: noisy).text.split(separator: "\n")[1].split(separator: " ")
-        #expect(doubtful == ["capacity,", "TPS", "600,000", "-", "-", "-"])
+        #expect(!Self.comparison(old, noisy).text.contains("capacity, all nodes"))
 
-        let text = PlanComparison(old: old, new: new).text
-        #expect(text.contains("not the same shards: first 12"))
+        let text = Self.comparison(old, new).text
+        #expect(text.contains("shards: 12, with"))
         let words = text.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
-        #expect(words.contains("capacity, TPS 600,000 1,200,000 2.00 better"))
-        #expect(words.contains("memory per payment 24 bytes 24 bytes 1.00 same"))
+        #expect(words.contains("capacity, all nodes 600,000 1,200,000 2.00"))
+        #expect(words.contains("memory per payment 24.0 bytes 24.0 bytes 1.00"))
         #expect(text.split(separator: "\n").allSatisfy { $0.count < 80 })
     }
 }

@@ -1,9 +1,11 @@
 import Experiments
+import Faults
 import Testing
+import Workload
 
 struct TrialTests {
-    /// The verdict on a trial that just meets the SLO, after a change.
-    private static func verdict(_ change: (inout Trial) -> Void = { _ in }) -> TrialVerdict {
+    /// The verdict on a trial that just meets the SLO, after a change, and its reason.
+    private static func verdict(_ change: (inout Trial) -> Void = { _ in }) -> (Verdict, why: String) {
         var trial = Trial(loss: .nothing, rate: 10_000, seconds: 20)
         trial.decidedPerSecond = 9_901
         trial.latencyMs = 20
@@ -13,10 +15,10 @@ struct TrialTests {
         trial.generatorBusy = 0.95
         trial.late = 0.009
         change(&trial)
-        return trial.passes(ServiceLevelObjective())
+        return (trial.verdict(ServiceLevelObjective()), trial.text(ServiceLevelObjective()))
     }
 
-    @Test func aTrialAtTheLimitPasses() { #expect(Self.verdict() == .passes) }
+    @Test func aTrialAtTheLimitPasses() { #expect(Self.verdict().0 == .valid) }
 
     @Test func everyRuleCanFail() {
         let verdicts = [
@@ -24,25 +26,65 @@ struct TrialTests {
             Self.verdict { $0.unknown = 0.00006 }, Self.verdict { $0.inFlight = 601 },
             Self.verdict { $0.growthPerSecond = 11 },
         ]
-        let reasons = verdicts.compactMap { verdict -> String? in
-            if case .fails(let why) = verdict { why } else { nil }
-        }
+        let reasons = verdicts.filter { $0.0 == .failed }.map(\.why)
         #expect(Set(reasons).count == 5, "\(verdicts)")
     }
 
     @Test func aSlowGeneratorProvesNothing() {
         let slow: [(inout Trial) -> Void] = [{ $0.generatorBusy = 0.96 }, { $0.late = 0.01 }]
         for change in slow {
-            #expect(Self.verdict(change) == .passes, "payments that were sent late are in time as well")
+            #expect(Self.verdict(change).0 == .valid, "payments that were sent late are in time as well")
             let verdict = Self.verdict { trial in
                 change(&trial)
                 trial.latencyMs = 21
             }
-            guard case .inconclusive = verdict else {
-                Issue.record("\(verdict)")
-                continue
-            }
+            #expect(verdict.0 == .inconclusive && verdict.why.contains("load generator"))
         }
+    }
+
+    /// A run at 10,000 TPS. In the tenths for which `isSlow` holds, all payments are late.
+    private static func run(seconds: Int, isSlow: (Int) -> Bool = { _ in false }) -> RunRecord {
+        var scenario = Scenario(name: "trial")
+        scenario.load.rate = 10_000
+        var run = RunRecord(scenario, nodes: [], shards: 2)
+        run.tenths = (0..<10 * seconds).map { number in
+            var tenth = LoadInterval()
+            (tenth.end, tenth.seconds, tenth.inFlight) = (Double(number + 1) / 10, 0.1, 50)
+            (tenth.offered, tenth.accepted) = (1_000, 1_000)
+            (tenth.slow, tenth.p99Ms) = isSlow(number) ? (1_000, 90) : (0, 9)
+            return tenth
+        }
+        return run
+    }
+
+    @Test func aTrialFollowsFromItsRun() {
+        var run = Self.run(seconds: 11) { $0 < 10 || $0 >= 100 }
+        (run.load.seconds, run.load.sent, run.load.notSent, run.load.decidedInTime) = (10, 99_000, 1_000, 98_000)
+        (run.load.p99Ms, run.load.p999Ms, run.load.refused) = (9, 90, ["overloaded": 1_000])
+        let trial = Trial(run, loss: .node, ServiceLevelObjective(quantile: 0.999))
+        #expect(trial.rate == 10_000 && trial.decidedPerSecond == 9_800 && trial.latencyMs == 90)
+        #expect(trial.refused == 0.02 && trial.inFlight == 50)
+        #expect(trial.shareWithinSLO == 0.9, "the wait for the last replies does not count")
+    }
+
+    @Test func anOutageIsThatOfTheSlowestShard() {
+        var run = Self.run(seconds: 8) { $0 < 5 || (50..<53).contains($0) }
+        run.faults = [.init(number: 1, kind: .powerOff, text: "", mechanism: "", nodes: [1], begin: 5)]
+        run.faults[0].shards = [200, 300, nil].map { .init(shard: 1, hadPayments: $0 != nil, milliseconds: $0) }
+        #expect(
+            PlanRecord.Outage(run, loss: .node) == .init(loss: .node, rate: 10_000, seconds: 0.3, latePayments: 3_000))
+        run.faults[0].shards[2].hadPayments = true
+        #expect(PlanRecord.Outage(run, loss: .node).seconds == nil)
+    }
+
+    @Test func recoveryAfterAnOverload() throws {
+        let test = OverloadTest(capacity: 10_000, ServiceLevelObjective())
+        let quick = try #require(test.result(Self.run(seconds: 30) { $0 < 150 }))
+        #expect(quick.recoveryTime?.rounded() == 2 && quick.recoveryRate == 9_000 && quick.rate == 13_000)
+        var slow = Self.run(seconds: 30) { $0 < 200 }
+        #expect(test.result(slow) == .init(rate: 13_000, recoveryTime: nil, recoveryRate: 8_000))
+        slow.load.generatorLimited = true
+        #expect(test.result(slow) == nil)
     }
 
     @Test func rarePaymentsNeedLongTrials() {

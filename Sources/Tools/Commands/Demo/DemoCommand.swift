@@ -2,12 +2,13 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import Experiments
+import Faults
 import LocalCluster
+import ServiceLifecycle
 import Text
-import Workload
 
 /// Starts a cluster in three cities, kills a node under load, and audits the result. `make demo` runs it.
-struct DemoCommand: ParsableCommand {
+struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo", abstract: "Start a cluster, load it, kill a node and audit the ledger.",
         discussion: """
@@ -17,70 +18,92 @@ struct DemoCommand: ParsableCommand {
             Example:
               suanpan demo --rate 2000 --duration 6s
             """)
+    private static let scenario = Scenario.builtIn(in: "demo")[0]
 
     @Option(help: "The workspace of the demo's cluster.", completion: .directory) var dir = ".build/demo"
-    @Option(help: "The offered load, in payments per second (TPS).") var rate = 40_000
-    @Option(help: "How long the load runs. The busiest leader is killed after a third, and restarted after two thirds.")
-    var duration = "30s"
+    @Option(in: 1...100_000_000, help: "The offered load, in payments per second (TPS).")
+    var rate = scenario.load.rate ?? 1
+    @Option(
+        in: DurationOption(seconds: 3)...DurationOption(argument: "1h")!,
+        help: "How long the load runs. The busiest leader is killed after a third, and restarted after two thirds.")
+    var duration = DurationOption(seconds: Int(scenario.load.seconds ?? 0))
     @OptionGroup var page: ConsoleOptions
 
-    func run() throws {
+    func run() async throws {
         try page.check()
-        guard (1...100_000_000).contains(rate) else { throw FlagError("--rate \(rate): give 1 to 100000000") }
-        // A node is killed after a third of this time, and restarted after another third.
-        guard let seconds = LoadPlan.seconds(duration).map({ Int($0) }), (3...3_600).contains(seconds) else {
-            throw FlagError("--duration '\(duration)': give 3s to 1h")
-        }
-        let workspace = Workspace(path: dir)
-        let started = Deadline.now()
-        try ScratchCluster.removeEarlier(workspace, maker: .demo)
-        Interrupts.install()
+        var scenario = Self.scenario
+        scenario.load.rate = rate
+        scenario.resize(toSeconds: duration.seconds)
         Terminal.out("Suanpan demo: \(Host.description)")
         Terminal.out("Six nodes and the load generator share these cores.\n\n")
-        let cluster = try ScratchCluster(
-            workspace, maker: .demo, TopologyPlan(nodes: 6, shards: 12, replicas: 3, sites: "3x2"), banksAuthorise: true
-        )
-        do {
-            page.start(beside: cluster.launcher)
-            let times = try cluster.start()
-            try cluster.launcher.awaitBanks()
-            Terminal.out(try cluster.status().table(in: workspace))
-            Terminal.out(
-                "\nEvery shard had a Raft leader after \(times.leaders) ms. Importing "
-                    + "\(ScratchCluster.participants.grouped) participants took \(times.directory) ms.\n\n")
-            let subscribers = try DemoSubscribers(cluster)
-            try DemoPayment(cluster: cluster, subscribers: subscribers).run()
-            let load = DemoLoad(cluster, subscribers, rate: rate, seconds: seconds)
-            try load.run()
-            try DemoSettlement(cluster: cluster).run()
-            let verdict = try load.finish()
-            Terminal.out("\nThe demo took \((Deadline.now() - started) / 1_000_000_000) s.")
-            // After a failed audit the cluster stays as it is, so that its disks can show what went wrong.
-            let goesOn = page.console && verdict == ExitStatus.ok
-            if goesOn {
-                try cluster.launcher.start(foreground: true)
-                try cluster.launcher.awaitLeaders()
-                Terminal.out("The cluster runs again: watch it and inject faults in the console.")
+        try await interruptible { [scenario] in
+            let began = ContinuousClock.now
+            let testbed = try await Testbed.start(for: scenario, in: Workspace(path: dir))
+            do {
+                try await cancelWhenGracefulShutdown { try await tell(scenario, on: testbed, since: began) }
+            } catch {
+                await testbed.close()
+                throw Task.isShuttingDownGracefully ? ExitCode(ExitStatus.interrupted) : error
             }
-            let program = CommandLine.arguments[0].shellWord
-            let up = goesOn ? "" : "\n  \(program) cluster up --detach"
-            Terminal.out(
-                """
-
-                Next, on the same cluster\(goesOn ? ", in another terminal" : ""):
-                  export SUANPAN_DIR=\(workspace.root)\(up)
-                  \(program) load --rate 20000 --duration 10s
-                  \(program) cluster kill site:Beijing      # a whole city
-                  \(program) cluster status
-                  \(program) cluster restart all
-                  \(program) participants position \(cluster.population.instructing[0].participant)
-                  \(program) cluster down
-                """)
-            if verdict != ExitStatus.ok { throw ExitCode(verdict) }
-            if goesOn { try cluster.launcher.supervise(since: started) }
-        } catch {
-            _ = try? cluster.launcher.drain { true }
-            throw error
+            await testbed.close()
         }
     }
+
+    private func tell(_ scenario: Scenario, on testbed: Testbed, since began: ContinuousClock.Instant) async throws {
+        await page.start(testbed.supervisor)
+        Terminal.out(try await testbed.status().table(in: testbed.workspace))
+        if let times = testbed.startTimes {
+            Terminal.out(
+                "\nEvery shard had a Raft leader after \(times.leaders.wholeMilliseconds) ms. Importing "
+                    + "\(Testbed.participants.grouped) participants took \(times.directory.wholeMilliseconds) ms.\n\n")
+        }
+        let demo = try Demo(testbed)
+        try await demo.followPayment()
+        let run = try await demo.load(scenario)
+        try await demo.settle()
+        let verdict = try await demo.audit(run)
+        Terminal.out("\nThe demo took \((.now - began).components.seconds) s.")
+        // After a failed audit the cluster stays as it is, so that its disks can show what went wrong.
+        let goesOn = page.console && verdict == ExitStatus.ok
+        if goesOn {
+            try await testbed.supervisor.up()
+            Terminal.out("The cluster runs again: watch it and inject faults in the console.")
+        }
+        let program = CommandLine.arguments[0].shellWord
+        let up = goesOn ? "" : "\n  \(program) cluster up --detach"
+        Terminal.out(
+            """
+
+            Next, on the same cluster\(goesOn ? ", in another terminal" : ""):
+              export SUANPAN_DIR=\(testbed.workspace.root)\(up)
+              \(program) load --rate 20000 --duration 10s
+              \(program) cluster kill site:Beijing      # a whole city
+              \(program) cluster status
+              \(program) cluster restart all
+              \(program) participants position \(demo.institution)
+              \(program) cluster down
+            """)
+        if verdict != ExitStatus.ok { throw ExitCode(verdict) }
+        if goesOn { try await testbed.supervisor.runUntilInterrupted() }
+    }
+}
+
+/// The parts of the demo's story, each in a file of its own.
+struct Demo: Sendable {
+    let testbed: Testbed
+    let subscribers: DemoSubscribers
+    let population = Population.generate(count: Testbed.participants)
+
+    init(_ testbed: Testbed) throws {
+        self.testbed = testbed
+        subscribers = try DemoSubscribers(testbed)
+    }
+
+    var workspace: Workspace { testbed.workspace }
+    /// It sends the payments that the demo follows.
+    var institution: ParticipantID { population.instructing[0].participant }
+}
+
+extension Duration {
+    var wholeMilliseconds: Int { Int(self / .milliseconds(1)) }
 }

@@ -1,87 +1,76 @@
 import ClearingModel
-import Client
 import CommandSupport
+import Experiments
 import Foundation
 import LocalCluster
 import SuanpanClient
 import Text
 import Workload
 
-/// Sends one payment that the debtor's bank authorises. Shows the authorisation, where three replicas have the payment
-/// on disk, and who was notified. Then sends the same payment again, and a changed payment with the same id.
-struct DemoPayment {
-    let cluster: ScratchCluster
-    let subscribers: DemoSubscribers
-
-    private var institution: ParticipantID { cluster.population.instructing[0].participant }
-
-    func run() throws {
-        let topology = cluster.topology
-        let client = try Access.asParticipant(institution, cluster.workspace)
+extension Demo {
+    /// Sends one payment that the debtor's bank authorises. Shows the authorisation, where three replicas have the
+    /// payment on disk, and who was notified. Then sends the same payment again, and another one with the same id.
+    func followPayment() async throws {
+        let topology = testbed.topology
+        let client = try Access.asParticipant(institution, workspace)
         defer { client.close() }
-        let debtor = cluster.population.banks[0].participant
-        let (payment, reservation, end) = try payWithAuthorisation(client, from: debtor)
-        let shard = topology.slots.route(payment.id)
+        let debtor = population.banks[0].participant
+        let (payment, reservation, end) = try await payWithAuthorisation(client, from: debtor)
         let amount = Money(payment.amount, currency: payment.currency)
-        let names = ParticipantNames(cluster.population.profiles)
+        let names = ParticipantNames(population.profiles)
         Terminal.out("One payment: \(amount), \(names.label(debtor)) → \(names.label(institution))")
-        Terminal.out("  id          \(payment.id), which routes to shard \(shard)")
+        Terminal.out("  id          \(payment.id), which routes to shard \(end.shard)")
         Terminal.out("  reserved    \(amount), and authorisation requested from bank \(debtor)")
         let milliseconds = (end.ledgerTime.rawValue - reservation.ledgerTime.rawValue) / 1_000
         Terminal.out(
-            "  authorised  after \(milliseconds) ms: \(PaymentText.name(end)) in shard \(end.shard), "
+            "  authorised  after \(milliseconds) ms: \(end.outcomeName) in shard \(end.shard), "
                 + "index \(end.index), slot \(end.slot)")
-        for node in topology.placement(of: shard)!.nodes {
-            let location = try locate(payment.accepting, node)
+        for node in topology.placement(of: end.shard)!.nodes {
+            let location = try await locate(payment.accepting, node)
             Terminal.out("  replicated  node \(node), \(topology.node(node)!.dataCentre): \(location)")
         }
-        let notified = Deadline(seconds: 5).await(every: 5) { subscribers.notified }
-        Terminal.out("  notified    \(notified ?? "not all parties within 5 s")")
+        Terminal.out("  notified    \(try await subscribers.notified())")
+        Terminal.out("  idempotent  the same id again: \(try await repeated(payment, client))")
         var altered = payment
         altered.amount += 1
-        let results = try [payment, altered].map { describe(try client.submit([$0])[0].result) }
-        Terminal.out("  idempotent  the same id again: \(results[0])")
-        Terminal.out(
-            "              with \(Money(altered.amount, currency: altered.currency)) instead: \(results[1])\n\n")
+        let other = Money(altered.amount, currency: altered.currency)
+        Terminal.out("              with \(other) instead: \(try await repeated(altered, client))\n\n")
     }
 
-    /// Pays CNY 52.00 with this bank's authorisation. If the simulated bank declines, retries a few times with a new
-    /// id.
+    /// Pays with this bank's authorisation. If the simulated bank declines, retries a few times with a new id.
     private func payWithAuthorisation(
         _ client: SuanpanClient, from debtor: ParticipantID
-    ) throws -> (payment: Instruction, reservation: Decision, end: Decision) {
+    ) async throws -> (payment: Instruction, reservation: Decision, end: Decision) {
         var outcomes: [String] = []
         while outcomes.count < 5 {
-            var payment = try newPayment(client, from: debtor, to: institution)
+            var payment = try await newPayment(client, from: debtor, to: institution)
             payment.requestAuthorisation(timeout: .tenths(LoadAuthorisations.usualTimeout))
-            let reservation = try submit(payment, client, expecting: .reserved)
-            guard let end = Deadline(seconds: 10).await(every: 5, { subscribers.end }) else {
-                throw LaunchError.failed("no notification of the outcome of payment \(payment.id) has arrived")
-            }
-            if end.outcome?.isAccepted == true { return (payment, reservation, end) }
-            outcomes.append(PaymentText.name(end))
+            let reservation = try await submit(payment, client, expecting: .reserved)
+            let end = try await client.finalOutcome(of: payment.id)
+            if end.outcome == .accepted { return (payment, reservation, end) }
+            outcomes.append(end.outcomeName)
         }
         throw LaunchError.failed(
-            "no payment of bank \(debtor) was accepted (\(outcomes.joined(separator: ", "))): see \(cluster.bankLog)")
+            "no payment of bank \(debtor) was accepted (\(outcomes.joined(separator: ", "))): see \(workspace.bankLog)")
     }
 
     /// Pays from the largest bank of these shards to another institution. The amount is small, so it needs no
     /// authorisation.
-    func pay(in shards: [ShardID]) throws -> Instruction {
-        let client = try Access.asParticipant(institution, cluster.workspace)
+    func pay(in shards: [ShardID]) async throws -> Instruction {
+        let client = try Access.asParticipant(institution, workspace)
         defer { client.close() }
-        let banks = cluster.population.banks.map(\.participant)
-        let debtor = banks.first { shards.contains(cluster.topology.slots.home(of: $0)) } ?? banks[0]
-        let payment = try newPayment(client, from: debtor, to: cluster.population.instructing[1].participant)
-        _ = try submit(payment, client, expecting: .accepted)
+        let banks = population.banks.map(\.participant)
+        let debtor = banks.first { shards.contains(testbed.topology.slots.home(of: $0)) } ?? banks[0]
+        let payment = try await newPayment(client, from: debtor, to: population.instructing[1].participant)
+        _ = try await submit(payment, client, expecting: .accepted)
         return payment
     }
 
     /// A payment of CNY 52.00.
     private func newPayment(
         _ client: SuanpanClient, from debtor: ParticipantID, to creditor: ParticipantID
-    ) throws -> Instruction {
-        let day = try client.payableDay(of: cluster.topology.slots.home(of: debtor))
+    ) async throws -> Instruction {
+        let day = try await client.payableDay(of: testbed.topology.slots.home(of: debtor))
         // This sequence is far above the sequences of a load, so the ids never collide. The highest bit stays 0.
         let id = TransactionID(
             debtor: debtor, instructing: institution, day: day,
@@ -97,31 +86,28 @@ struct DemoPayment {
     /// Sends a payment, which the subscribers follow.
     private func submit(
         _ payment: Instruction, _ client: SuanpanClient, expecting outcome: Outcome
-    ) throws -> Decision {
+    ) async throws -> Decision {
         subscribers.follow(payment)
-        let result = try client.submit([payment])[0].result
-        guard case .decided(let decision) = result, decision.outcome == outcome else {
-            let text = PaymentText.text(payment.id, result, isRepeated: false, in: cluster.workspace)
-            throw LaunchError.failed("the payment is not \(outcome.name): \(text)")
-        }
-        return decision
+        let decision = try await client.submit(payment)
+        if decision.outcome == outcome { return decision }
+        throw LaunchError.failed("payment \(payment.id) is not \(outcome.name), but \(decision.text)")
     }
 
-    private func describe(_ result: RecordResult) -> String {
-        switch result {
-        case .decided(let decision):
-            PaymentText.name(decision) + (decision.status == .duplicate ? ", as a duplicate" : "")
-        case .conflict: "refused (AM05)"
-        case .refused(let code): "not decided: \(code.reason)"
-        case .unknown, .expired: "unknown"
+    /// What becomes of a payment whose id is taken.
+    private func repeated(_ payment: Instruction, _ client: SuanpanClient) async throws -> String {
+        do {
+            let decision = try await client.submit(payment)
+            return decision.outcomeName + (decision.status == .duplicate ? ", as a duplicate" : "")
+        } catch .idConflict {
+            return "refused (AM05)"
         }
     }
 
     /// Finds the payment's 128 bytes in a replica's log. A follower may write them a moment later than the leader.
-    private func locate(_ payment: Instruction, _ node: NodeID) throws -> String {
-        let data = cluster.workspace.dataDirectory(node)
+    private func locate(_ payment: Instruction, _ node: NodeID) async throws -> String {
+        let data = workspace.dataDirectory(node)
         let wanted = payment.withBytes { Array($0) }
-        let found = Deadline(seconds: 3).await { () -> String? in
+        let found = try await poll(for: .seconds(3)) { () -> String? in
             for name in FileStore.names(data) ?? [] where name.hasPrefix("segment-") {
                 if let offset = Self.find(wanted, "\(data)/\(name)") { return "\(name), byte \(offset)" }
             }

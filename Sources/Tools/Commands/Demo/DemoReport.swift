@@ -3,23 +3,21 @@ import ClearingModel
 import CommandSupport
 import Experiments
 import Glibc
+import LocalCluster
 import Text
+import Workload
 
-extension DemoLoad {
+extension Demo {
     /// Stops the cluster, audits its logs, and prints the result. Returns the exit code of the audit.
-    func finish() throws -> Int32 {
-        try subscribers.finish()
-        let killed = try cluster.launcher.drain { false }
+    func audit(_ run: RunRecord) async throws -> Int32 {
+        try await subscribers.finish()
+        let killed = try await testbed.stop()
         Terminal.out(
             killed.isEmpty
                 ? "\nAll nodes shut down cleanly. Auditing their logs against the load's journal …"
                 : "\nKilled, because they did not stop: \(killed.named). Auditing the logs …")
-        let report = try AuditSetup.run(
-            cluster.workspace, journal: cluster.journal, notifications: cluster.notifications
-        ) {
-            _ in
-        }
-
+        let report = try await workspace.audit(journal: testbed.journal, notifications: subscribers.path)
+        try Task.checkCancellation()
         for balance in report.balances {
             let holds = balance.debits == balance.credits + balance.inFlight
             let amounts = [balance.debits, balance.credits, balance.inFlight].map {
@@ -28,31 +26,31 @@ extension DemoLoad {
             Terminal.out("  window \(balance.window): debits \(amounts[0])")
             Terminal.out("    \(holds ? "=" : "≠") credits \(amounts[1]) + in flight \(amounts[2])")
         }
-        let failovers = failover.failovers
+        let (result, failovers) = (run.load, run.faults.flatMap(\.shards).compactMap(\.milliseconds))
         var rows = [
             ["acknowledged", report.acknowledged.grouped], ["lost", report.missing.grouped],
             ["duplicated", report.duplicated.grouped],
-            ["outcome unknown", result.unknown.grouped],
+            ["outcome unknown", run.unknown.grouped],
             [
                 "offered / accepted / rejected, TPS",
                 "\(Int(result.offeredRate).grouped) / \(Int(result.acceptedPerSecond).grouped) / "
-                    + "\(Int(decidedPerSecond - result.acceptedPerSecond).grouped)",
+                    + "\(Int(result.decidedPerSecond - result.acceptedPerSecond).grouped)",
             ],
             ["latency p50 / p99, ms", "\(Int(result.p50Ms)) / \(Int(result.p99Ms))"],
             ["longest stall of a shard, ms", "\(Int(result.longestGapMs))"],
             ["CPU per payment, all processes, µs", "\(result.cpuMicrosPerTransaction.rounded(places: 1))"],
         ]
         if !failovers.isEmpty {
-            let text = failovers.map { "\(Int($0.milliseconds))" }.joined(separator: ", ")
+            let text = failovers.map { "\(Int($0))" }.joined(separator: ", ")
             rows.append(["failover time of each shard, ms", text])
         }
         rows.append(["audit of all replicas", "\(report.verdict)"])
         for line in Table(rows: rows).text.split(separator: "\n") { Terminal.out("  \(line)") }
         Terminal.out(Self.notifications(report))
         for text in (report.problems + report.unchecked).prefix(10) { Terminal.out("  ! \(text)") }
-        if let shortfall { Terminal.out("  \(shortfall)".wrapped(columns: 80)) }
+        if let shortfall = Self.shortfall(run) { Terminal.out("  \(shortfall)".wrapped(columns: 80)) }
         // This journal is large, and only useful to find out what went wrong.
-        if report.verdict == .valid { unlink(cluster.notifications) }
+        if report.verdict == .valid { unlink(subscribers.path) }
         return report.verdict.exitCode
     }
 
@@ -65,14 +63,13 @@ extension DemoLoad {
             + " notified to debtor, creditor and institution"
     }
 
-    private var decidedPerSecond: Double { Double(result.decidedInTime) / max(result.seconds, 1e-3) }
-
     /// Explains why the cluster decided fewer payments than planned; `nil` if it reached the rate.
-    private var shortfall: String? {
+    private static func shortfall(_ run: RunRecord) -> String? {
+        let (result, decidedPerSecond) = (run.load, run.load.decidedPerSecond)
         guard decidedPerSecond < result.offeredRate * 0.98 || result.notSent > 0 || result.generatorLimited else {
             return nil
         }
-        let busy = Int(machineBusy * 100)
+        let busy = (run.host.busy + run.host.stolen) * 100 / max(run.host.total, 1)
         let reason =
             if result.generatorLimited {
                 "the generator was busy (\(Int(result.generatorBusy * 100))% of its thread)"

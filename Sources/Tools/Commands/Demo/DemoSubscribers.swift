@@ -1,6 +1,7 @@
 import ClearingModel
 import Client
 import CommandSupport
+import Experiments
 import LocalCluster
 import SuanpanClient
 import Synchronization
@@ -14,19 +15,21 @@ final class DemoSubscribers: Sendable {
     /// ledger time is the leader's clock just before it writes the payment to disk.
     private struct Followed {
         let payment: Instruction
-        var end: Decision?
         var notified: [UInt64?] = [nil, nil, nil]
     }
 
+    /// Of the journal.
+    let path: String
     private let client: SuanpanClient
     private let journal: FeedJournal
     private let followed = Mutex<Followed?>(nil)
 
-    init(_ cluster: ScratchCluster) throws {
-        let bureaus = try cluster.bureaus(2)
-        journal = try FeedJournal(path: cluster.notifications)
-        client = try SuanpanClient(topology: cluster.topology, identities: bureaus)
-        let start = FeedCursor(cluster.topology, from: .zero)
+    init(_ testbed: Testbed) throws {
+        path = "\(testbed.workspace.root)/notifications.jsonl"
+        let bureaus = try testbed.bureaus(2)
+        journal = try FeedJournal(path: path)
+        client = try SuanpanClient(topology: testbed.topology, identities: bureaus)
+        let start = FeedCursor(testbed.topology, from: .zero)
         for (identity, bureau) in bureaus.enumerated() {
             let participants = Set(bureau.participants)
             client.subscribe(to: .none, from: start, identity: identity) { [self] event in
@@ -46,7 +49,6 @@ final class DemoSubscribers: Sendable {
                 guard let (id, notified) = followed.map({ ($0.payment.id, $0.notified) }), notified.contains(nil),
                     let line = part.lines.first(where: { $0.payment.id == id })
                 else { return }
-                followed?.end = line.decision
                 let role = line.role(of: participants)
                 let decided = line.decision.ledgerTime.rawValue
                 for (position, one) in [FeedFilter.debits, .credits, .instructed].enumerated() where role.contains(one)
@@ -60,23 +62,23 @@ final class DemoSubscribers: Sendable {
     /// From now on, records who is notified of this payment.
     func follow(_ payment: Instruction) { followed.withLock { $0 = Followed(payment: payment) } }
 
-    /// How the followed payment has ended. `nil` until its first notification.
-    var end: Decision? { followed.withLock { $0?.end } }
-
-    /// Who was notified of the followed payment, and when. `nil` until all parties were.
-    var notified: String? {
-        guard let one = followed.withLock({ $0 }), !one.notified.contains(nil) else { return nil }
+    /// Waits until all parties are notified of the followed payment, and says when they were.
+    func notified() async throws -> String {
+        let one = try await poll(every: .milliseconds(5), for: .seconds(5)) {
+            followed.withLock { $0?.notified.contains(nil) == false ? $0 : nil }
+        }
+        guard let one else { return "not all parties within 5 s" }
         let id = one.payment.id
         let parties = ["debtor \(id.debtor)", "creditor \(one.payment.creditor)", "institution \(id.instructing)"]
         return zip(parties, one.notified).map { "\($0) (\($1 ?? 0) ms)" }.joined(separator: ", ")
     }
 
     /// Waits until no more notifications arrive, and ends them. Call it when the load is over.
-    func finish() throws {
+    func finish() async throws {
         var lines: UInt64
         repeat {
             lines = journal.lines
-            Deadline.pause(milliseconds: 1_000)
+            try await Task.sleep(for: .seconds(1))
         } while journal.lines != lines
         client.close()
         try journal.finish()

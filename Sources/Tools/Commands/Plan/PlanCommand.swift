@@ -6,9 +6,8 @@ import Faults
 import LocalCluster
 import SuanpanClient
 import Text
-import Workload
 
-struct PlanCommand: ParsableCommand {
+struct PlanCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan", abstract: "Measure a cluster's capacity, and forecast how many machines you need.",
         discussion: """
@@ -26,8 +25,10 @@ struct PlanCommand: ParsableCommand {
               suanpan plan --budget 20s --slo p99=200ms --peak 5000 --growth 40%
             """)
     @OptionGroup var requirements: PlanFlags
-    @Option(help: "How long to measure. Under 10m, only the whole cluster is measured. Default: 30m.")
-    var budget: String?
+    @Option(
+        in: DurationOption(seconds: 10)...DurationOption(argument: "24h")!,
+        help: "How long to measure. Under 10m, only the whole cluster is measured. Default: 30m.")
+    var budget: DurationOption?
     @Option(
         help: "Measure the cluster in this workspace, and leave it running. Default: new clusters of six nodes.",
         completion: .directory)
@@ -44,83 +45,75 @@ struct PlanCommand: ParsableCommand {
     var compare: [String] = []
     @Option(help: "Also write the report, a page of HTML, to this file.", completion: .file(extensions: ["html"]))
     var report: String?
-    @Flag(help: "Print the result as JSON, as in the file.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    func run() async throws {
         try LoadSetup.requireWritable(report, flag: "report")
-        let isMeasuring = compare.isEmpty && from == nil
-        guard isMeasuring || budget == nil && dir == nil && out == nil else {
+        guard compare.isEmpty && from == nil || budget == nil && dir == nil && out == nil else {
             throw FlagError("--from and --compare measure nothing: leave out --budget, --dir and --out")
         }
         if !compare.isEmpty { return try compareRuns() }
-        let code: Int32
-        if let from {
-            let run = try PlanFile(path: from).read()
-            code = try forecast(run, try requirements.read(run.requirements, date: Clocks.wall().milliseconds))
-        } else {
-            code = try measure()
-        }
+        let earlier = try from.map { try Self.plan(at: $0) }
+        let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
+        let code = if let earlier { try forecast(earlier, requirements) } else { try await measure(requirements) }
         if code != ExitStatus.ok { throw ExitCode(code) }
     }
 
+    private static func plan(at path: String) throws(LaunchError) -> PlanRecord {
+        if let plan = try RunFile(path: path).plan { return plan }
+        throw .configuration("\(path) has no plan: name a file that 'suanpan plan' has made")
+    }
+
     private func compareRuns() throws {
-        guard compare.count == 2, from == nil, !json else {
+        guard compare.count == 2, from == nil, !output.json else {
             throw FlagError("--compare takes two files, first the old one, and goes without --from and --json")
         }
-        let runs = try compare.map { try PlanFile(path: $0).read() }
-        if let report { try LoadSetup.write(PlanPage.html(old: runs[0], new: runs[1]), to: report) }
-        Terminal.out(PlanComparison(old: runs[0], new: runs[1]).text)
+        let files = try compare.map { RunFile(plan: try Self.plan(at: $0)) }
+        let comparison = RunComparison(old: files[0], new: files[1])
+        if let report { try LoadSetup.write(comparison.html, to: report) }
+        Terminal.out(comparison.text)
     }
 
     /// Returns the exit code.
-    private func forecast(_ run: PlanRecord, _ requirements: PlanRequirements) throws -> Int32 {
-        let forecast = Forecast(run, requirements)
-        if let report { try LoadSetup.write(PlanPage.html(run, requirements), to: report) }
-        Terminal.out(try json ? ResultFile.json(run) : forecast.text)
-        return forecast.exitCode
+    private func forecast(_ plan: PlanRecord, _ requirements: PlanRequirements) throws -> Int32 {
+        let forecast = Forecast(plan, requirements)
+        if let report { try LoadSetup.write(PlanPage.html(plan, requirements), to: report) }
+        output.render(RunFile(plan: plan), text: forecast.text)
+        return forecast.verdict.exitCode
     }
 
-    private func measure() throws -> Int32 {
-        let text = budget ?? "30m"
-        guard let seconds = LoadPlan.seconds(text), (10...86_400).contains(seconds) else {
-            throw FlagError("--budget '\(text)': give 10s to 24h, as in 30m")
-        }
-        let requirements = try self.requirements.read(date: Clocks.wall().milliseconds)
+    private func measure(_ requirements: PlanRequirements) async throws -> Int32 {
         let existing = dir.map { Workspace(path: $0) }
-        var record = try record(requirements, existing)
+        let empty = try await record(requirements, existing)
         // Before the first trial, only one thing can be certain: no such cluster survives what it should.
-        if Forecast(record, requirements).exitCode == ExitStatus.failed { return try forecast(record, requirements) }
+        if Forecast(empty, requirements).verdict == .failed { return try forecast(empty, requirements) }
 
-        let file = try PlanFile(new: out)
-        let disk = existing?.root ?? file.folder
+        let file = out ?? "plan-\(Clocks.wall().stamp).json"
+        try LoadSetup.requireWritable(file, flag: "out")
+        let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
         try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
-        Interrupts.install()
-        let stage = try PlanStage(existing, own: file.cluster)
-        defer { stage.end() }
-        record.load = PlanStage.loadName
-        let run = PlanRun(record, stage, seconds: seconds)
-        var failure: (any Error)?
-        do { try run.measure() } catch { failure = error }
-        // Nobody should wait for the forecast while the nodes still run.
-        stage.end()
-        if let failure, run.record.trials.isEmpty { throw failure }
-        try file.write(run.record)
-        let code = try forecast(run.record, requirements)
-        Terminal.note("to change the requirements without measuring: suanpan plan --from \(file.path.shellWord)")
-        if Interrupts.count > 0 { return ExitStatus.interrupted }
+        let (plan, failure) = try await interruptible {
+            try await PlanRun.measure(
+                empty, in: existing ?? Workspace(path: "\(file).cluster"), isOwn: existing == nil,
+                seconds: budget?.seconds ?? 1_800, log: Terminal.note)
+        }
+        if let failure, plan.trials.isEmpty { throw failure }
+        try LoadSetup.write(JSON.text(RunFile(plan: plan)), to: file)
+        let code = try forecast(plan, requirements)
+        Terminal.note("to change the requirements without measuring: suanpan plan --from \(file.shellWord)")
         if let failure { throw failure }
         return code
     }
 
     /// The record of a run that has measured nothing yet.
-    private func record(_ requirements: PlanRequirements, _ existing: Workspace?) throws -> PlanRecord {
+    private func record(_ requirements: PlanRequirements, _ existing: Workspace?) async throws -> PlanRecord {
         let machine = PlanRecord.Machine(
             name: Host.processorName, cores: Host.processors, memoryBytes: UInt64(Host.memoryBytes), coresPerNode: nil)
         let words = ["suanpan"] + CommandLine.arguments.dropFirst()
         return PlanRecord(
-            command: words.map(\.shellWord).joined(separator: " "), commit: BenchCommand.commit,
+            command: words.map(\.shellWord).joined(separator: " "), commit: await BenchCommand.commit(),
             started: requirements.date, load: "", machine: machine,
-            cluster: try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanStage.shape),
+            cluster: try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape),
             requirements: requirements)
     }
 }

@@ -2,31 +2,26 @@ import Reports
 
 /// Results of `suanpan bench` on one page: one HTML file, for people.
 package enum BenchPage {
-    /// From the quickest payments to the slowest one.
-    private static let latencies = ["p50Ms", "p90Ms", "p99Ms", "p999Ms", "p9999Ms", "maxMs"]
-
-    package static func html(_ file: BenchFile) -> String {
-        let title = "Benchmark of \(file.commit)"
-        let valid = file.cases.count { $0.verdict == "valid" }
-        let conditions = file.conditions.map { "\($0.name) \($0.text)" }.joined(separator: " · ")
+    package static func html(_ runs: [RunRecord]) -> String {
+        let conditions = runs.first?.conditions ?? [:]
+        let title = "Benchmark of \(conditions["commit"] ?? "an unknown version")"
         let body: Markup = """
             <h1>\(title)</h1>
-            <p class='lead'>\(valid) of \(file.cases.count) cases are valid.</p>
-            <p class='soft'>\(conditions)</p>
-            \(table(file.cases))\(chart(file.cases))
+            <p class='lead'>\(runs.count { Evaluation($0).verdict == .valid }) of \(runs.count) cases are valid.</p>
+            <p class='soft'>\(conditions.sorted(by: <).map { "\($0.key): \($0.value)" }.joined(separator: " · "))</p>
+            \(table(runs))\(chart(runs))
             """
         return Page(title: title, body: body).html
     }
 
-    private static func table(_ cases: [BenchFile.Case]) -> Markup {
-        let highest = cases.compactMap { $0.figures["acceptedPerSecond"] }.max() ?? 0
-        let rows = cases.map { one -> Markup in
-            let accepted = one.figures["acceptedPerSecond"] ?? 0
-            let bar = Bars([(value: accepted, look: .blue)], to: highest)
-            let cost = one.figures["cpuMicrosPerTransaction"].map(micros) ?? "–"
+    private static func table(_ runs: [RunRecord]) -> Markup {
+        let highest = runs.map(\.load.acceptedPerSecond).max() ?? 0
+        let rows = runs.map { run -> Markup in
+            let rate = run.load.acceptedPerSecond
             return """
-                <tr><td>\(one.name)</td><td>\(Mark.verdict(one.verdict))</td><td>\(Readable.whole(accepted))</td>\
-                <td>\(bar.markup)</td><td>\(cost)</td></tr>
+                <tr><td>\(run.name)</td><td>\(Mark.verdict(Evaluation(run).verdict.rawValue))</td>\
+                <td>\(Readable.whole(rate))</td><td>\(Bars([(value: rate, look: .blue)], to: highest).markup)</td>\
+                <td>\(run.load.cpuMicrosPerTransaction.short) µs</td></tr>
 
                 """
         }
@@ -38,10 +33,11 @@ package enum BenchPage {
             """
     }
 
-    private static func chart(_ cases: [BenchFile.Case]) -> Markup {
-        let rows = cases.compactMap { one -> DotChart.Row? in
-            guard let median = one.figures["p50Ms"], median > 0 else { return nil }
-            return DotChart.Row(one.name, latencies.compactMap { one.figures[$0] }, median: median)
+    private static func chart(_ runs: [RunRecord]) -> Markup {
+        let rows = runs.filter { $0.load.p50Ms > 0 }.map { run in
+            let load = run.load
+            let latencies = [load.p50Ms, load.p90Ms, load.p99Ms, load.p999Ms, load.p9999Ms, load.maxMs]
+            return DotChart.Row(run.name, latencies, median: load.p50Ms)
         }
         guard !rows.isEmpty else { return "" }
         return """
@@ -53,6 +49,4 @@ package enum BenchPage {
 
             """
     }
-
-    static func micros(_ value: Double) -> String { "\(Figure.text(value)) µs" }
 }

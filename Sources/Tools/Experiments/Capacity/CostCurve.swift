@@ -10,7 +10,7 @@ struct CostCurve: Sendable {
 
     /// The line with the least squares. `nil` = too few trials passed, or all at the same rate.
     init?(_ record: PlanRecord) {
-        let trials = record.trials.filter { $0.loss == .nothing && $0.passes(record.slo) == .passes }
+        let trials = record.trials.filter { $0.loss == .nothing && $0.verdict(record.slo) == .valid }
         guard trials.count >= Self.leastTrials else { return nil }
         let points = trials.map { (rate: $0.decidedPerSecond, cores: $0.nodeSeconds / $0.seconds) }
         let count = Double(points.count)

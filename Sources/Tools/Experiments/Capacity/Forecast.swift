@@ -5,7 +5,7 @@ import Text
 package struct Forecast: Sendable {
     /// Why there is no forecast.
     private struct Obstacle: Sendable {
-        var code: Int32
+        var verdict: Verdict
         var text: String
     }
 
@@ -27,13 +27,13 @@ package struct Forecast: Sendable {
         fleet = obstacle == nil ? Fleet(record, requirements, survival) : nil
     }
 
-    /// 0 = enough, 1 = not enough for the peak, 2 = too noisy, or not measured to the end, 3 = only a lower bound.
-    package var exitCode: Int32 {
-        if let obstacle { return obstacle.code }
+    /// Failed = not enough for the peak. Unknown = too noisy, or not measured to the end. Inconclusive = a lower bound.
+    package var verdict: Verdict {
+        if let obstacle { return obstacle.verdict }
         let short = fleet?.ends(machines: record.cluster.nodes).filter { $0.growth < 1 } ?? []
         // More throughput than was measured does not help if memory runs out first.
-        if isLowerBound { return short.contains { $0.resource != .throughput } ? 1 : 3 }
-        return short.isEmpty ? 0 : 1
+        if isLowerBound { return short.contains { $0.resource != .throughput } ? .failed : .inconclusive }
+        return short.isEmpty ? .valid : .failed
     }
 
     /// The conclusion in sentences, the verdict first.
@@ -93,19 +93,19 @@ extension Forecast {
         let (cluster, slo) = (record.cluster, record.slo)
         if !survival.isPossible(replicas: cluster.replicas, cities: cluster.cities) {
             return Obstacle(
-                code: 1,
+                verdict: .failed,
                 text: "No number of machines survives \(survival.name) with \(cluster.text). That takes "
                     + "\(survival.remedy).")
         }
         if requirements.slo(usual: slo) != slo {
             return Obstacle(
-                code: 2,
+                verdict: .unknown,
                 text: "The run has measured another SLO: \(slo.name), and \(slo.errors.percent) errors. "
                     + "Measure again, without --from.")
         }
         guard let whole = record.search(.nothing)?.found, let safeRate = record.safeRate else {
             return Obstacle(
-                code: 2,
+                verdict: .unknown,
                 text: "The run ended before it found the capacity. Measure again, with more time: --budget.")
         }
         let searches = Self.searches(record, survival)
@@ -115,7 +115,7 @@ extension Forecast {
         if let search = searches.first(where: { $0.found.verdict == .never }) {
             let rate = search.found.range.upperBound.rate
             return Obstacle(
-                code: 1,
+                verdict: .failed,
                 text: "\(state(search))not even \(rate) TPS meet \(slo.name).".sentence
                     + " Allow more latency with --slo.")
         }
@@ -123,13 +123,14 @@ extension Forecast {
             guard let flaw = record.flaw(of: search.found) else { continue }
             let range = record.range(of: search.found)
             let rate = "\(state(search))the capacity is \(range) TPS within \(slo.name).".sentence
-            return Obstacle(code: 2, text: "\(rate) \(flaw)")
+            return Obstacle(verdict: .unknown, text: "\(rate) \(flaw)")
         }
         if whole.rate == 0 {
-            return Obstacle(code: 3, text: "The load generator was the bottleneck in every trial: nothing is known.")
+            return Obstacle(
+                verdict: .inconclusive, text: "The load generator was the bottleneck in every trial: nothing is known.")
         }
         if safeRate == 0 {
-            return Obstacle(code: 1, text: "After an overload, the cluster does not recover at any rate.")
+            return Obstacle(verdict: .failed, text: "After an overload, the cluster does not recover at any rate.")
         }
         return nil
     }

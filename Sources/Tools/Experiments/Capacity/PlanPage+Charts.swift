@@ -3,7 +3,7 @@ import Text
 
 extension PlanPage {
     /// Latency over rate, with everything, without a machine, and without a city. The charts have the same ends.
-    static func latencies(_ title: String, _ record: PlanRecord) -> Markup {
+    static func latencies(_ record: PlanRecord) -> Markup {
         guard !record.trials.isEmpty else { return "" }
         let slo = record.slo
         let rates = Scale.linear(to: 1.05 * (record.trials.map(\.rate).max() ?? 1))
@@ -19,7 +19,7 @@ extension PlanPage {
             return chart.with(mark: rate, name: "\(rate.rate) TPS").markup
         }
         return """
-            <h2>\(title)</h2>
+            <h2>Latency</h2>
             <p class='soft'>Measured. Each dot is a trial at a fixed rate: TPS from left to right.</p>
             <div class='plot'>
             \(charts)
@@ -29,25 +29,17 @@ extension PlanPage {
     }
 
     private static func dots(_ trials: [Trial], _ slo: ServiceLevelObjective) -> [CurveChart.Series] {
-        let looks: [(look: CurveChart.Series.Look, name: String)] = [
-            (.dots, "passed"), (.orangeDots, "failed"),
-            (.blackDots, "inconclusive: the load generator was the bottleneck"),
+        let looks: [(verdict: Verdict, look: CurveChart.Series.Look, name: String)] = [
+            (.valid, .dots, "passed"), (.failed, .orangeDots, "failed"),
+            (.inconclusive, .blackDots, "inconclusive: the load generator was the bottleneck"),
         ]
-        return looks.map { look, name -> CurveChart.Series in
-            let points = trials.filter { self.look(of: $0, slo) == look }.map { trial in
+        return looks.map { verdict, look, name -> CurveChart.Series in
+            let points = trials.filter { $0.verdict(slo) == verdict }.map { trial in
                 // A trial without any reply has no latency.
                 CurveChart.Point(trial.rate, trial.latencyMs > 0 ? trial.latencyMs : .infinity)
             }
             return CurveChart.Series(name, look, points)
         }.filter { !$0.points.isEmpty }
-    }
-
-    private static func look(of trial: Trial, _ slo: ServiceLevelObjective) -> CurveChart.Series.Look {
-        switch trial.passes(slo) {
-        case .passes: .dots
-        case .fails: .orangeDots
-        case .inconclusive: .blackDots
-        }
     }
 
     /// How the peak grows, and when it is more than the planned machines take.

@@ -12,7 +12,7 @@ package enum PlanPage {
         let body: Markup = """
             <h1>\(forecast.conclusion[0])</h1>
             \(leads)<code class='command'>\(record.command)</code>
-            \(warnings)\(latencies("Latency", record))\(growth(forecast))\(tables)\(trials(record))\(conditions(record))
+            \(warnings)\(latencies(record))\(growth(forecast))\(tables)\(trials(record))\(conditions(record))
             """
         return Page(title: forecast.conclusion[0], body: body).html
     }
@@ -23,7 +23,7 @@ package enum PlanPage {
                 trial.loss.name, trial.rate.rate, Readable.seconds(trial.seconds),
                 Readable.milliseconds(trial.latencyMs), Readable.milliseconds(trial.p50Ms),
                 Readable.milliseconds(trial.p99Ms), Readable.seconds(trial.nodeSeconds),
-                Readable.seconds(trial.throttledSeconds), trial.passes(record.slo).text,
+                Readable.seconds(trial.throttledSeconds), trial.text(record.slo),
             ]
         }
         guard !rows.isEmpty else { return "" }
@@ -35,10 +35,10 @@ package enum PlanPage {
     }
 
     private static func conditions(_ record: PlanRecord) -> Markup {
-        let rows = PlanComparison.conditions(of: record).map { [$0.name, $0.text] }
+        let rows = record.conditions.sorted(by: <).map { [$0.key, $0.value] }
         let references = record.references.map(\.rate).joined(separator: ", ")
         let more = [
-            ["version", record.commit], ["begun", WallTime(milliseconds: record.started).minute],
+            ["begun", WallTime(milliseconds: record.started).minute],
             ["maximum throughput", references.isEmpty ? "not measured" : "\(references) TPS"],
         ]
         return "<h2>Conditions</h2>\n\(table(["condition", "value"], rows + more))"

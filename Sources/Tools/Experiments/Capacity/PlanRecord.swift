@@ -1,8 +1,6 @@
 /// Everything that a run of `suanpan plan` has measured. Forecast and report are made from it alone, so
 /// `suanpan plan --from` can evaluate new requirements without a cluster.
 package struct PlanRecord: Codable, Hashable, Sendable {
-    package static let currentVersion = 3
-
     /// The computer on which all nodes ran.
     package struct Machine: Codable, Hashable, Sendable {
         /// The name of the CPU.
@@ -98,7 +96,6 @@ package struct PlanRecord: Codable, Hashable, Sendable {
         }
     }
 
-    package var version = currentVersion
     /// The command that repeats the run.
     package var command: String
     /// The version of the program.

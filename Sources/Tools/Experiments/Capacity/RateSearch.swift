@@ -110,22 +110,22 @@ package struct RateSearch: Sendable {
 
     package mutating func observe(_ trial: Trial) {
         guard found == nil else { return }
-        let verdict = trial.passes(slo)
-        if case .fails = verdict, trial.isPause, confirmed == nil, !isRepeating {
+        let verdict = trial.verdict(slo)
+        if verdict == .failed, trial.isPause, confirmed == nil, !isRepeating {
             isRepeating = true
             return
         }
         isRepeating = false
-        if verdict == .passes {
+        if verdict == .valid {
             passed.append(rate)
             missed.removeAll { $0 == rate }
             failed.removeAll { $0 == rate }
         } else {
             missed.append(rate)
-            if case .inconclusive = verdict { isGeneratorLimit = true } else { isGeneratorLimit = false }
+            isGeneratorLimit = verdict == .inconclusive
             if !isGeneratorLimit { failed.append(rate) }
         }
-        if confirmed == nil { search() } else { confirm(verdict == .passes) }
+        if confirmed == nil { search() } else { confirm(verdict == .valid) }
         if found == nil, confirmed == nil, Set(passed + missed).count == Self.mostTrials {
             end(.unconfirmed, certain)
         }

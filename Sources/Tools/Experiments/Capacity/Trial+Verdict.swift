@@ -1,21 +1,5 @@
 import Text
 
-/// Whether a trial met the SLO.
-package enum TrialVerdict: Hashable, Sendable {
-    case passes
-    case fails(why: String)
-    /// The load generator was the bottleneck, so the trial says nothing about the cluster.
-    case inconclusive(why: String)
-
-    package var text: String {
-        switch self {
-        case .passes: "passed"
-        case .fails(let why): "failed: \(why)"
-        case .inconclusive(let why): "inconclusive: \(why)"
-        }
-    }
-}
-
 extension ServiceLevelObjective {
     /// How long a trial measures, in seconds. So at least 100 payments are slower than the quantile.
     ///
@@ -35,14 +19,20 @@ extension Trial {
     /// Whether only a short pause was too slow. It may have been the machine's disk, and not the rate.
     var isPause: Bool { shareWithinSLO >= 0.9 }
 
-    package func passes(_ slo: ServiceLevelObjective) -> TrialVerdict {
+    /// A trial is inconclusive if the load generator was the bottleneck: then it says nothing about the cluster.
+    package func verdict(_ slo: ServiceLevelObjective) -> Verdict {
         // Latency counts from the moment when a payment was due. So a load that was sent late cannot make it better.
-        guard let miss = miss(of: slo) else { return .passes }
-        if generatorBusy > 0.95 { return .inconclusive(why: "the load generator was busy all the time") }
-        if late >= 0.01 {
-            return .inconclusive(why: "the load generator sent \(late.percent) of the payments too late")
-        }
-        return .fails(why: miss)
+        miss(of: slo) == nil ? .valid : generatorFlaw == nil ? .failed : .inconclusive
+    }
+
+    /// The verdict with its reason.
+    package func text(_ slo: ServiceLevelObjective) -> String {
+        miss(of: slo).map { "\(verdict(slo).rawValue): \(generatorFlaw ?? $0)" } ?? "passed"
+    }
+
+    private var generatorFlaw: String? {
+        if generatorBusy > 0.95 { return "the load generator was busy all the time" }
+        return late >= 0.01 ? "the load generator sent \(late.percent) of the payments too late" : nil
     }
 
     /// Which part of the SLO the trial did not keep. `nil` = it kept all of it.

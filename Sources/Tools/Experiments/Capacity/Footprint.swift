@@ -1,9 +1,6 @@
 import ClearingModel
-import Experiments
 import Glibc
 import LocalCluster
-import SuanpanClient
-import Workload
 
 /// What payments take in the memory and on the disks of the nodes.
 struct Footprint {
@@ -30,22 +27,21 @@ struct Footprint {
     /// Call this when the nodes start anew.
     mutating func nodesStart() { recent = [:] }
 
-    /// Adds the payments of a load that has just ended.
-    mutating func add(_ recorded: Acceptances, _ topology: ClusterTopology, in workspace: Workspace) throws {
+    /// Adds the payments of a run that has just ended.
+    mutating func add(_ run: RunRecord, on testbed: Testbed) {
         let isFirst = recent.isEmpty
-        let now = Clocks.monotonic()
-        for placement in topology.placements {
-            let count = Double(recorded.count(of: placement.shard, from: .zero, to: now))
-            for node in placement.nodes {
-                recent[node, default: 0] += count
-                all[node, default: 0] += count
+        let counts = run.series.map { $0.counts.reduce(0.0) { $0 + Double($1) } }
+        // The shards had the same parts of the warm-up.
+        let scale = 1 + Double(run.warmUpAccepted) / max(counts.reduce(0, +), 1)
+        for (series, count) in zip(run.series, counts) {
+            for node in testbed.topology.placements[Int(series.shard)].nodes {
+                recent[node, default: 0] += count * scale
+                all[node, default: 0] += count * scale
             }
         }
-        var sample = Sample(copies: recent.values.reduce(0, +))
-        for node in try workspace.state().running {
-            sample.memoryBytes += Double(node.process.flatMap { ProcessUse.of($0.pid) }?.residentBytes ?? 0)
-            sample.diskBytes += Self.bytes(in: workspace.dataDirectory(node.nodeID))
-        }
+        let sample = Sample(
+            copies: recent.values.reduce(0, +), memoryBytes: Double(run.sum(\.residentBytes, of: "node")),
+            diskBytes: testbed.topology.nodes.reduce(0) { $0 + Self.bytes(in: testbed.workspace.dataDirectory($1.id)) })
         if isFirst { samples.append((first: sample, last: sample)) } else { samples[samples.count - 1].last = sample }
     }
 

@@ -1,6 +1,5 @@
 import ClearingModel
-import CommandSupport
-import Experiments
+import Faults
 import LocalCluster
 import Reports
 import Workload
@@ -12,7 +11,9 @@ import Workload
 ///           ──▶ a city down: outage, search ──▶ reference
 /// ```
 /// A short run has only the references and the first search.
-final class PlanRun {
+package final class PlanRun {
+    /// A cluster that belongs to the plan: six nodes in three cities.
+    package static let shape = Scenario.Cluster()
     /// A run with less time is short, and its search does not confirm the rate.
     private static let shortSeconds = 600.0
     /// The length of a trial, as a part of the time of a short run. So it has time for two references, eight trials
@@ -24,112 +25,126 @@ final class PlanRun {
     /// With time for fewer trials, a search after a loss finds only a wide range.
     private static let fewestTrials = 8.0
 
-    /// What is known so far, also after an error.
-    private(set) var record: PlanRecord
+    private var record: PlanRecord
     private let stage: PlanStage
     private let slo: ServiceLevelObjective
     private let isShort: Bool
     /// The length of a usual trial.
     private let seconds: Double
-    private let end: UInt64
+    private let end: ContinuousClock.Instant
 
-    /// - Parameter seconds: the time for the whole run.
-    init(_ record: PlanRecord, _ stage: PlanStage, seconds: Double) {
+    /// Fills in a record. After an error or an interruption, the record has what is known so far. No process, fault or
+    /// data of the plan stays behind.
+    ///
+    /// - Parameters:
+    ///   - isOwn: whether new clusters are made in the workspace. Otherwise one runs there.
+    ///   - seconds: the time for the whole run.
+    package static func measure(
+        _ record: PlanRecord, in workspace: Workspace, isOwn: Bool, seconds: Double,
+        log: @escaping @Sendable (String) -> Void
+    ) async throws -> (record: PlanRecord, failure: (any Error)?) {
+        let stage = try await PlanStage(in: workspace, isOwn: isOwn, log: log)
+        let run = PlanRun(record, stage, seconds: seconds)
+        var failure: (any Error)?
+        do { try await run.measure() } catch { failure = error }
+        await stage.testbed.remove()
+        return (run.record, failure)
+    }
+
+    private init(_ record: PlanRecord, _ stage: PlanStage, seconds: Double) {
         var record = record
-        record.machine.coresPerNode = stage.shares?.cpus
+        record.machine.coresPerNode = stage.cpus
+        record.load = "one payment per request, no authorisation"
         self.record = record
         self.stage = stage
         slo = record.slo
         isShort = seconds < Self.shortSeconds
         self.seconds = min(Self.longestTrial, seconds * Self.trialPart)
-        end = Deadline.now() + UInt64(seconds * 1e9)
+        end = .now + .seconds(seconds)
     }
 
-    func measure() throws {
+    private func measure() async throws {
         defer {
             record.memoryBytesPerPayment = stage.footprint.memoryBytesPerPayment
             record.diskBytesPerPayment = stage.footprint.diskBytesPerPayment
         }
-        let emptyStart = try isShort ? nil : stage.restart()
-        let fastest = try reference()
+        let emptyStart = try await isShort ? nil : stage.restart()
+        let fastest = try await reference()
         // The disk is still busy with the payments of the reference.
-        try stage.empty()
-        try search(.nothing, from: fastest / 2)
+        try await stage.empty()
+        try await search(.nothing, from: fastest / 2)
         // Later loads are uneven on purpose.
         record.imbalance = stage.footprint.imbalance
         if !isShort, let rate = record.searches.first?.found.rate, rate > 0 {
-            Terminal.note("overload: \(Readable.whole(1.3 * rate)) TPS for 10 s, then fewer")
-            record.overload = try stage.overload(rate, slo)
+            stage.log("overload: \(Readable.whole(1.3 * rate)) TPS for 10 s, then fewer")
+            record.overload = try await stage.overload(rate, slo)
             if record.overload == nil {
-                Terminal.note("    inconclusive: the load generator was the bottleneck; \(timeLeft)")
+                stage.log("    inconclusive: the load generator was the bottleneck; \(timeLeft)")
             }
-            try measureDebtor(rate)
-            if let emptyStart { try measureRestart(emptyStart) }
+            try await measureDebtor(rate)
+            if let emptyStart { try await measureRestart(emptyStart) }
             for loss in [Trial.Loss.node, .city] {
-                guard try lose(loss, at: Self.lossPart * rate) else { continue }
-                try stage.restore()
-                _ = try reference()
+                guard try await lose(loss, at: Self.lossPart * rate) else { continue }
+                try await stage.restore()
+                _ = try await reference()
             }
         }
         // A single one cannot show whether something else has used the machine.
         if record.references.count == 1 {
-            try stage.empty()
-            _ = try reference()
+            try await stage.empty()
+            _ = try await reference()
         }
     }
 
     // MARK: - Parts
 
-    private func reference() throws -> Double {
-        Terminal.note("maximum throughput")
-        let rate = try stage.fastest(seconds: seconds)
+    private func reference() async throws -> Double {
+        stage.log("maximum throughput")
+        let rate = try await stage.fastest(seconds: seconds)
         guard rate > 0 else {
             throw LaunchError.failed(
                 "the cluster accepts no payments: 'suanpan cluster status\(stage.workspace.flag)' shows why")
         }
         record.references.append(rate)
-        Terminal.note("    \(Readable.whole(rate)) TPS; \(timeLeft)")
+        stage.log("    \(Readable.whole(rate)) TPS; \(timeLeft)")
         return rate
     }
 
-    private func search(_ loss: Trial.Loss, from start: Double) throws {
+    private func search(_ loss: Trial.Loss, from start: Double) async throws {
         var search = RateSearch(slo: slo, start: start, seconds: seconds, isQuick: isShort)
-        let nodes = try stage.workspace.status(stage.cluster.topology).nodes.count { $0.state == .running }
+        let nodes = try await stage.testbed.status().nodes.count { $0.state == .running }
         // Also after an error: the trials until then say something.
         defer {
             if let found = search.result {
                 record.searches.append(PlanRecord.Search(loss: loss, nodes: nodes, found: found))
             }
         }
-        let name = loss == .nothing ? "all nodes" : "one \(loss.rawValue) down"
-        try run(&search, name) { record.trials.append($0) }
+        try await run(&search, loss.name) { record.trials.append($0) }
     }
 
     /// Runs the trials of a search until it is over, or the time is.
     ///
-    /// - Parameter population: who pays; `nil` = as usual.
+    /// - Parameter debtor: the only bank that pays; `nil` = all do.
     private func run(
-        _ search: inout RateSearch, _ name: String, _ population: Population? = nil, keep: (Trial) -> Void
-    ) throws {
+        _ search: inout RateSearch, _ name: String, debtor: ParticipantID? = nil, keep: (Trial) -> Void
+    ) async throws {
         while case .trial(let rate, let seconds) = search.next() {
-            guard left >= seconds else { return Terminal.note("\(name): no time is left for another trial") }
-            Terminal.note("\(name): \(Readable.whole(rate)) TPS for \(Readable.seconds(seconds))")
-            let trial = try stage.trial(at: rate, seconds: seconds, slo, population)
+            guard left >= seconds else { return stage.log("\(name): no time is left for another trial") }
+            stage.log("\(name): \(Readable.whole(rate)) TPS for \(Readable.seconds(seconds))")
+            let trial = try await stage.trial(at: rate, seconds: seconds, slo, debtor: debtor)
             keep(trial)
             search.observe(trial)
             let latency = Readable.milliseconds(trial.latencyMs)
-            Terminal.note("    latency \(latency), \(trial.passes(slo).text); \(timeLeft)")
+            stage.log("    latency \(latency), \(trial.text(slo)); \(timeLeft)")
         }
     }
 
     /// Finds out what a single shard takes: only the largest debtor pays.
-    private func measureDebtor(_ rate: Double) throws {
-        var population = try stage.load(.rate(rate, seconds: 1)).population
-        guard let debtor = population.banks.first else { return }
-        population.banks = [Population.Share(participant: debtor.participant, share: 1)]
+    private func measureDebtor(_ rate: Double) async throws {
+        guard let debtor = try await stage.largestDebtor() else { return }
         var search = RateSearch(slo: slo, start: rate / 4, seconds: seconds / 2, isQuick: true)
         // The other figures are about usual payments, so these trials stay out of the record.
-        try run(&search, "only the largest debtor", population) { _ in }
+        try await run(&search, "only the largest debtor", debtor: debtor.participant) { _ in }
         guard let found = search.result, found.verdict != .atLeast, found.isNarrow else { return }
         // Institutions still make payouts, on other shards.
         let part = 1 - Population.payoutShare
@@ -137,18 +152,18 @@ final class PlanRun {
     }
 
     /// - Parameter emptyStart: how many seconds the nodes needed without payments.
-    private func measureRestart(_ emptyStart: Double) throws {
+    private func measureRestart(_ emptyStart: Double) async throws {
         let payments = stage.footprint.fullest
         // With fewer, the difference may be chance.
-        guard payments > 5e6, let start = try stage.restart() else { return }
-        Terminal.note("    \(Readable.seconds(start)) with \(Readable.whole(payments)) payments on a node; \(timeLeft)")
+        guard payments > 5e6, let start = try await stage.restart() else { return }
+        stage.log("    \(Readable.seconds(start)) with \(Readable.whole(payments)) payments on a node; \(timeLeft)")
         record.restartMicrosPerPayment = max(0, start - emptyStart) * 1e6 / payments
     }
 
     /// Returns whether the cluster has lost something.
-    private func lose(_ loss: Trial.Loss, at rate: Double) throws -> Bool {
-        guard let nodes = try stage.nodes(of: loss) else {
-            Terminal.note("one \(loss.rawValue) down: shards would stop, so there is nothing to measure")
+    private func lose(_ loss: Trial.Loss, at rate: Double) async throws -> Bool {
+        guard let nodes = try await stage.nodes(of: loss) else {
+            stage.log("\(loss.name): shards would stop, so there is nothing to measure")
             return false
         }
         // If the node has the city for itself, both losses are the same.
@@ -161,24 +176,21 @@ final class PlanRun {
             return false
         }
         guard left > Self.fewestTrials * seconds else {
-            Terminal.note("one \(loss.rawValue) down: no time is left for it")
+            stage.log("\(loss.name): no time is left for it")
             return false
         }
-        Terminal.note("one \(loss.rawValue) loses power, at \(Readable.whole(rate)) TPS")
-        let outage = try stage.outage(loss, at: rate, slo)
+        stage.log("one \(loss.rawValue) loses power, at \(Readable.whole(rate)) TPS")
+        let outage = try await stage.outage(loss, at: rate, slo)
         record.outages.append(outage)
         let time = outage.seconds.map { "for \(Readable.milliseconds($0 * 1_000))" } ?? "until the end"
-        Terminal.note("    some shard accepted nothing \(time); \(timeLeft)")
-        try search(loss, from: rate)
+        stage.log("    some shard accepted nothing \(time); \(timeLeft)")
+        try await search(loss, from: rate)
         return true
     }
 
     // MARK: - Time
 
-    private var left: Double {
-        let now = Deadline.now()
-        return Double(end - min(now, end)) / 1e9
-    }
+    private var left: Double { max(0, (end - .now) / .seconds(1)) }
 
     private var timeLeft: String { left < 90 ? "\(Int(left)) s left" : "\(Int((left / 60).rounded())) min left" }
 }

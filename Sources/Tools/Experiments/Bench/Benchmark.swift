@@ -1,0 +1,116 @@
+import ClearingModel
+import Faults
+import LocalCluster
+import ServiceLifecycle
+import Text
+import Workload
+
+/// Runs the cases of the benchmark. A case is a scenario, and gets a cluster of its own.
+package struct Benchmark: Sendable {
+    /// The cases that run if the user chooses none, in their order.
+    package static let standard = [
+        "single-max", "single-80k", "subscribed-80k", "authorised-80k", "windows-1s", "batch-max", "authorised-max",
+        "batch-64", "lone", "cross-0", "cross-100", "step", "failover", "authorised-dead-bank",
+    ]
+    /// The files in `cluster/scenarios/bench`, the standard cases first.
+    package static let cases = Scenario.builtIn(in: "bench").sorted {
+        standard.firstIndex(of: $0.name) ?? .max < standard.firstIndex(of: $1.name) ?? .max
+    }
+    /// With less, the report warns.
+    static let fullSeconds = 20.0
+    static let fullKills = 10
+    /// What a payment takes on disk: in three logs, checkpoints and the journal, with a reserve.
+    private static let bytesPerPayment: UInt64 = 680
+
+    private let root: String
+    private let commit: String
+    private let log: @Sendable (String) -> Void
+    /// Whether `log` gets a line for every second.
+    package var isVerbose = false
+
+    /// - Parameter root: where the clusters are made.
+    package init(in root: String, commit: String, log: @escaping @Sendable (String) -> Void) throws {
+        (self.root, self.commit, self.log) = (root, commit, log)
+        try FileStore.makeDirectory(root)
+        try FileSystem.of(root)?.check(root)
+    }
+
+    /// Makes the cluster, measures, and audits. No process is left afterwards, even after an error. The files are kept
+    /// only if something is wrong.
+    package func run(_ scenario: Scenario) async throws -> RunRecord {
+        try requireSpace(for: scenario)
+        let workspace = Workspace(path: "\(root)/\(scenario.name)")
+        let testbed = try await Testbed.start(for: scenario, in: workspace)
+        do {
+            let run = try await measure(scenario, on: testbed)
+            if [.failed, .unknown].contains(Evaluation(run).verdict) {
+                await testbed.close()
+                log("  its files are kept in \(workspace.root) until the next run")
+            } else {
+                await testbed.remove()
+            }
+            return run
+        } catch {
+            if Task.isShuttingDownGracefully { await testbed.remove() } else { await testbed.close() }
+            throw error
+        }
+    }
+
+    private func measure(_ scenario: Scenario, on testbed: Testbed) async throws -> RunRecord {
+        var experiment = Experiment(scenario, on: testbed)
+        experiment.journal = testbed.journal
+        // A fault that lasts until the end is a condition of the case. Its recovery is not measured.
+        experiment.heals = scenario.plannedEnd < scenario.load.seconds ?? .infinity
+        // Writing the journal would take CPU time from the measurement.
+        experiment.configure = { $0.journalKept = scenario.load.expectedPayments }
+        experiment.progress = { progress in
+            if case .second = progress, !isVerbose { return }
+            if let text = progress.text { log("    \(text)") }
+        }
+        if isVerbose { log("    \(LoadInterval.heading)") }
+        var run = try await experiment.run()
+        if run.interrupted { throw LaunchError.interrupted }
+        run.conditions["commit"] = commit
+        if let failure = run.deadBank?.failure { run.failures.append(failure) }
+        if scenario.load.payments != nil { run.restartSeconds = try await cancelWhenGracefulShutdown(testbed.restart) }
+        return run
+    }
+
+    private func requireSpace(for scenario: Scenario) throws(LaunchError) {
+        let needed = (scenario.load.payments ?? 0) * Self.bytesPerPayment
+        guard let free = FileStore.freeBytes(root), free < needed else { return }
+        throw .configuration(
+            "the case \(scenario.name) needs \((needed >> 30) + 1) GB of disk, \(root) has \(free >> 30) GB free")
+    }
+}
+
+extension Scenario {
+    /// Stretches or shrinks the measured time, and the times of the faults with it. A load without a time stays.
+    package mutating func resize(toSeconds seconds: Double) {
+        guard let usual = load.seconds else { return }
+        let scaled = { (time: Double) in (time * seconds / usual).rounded(places: 3) }
+        (load.seconds, load.steady, load.warmUp) = (seconds, scaled(load.steady), min(load.warmUp, seconds / 4))
+        for index in steps.indices {
+            if case .at(let time) = steps[index].begins { steps[index].begins = .at(scaled(time)) }
+            steps[index].seconds = scaled(steps[index].seconds)
+        }
+    }
+
+    /// Repeats or drops faults until there are so many, if all of them are kills.
+    package mutating func resize(toKills kills: Int) {
+        guard let last = steps.last, steps.allSatisfy({ $0.fault.kind == .kill }) else { return }
+        let more = (last.number..<last.number + kills).map {
+            Step($0 + 1, .after($0), last.fault, seconds: last.seconds)
+        }
+        steps = Array((steps + more).prefix(kills))
+    }
+}
+
+extension Scenario.Load {
+    /// An estimate. It determines how much memory the journal reserves.
+    fileprivate var expectedPayments: Int {
+        let rate = rate ?? (inFlight == 1 ? 5_000 : batch > 1 ? 1_200_000 : 700_000)
+        let expected = payments.map(Double.init) ?? Double(rate) * (warmUp + (seconds ?? Benchmark.fullSeconds))
+        return Int(min(expected, 50_000_000))
+    }
+}

@@ -1,0 +1,86 @@
+import Workload
+
+// What the experiments of a plan have shown. It follows from their records alone.
+
+extension Trial {
+    package init(_ run: RunRecord, loss: Loss, _ slo: ServiceLevelObjective) {
+        let load = run.load
+        self.init(loss: loss, rate: Double(run.rate), seconds: load.seconds)
+        // While the load waits for its last replies, the backlog always shrinks.
+        let tenths = run.tenths.filter { $0.end <= load.seconds }
+        decidedPerSecond = load.decidedPerSecond
+        let known = [(0.9, load.p90Ms), (0.99, load.p99Ms), (0.999, load.p999Ms), (0.9999, load.p9999Ms)]
+        latencyMs = known.last { $0.0 < slo.quantile + 1e-6 }?.1 ?? load.p50Ms
+        (p50Ms, p99Ms) = (load.p50Ms, load.p99Ms)
+        let steady = tenths.count { (slo.quantile < 0.99 ? $0.p50Ms : $0.p99Ms) <= slo.milliseconds }
+        shareWithinSLO = Double(steady) / Double(max(tenths.count, 1))
+        let due = Double(max(load.sent + load.notSent, 1))
+        refused = Double(load.refusedCount + load.notSent) / due
+        unknown = Double(load.unknown) / due
+        late = Double(load.late) / due
+        // A short pause at the very end says nothing about the trial.
+        let last = tenths.suffix(10).map(\.inFlight).sorted()
+        inFlight = last.isEmpty ? 0 : Double(last[last.count / 2])
+        growthPerSecond = tenths.growthPerSecond
+        generatorBusy = load.generatorBusy
+        nodeSeconds = Double(run.sum(\.cpu.total, of: "node")) / 1e9
+        throttledSeconds = run.throttledSeconds
+    }
+}
+
+extension PlanRecord.Outage {
+    /// - Parameter run: with one fault that stays.
+    package init(_ run: RunRecord, loss: Trial.Loss) {
+        let outages = run.faults.flatMap(\.shards).filter(\.hadPayments).map(\.milliseconds)
+        let begin = run.faults.first?.begin ?? .infinity
+        self.init(
+            loss: loss, rate: Double(run.rate),
+            seconds: outages.contains(nil) ? nil : (outages.compactMap { $0 }.max() ?? 0) / 1_000,
+            latePayments: run.tenths.filter { $0.end > begin }.reduce(0) { $0 + $1.overdue })
+    }
+}
+
+/// Offers 30% more than the cluster's capacity X for ten seconds, and then less and less, until payments meet the SLO
+/// again.
+///
+/// ```
+/// 0.9 X, 3 s ──▶ 1.3 X, 10 s ──▶ 0.9 X, 5 s ──▶ 0.8 X, 5 s ──▶ … ──▶ 0.1 X
+/// ```
+package struct OverloadTest: Sendable {
+    /// When the overload ends, and how long each lower rate lasts.
+    private static let end = 13.0
+    private static let stepSeconds = 5.0
+
+    private let slo: ServiceLevelObjective
+    private let most: Double
+    private let rates: [Double]
+
+    package init(capacity: Double, _ slo: ServiceLevelObjective) {
+        self.slo = slo
+        most = 1.3 * capacity
+        rates = (1...9).reversed().map { Double($0) / 10 * capacity }
+    }
+
+    var plan: LoadPlan {
+        let first = [LoadPlan.Step(rate: rates[0], seconds: Self.end - 10), LoadPlan.Step(rate: most, seconds: 10)]
+        return LoadPlan(steps: first + rates.map { LoadPlan.Step(rate: $0, seconds: Self.stepSeconds) })
+    }
+
+    /// The first second within the SLO after the overload.
+    func recovery(_ run: RunRecord) -> (begin: Double, end: Double)? {
+        run.tenths.steadySecond(after: Self.end, late: 1 - slo.quantile)
+    }
+
+    /// `nil` if the load generator could not send so much.
+    package func result(_ run: RunRecord) -> PlanRecord.Overload? {
+        let second = recovery(run)
+        // The second that ends together with a step belongs to this step.
+        let step = second.map { min(Int(($0.end - Self.end - 0.05) / Self.stepSeconds), rates.count - 1) }
+        if let second, step == 0 {
+            return PlanRecord.Overload(rate: most, recoveryTime: second.begin - Self.end, recoveryRate: rates[0])
+        }
+        // The payments may have waited in the generator, and not in the cluster.
+        if run.load.generatorLimited { return nil }
+        return PlanRecord.Overload(rate: most, recoveryTime: nil, recoveryRate: step.map { rates[$0] } ?? 0)
+    }
+}

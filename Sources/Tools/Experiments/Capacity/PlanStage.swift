@@ -1,0 +1,138 @@
+import ClearingModel
+import Faults
+import LocalCluster
+import ServiceLifecycle
+import Text
+
+/// The testbed of a plan, and what it has lost at the moment.
+///
+/// A cluster that belongs to the plan is replaced by a new one when it has filled the disk or the memory, and after a
+/// loss. That is quicker than to wait until the lost nodes have caught up.
+final class PlanStage {
+    /// The nodes together may use this part of the CPUs. The rest is for the load, and for the kernel's own work.
+    private static let nodesPart = 0.7
+    /// What a payment takes on each node that keeps it, with a reserve (docs/concepts/performance.md).
+    private static let bytesPerPayment = (disk: 220.0, memory: 35.0)
+    private static let memoryReserve = 512.0 * 1_048_576
+
+    let workspace: Workspace
+    let log: @Sendable (String) -> Void
+    /// Each node's share of the CPUs. `nil` = all nodes use all CPUs.
+    let cpus: Double?
+    private(set) var testbed: Testbed
+    var loss = Trial.Loss.nothing
+    var footprint = Footprint()
+    /// Whether the cluster has taken payments.
+    var isUsed = false
+
+    /// - Parameter isOwn: whether a new cluster is made in the workspace. Otherwise one runs there.
+    init(in workspace: Workspace, isOwn: Bool, log: @escaping @Sendable (String) -> Void) async throws {
+        self.workspace = workspace
+        self.log = log
+        if isOwn {
+            let share = (Self.nodesPart * Double(Host.processors) / Double(PlanRun.shape.nodes)).rounded(places: 2)
+            cpus = (try? CPULimits.check(cpus: share)) == nil ? nil : share
+            log("making a cluster of \(PlanRun.shape.nodes) nodes in \(workspace.root)")
+            testbed = try await Testbed.start(PlanRun.shape, in: workspace, allowsFaults: false, cpus: cpus)
+        } else {
+            cpus = try await workspace.status().cpuLimit?.cpus
+            testbed = try await Testbed.attach(to: workspace, log: log)
+        }
+    }
+
+    /// Removes all payments, if the cluster belongs to the plan. With many payments it is slower.
+    func empty() async throws {
+        guard testbed.isOwn, isUsed else { return }
+        await testbed.remove()
+        testbed = try await Testbed.start(PlanRun.shape, in: workspace, allowsFaults: false, cpus: cpus)
+        isUsed = false
+        footprint.nodesStart()
+        // The new cluster loses the same as the old one.
+        guard loss != .nothing else { return }
+        _ = try await testbed.supervisor.inject(try await powerOff(loss))
+        try await testbed.supervisor.awaitLeaders()
+    }
+
+    /// Makes sure that disk and memory have room for so many payments. Throws an error if a new cluster has no room
+    /// either.
+    func makeRoom(for payments: Double) async throws {
+        guard let shortage = self.shortage(payments) else { return }
+        guard testbed.isOwn, isUsed else { throw shortage }
+        log("    the earlier payments take too much room: the next trial gets a new cluster")
+        try await empty()
+        if let shortage = self.shortage(payments) { throw shortage }
+    }
+
+    private func shortage(_ payments: Double) -> LaunchError? {
+        let topology = testbed.topology
+        let copies = payments * Double(topology.placements[0].nodes.count)
+        let reserve = Limits.diskReserveBytes + Limits.segmentBytes * topology.nodes.count
+        let disk = copies * Self.bytesPerPayment.disk + Double(reserve)
+        if let free = FileStore.freeBytes(workspace.root).map(Double.init), free < disk {
+            let advice =
+                testbed.isOwn ? "name a file on a larger disk with --out" : "start the cluster on an empty disk"
+            return .configuration(
+                "the disk of \(workspace.root) is too small for the next trial: \(free.bytes) are free, and "
+                    + "\(disk.bytes) are needed. Free space, or \(advice)")
+        }
+        let (memory, free) = (copies * Self.bytesPerPayment.memory + Self.memoryReserve, Double(Host.freeMemoryBytes))
+        guard free < memory else { return nil }
+        return .failed(
+            "this machine has too little memory for the next trial: \(free.bytes) are free, and \(memory.bytes) are "
+                + "needed. End other programs")
+    }
+
+    // MARK: - Losses
+
+    /// The nodes that a loss means now: the busiest one, or all in its city. `nil` = shards would stop without them.
+    func nodes(of loss: Trial.Loss) async throws -> [NodeID]? {
+        let status = try await testbed.status()
+        guard let busiest = status.busiest else {
+            throw LaunchError.failed(
+                "no node leads a shard now: 'suanpan cluster status\(workspace.flag)' shows what is wrong")
+        }
+        let nodes = status.nodes.filter { loss == .city ? $0.city == busiest.city : $0.id == busiest.id }
+            .map { NodeID($0.id) }
+        return status.warning(without: nodes) == nil ? nodes : nil
+    }
+
+    func powerOff(_ loss: Trial.Loss) async throws -> Fault {
+        if let nodes = try await nodes(of: loss) { return .powerOff(.list(nodes)) }
+        throw LaunchError.failed(
+            "shards would stop without this \(loss.rawValue): 'suanpan cluster status\(workspace.flag)' shows why")
+    }
+
+    /// Makes the cluster whole again.
+    func restore() async throws {
+        loss = .nothing
+        if testbed.isOwn { return try await empty() }
+        log("    waiting until the lost nodes have caught up")
+        try await testbed.supervisor.heal()
+        try await awaitHealth()
+        footprint.nodesStart()
+    }
+
+    /// Stops all nodes and starts them again. Returns the seconds from their start until every shard has a leader.
+    /// `nil` = the cluster does not belong to the plan.
+    func restart() async throws -> Double? {
+        guard testbed.isOwn else { return nil }
+        log("restarting all nodes, to see how long it takes")
+        footprint.nodesStart()
+        let seconds = try await cancelWhenGracefulShutdown(testbed.restart)
+        try await awaitHealth()
+        // For a while few nodes lead most shards, and the cluster is faster or slower than usual.
+        try await waitUntil(for: .seconds(30)) {
+            if Task.isShuttingDownGracefully { throw LaunchError.interrupted }
+            return try await testbed.status().shards.allSatisfy { shard in
+                shard.leader == testbed.topology.placements[Int(shard.id)].nodes[0].rawValue
+            }
+        }
+        return seconds
+    }
+
+    private func awaitHealth() async throws {
+        try await cancelWhenGracefulShutdown { [testbed] in
+            try await testbed.supervisor.awaitHealth(timeout: .seconds(600))
+        }
+    }
+}
