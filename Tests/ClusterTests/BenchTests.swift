@@ -8,26 +8,44 @@ extension TimedProcesses {
         let outcome = try bench.start("--case", "batch-64", "--duration", "1s", "--json").wait()
         // On a busy machine the generator may be the bottleneck.
         #expect(Load.ends.contains(outcome.code), "\(outcome)")
-        let manifest = try #require(outcome.json["manifest"] as? [String: Any], "\(outcome)")
-        #expect(manifest["shards"] as? Int == 6 && manifest["seconds"] as? Double == 1)
-        #expect(manifest["commit"] as? String == "this")
-        let cases = try #require(outcome.json["cases"] as? [[String: Any]])
-        #expect(cases.map { $0["name"] as? String } == ["batch-64"])
-        let one = cases[0]
-        #expect(one["acceptedPerSecond"] as? Double ?? 0 > 100 && one["unknown"] as? Int == 0, "\(one)")
-        #expect(one["p50Ms"] as? Double ?? 0 > 0 && one["syncs"] as? Int ?? 0 > 0, "\(one)")
-        #expect(one["bytesWrittenPerTransaction"] as? Double ?? 0 > 3 * 128, "three logs hold each payment")
-        let cpu = try #require(one["cpu"] as? [String: [String: Double]])
-        #expect(Set(cpu.keys) == ["load", "node-1", "node-2", "node-3", "nodes"])
-        #expect(cpu.values.allSatisfy { $0["userMicros"]! + $0["systemMicros"]! > 0 }, "\(cpu)")
-        let sum = cpu.filter { $0.key != "nodes" }.values.reduce(0) { $0 + $1["userMicros"]! + $1["systemMicros"]! }
-        #expect(abs(sum - (one["cpuMicrosPerTransaction"] as? Double ?? 0)) < 0.01)
-        let resident = try #require(one["residentBytes"] as? [String: Int])
-        #expect(resident.count == 4 && resident.values.allSatisfy { $0 > 1 << 20 })
-        let audit = try #require(one["audit"] as? [String: Any])
-        #expect(audit["verdict"] as? String == "valid" && audit["missing"] as? Int == 0, "\(audit)")
-        #expect(audit["acknowledged"] as? Int ?? 0 >= one["accepted"] as? Int ?? .max)
-        #expect("\(one["notes"] ?? "")".contains("measured for 1.0 s only"))
+        let runs = try #require(outcome.json["runs"] as? [[String: Any]], "\(outcome)")
+        try #require(runs.count == 1 && runs[0]["shards"] as? Int == 6)
+        let run = runs[0]
+        #expect((run["conditions"] as? [String: String])?["commit"] == "this")
+        let load = try #require(run["load"] as? [String: Any])
+        #expect(abs((load["seconds"] as? Double ?? 0) - 1) < 0.5 && load["p50Ms"] as? Double ?? 0 > 0, "\(load)")
+        #expect(load["acceptedPerSecond"] as? Double ?? 0 > 100 && load["unknown"] as? Int == 0, "\(load)")
+        let processes = try #require(run["processes"] as? [[String: Any]])
+        #expect(processes.map { $0["name"] as? String } == ["load", "node-1", "node-2", "node-3"])
+        let uses = processes.compactMap { $0["use"] as? [String: Any] }
+        let figures = { (name: String) in uses.map { $0[name] as? Double ?? 0 } }
+        let cpu = uses.map { ($0["cpu"] as? [String: Double] ?? [:]).values.reduce(0, +) }
+        let decided = try #require(load["decidedInTime"] as? Double)
+        #expect(cpu.allSatisfy { $0 > 0 } && figures("residentBytes").allSatisfy { $0 > 1e6 }, "\(uses)")
+        #expect(abs(cpu.reduce(0, +) / 1_000 / decided - (load["cpuMicrosPerTransaction"] as? Double ?? 0)) < 0.01)
+        #expect(figures("syncs").dropFirst().allSatisfy { $0 > 0 }, "\(uses)")
+        #expect(figures("writtenBytes").reduce(0, +) / decided > 3 * 128, "three logs hold each payment")
+        let audit = try #require(run["audit"] as? [String: Any])
+        #expect(audit["verdict"] as? String == "valid" && audit["lost"] as? Int == 0, "\(audit)")
+        #expect(audit["acknowledged"] as? Int ?? 0 >= load["accepted"] as? Int ?? .max)
+        #expect(try bench.leftovers.isEmpty)
+    }
+
+    @Test func aCaseFromAFile() throws {
+        let bench = try DiskPlace()
+        defer { bench.end() }
+        let file = "\(NSTemporaryDirectory())suanpan-\(UUID().uuidString).yaml"
+        let text = """
+            version: 1
+            name: own
+            cluster: {nodes: 1, shards: 2, replicas: 1}
+            load: {rate: 500, for: 1s, authorise: always}
+            banks: instant
+            """
+        try Data(text.utf8).write(to: URL(fileURLWithPath: file))
+        defer { try? FileManager.default.removeItem(atPath: file) }
+        let outcome = try bench.start("--case", file).wait()
+        #expect(outcome.code == 0 && outcome.out.contains("own: measured for 1.0 s only"), "\(outcome)")
         #expect(try bench.leftovers.isEmpty)
     }
 
@@ -46,11 +64,12 @@ extension TimedProcesses {
         let bench = try DiskPlace()
         defer { bench.end() }
         for (arguments, says) in [
-            (["--case", "quick"], "choose one of single-max"), (["--duration", "0"], "--duration '0'"),
-            (["--compare", "nowhere.json"], "cannot be read"),
+            (["--case", "quick"], "choose one of single-max"), (["--duration", "0"], "give 1s to 50m"),
+            (["--kills", "0"], "give 1 to 100"), (["--compare", "nowhere.json"], "there is no run in nowhere.json"),
         ] {
             let outcome = try bench.start(arguments).wait()
-            #expect(outcome.code == 64 && outcome.error.contains(says), "\(outcome)")
+            #expect(
+                outcome.code == (arguments[0] == "--compare" ? 78 : 64) && outcome.error.contains(says), "\(outcome)")
         }
         for (arguments, says) in [
             (["--max", "--rate", "5"], "not both"), (["--in-flight", "1"], "goes with --max"),

@@ -174,10 +174,10 @@ struct CommandTests {
 
     @Test(arguments: [
         (["--slo", "20ms"], "such as p99=20ms"), (["--growth", "much"], "give 0% to 300%"),
-        (["--machine", "price=cheap"], "price="), (["--budget", "1s"], "--budget '1s': give 10s to 24h"),
+        (["--machine", "price=cheap"], "price="), (["--budget", "1s"], "give 10s to 24h"),
         (["--out", "/no/such/run.json"], "--out /no/such/run.json cannot be written"),
-        (["--from", "/no/such.json"], "/no/such.json cannot be read"),
-        (["--from", "/dev/null"], "/dev/null was not made by 'suanpan plan'"),
+        (["--from", "/no/such.json"], "there is no run in /no/such.json"),
+        (["--from", "/dev/null"], "/dev/null has no runs"),
         (["--from", "/dev/null", "--budget", "3m"], "leave out --budget"),
         (["--compare", "/dev/null"], "--compare takes two files"),
     ])

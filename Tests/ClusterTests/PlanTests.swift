@@ -26,7 +26,7 @@ extension TimedProcesses {
             #expect(codes.contains(answer.code) && answer.out.contains(says), "\(answer)")
         }
         let run = try place.run(["plan", "--from", file, "--json"])
-        let references = try #require(run.json["references"] as? [Double], "\(run)")
+        let references = try #require((run.json["plan"] as? [String: Any])?["references"] as? [Double], "\(run)")
         #expect(!references.isEmpty && references.allSatisfy { $0 > 100 })
         let comparison = try place.run(["plan", "--compare", file, file])
         #expect(comparison.code == 0 && comparison.out.contains("new/old"), "\(comparison)")

@@ -33,6 +33,38 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/asymmetric-partition.yaml"
     NEXT("scenarios/bank-outage.yaml")
 #embed "../../../cluster/scenarios/bank-outage.yaml"
+    NEXT("scenarios/bench/authorised-80k.yaml")
+#embed "../../../cluster/scenarios/bench/authorised-80k.yaml"
+    NEXT("scenarios/bench/authorised-dead-bank.yaml")
+#embed "../../../cluster/scenarios/bench/authorised-dead-bank.yaml"
+    NEXT("scenarios/bench/authorised-max.yaml")
+#embed "../../../cluster/scenarios/bench/authorised-max.yaml"
+    NEXT("scenarios/bench/batch-64.yaml")
+#embed "../../../cluster/scenarios/bench/batch-64.yaml"
+    NEXT("scenarios/bench/batch-max.yaml")
+#embed "../../../cluster/scenarios/bench/batch-max.yaml"
+    NEXT("scenarios/bench/cross-0.yaml")
+#embed "../../../cluster/scenarios/bench/cross-0.yaml"
+    NEXT("scenarios/bench/cross-100.yaml")
+#embed "../../../cluster/scenarios/bench/cross-100.yaml"
+    NEXT("scenarios/bench/failover.yaml")
+#embed "../../../cluster/scenarios/bench/failover.yaml"
+    NEXT("scenarios/bench/lone.yaml")
+#embed "../../../cluster/scenarios/bench/lone.yaml"
+    NEXT("scenarios/bench/long.yaml")
+#embed "../../../cluster/scenarios/bench/long.yaml"
+    NEXT("scenarios/bench/single-80k.yaml")
+#embed "../../../cluster/scenarios/bench/single-80k.yaml"
+    NEXT("scenarios/bench/single-max.yaml")
+#embed "../../../cluster/scenarios/bench/single-max.yaml"
+    NEXT("scenarios/bench/step.yaml")
+#embed "../../../cluster/scenarios/bench/step.yaml"
+    NEXT("scenarios/bench/subscribed-80k.yaml")
+#embed "../../../cluster/scenarios/bench/subscribed-80k.yaml"
+    NEXT("scenarios/bench/unread-80k.yaml")
+#embed "../../../cluster/scenarios/bench/unread-80k.yaml"
+    NEXT("scenarios/bench/windows-1s.yaml")
+#embed "../../../cluster/scenarios/bench/windows-1s.yaml"
     NEXT("scenarios/central-bank-outage.yaml")
 #embed "../../../cluster/scenarios/central-bank-outage.yaml"
     NEXT("scenarios/city-grey-failure.yaml")
@@ -45,6 +77,8 @@ static const suanpan_file files[] = {
 #embed "../../../cluster/scenarios/clients-partitioned.yaml"
     NEXT("scenarios/clock-ahead.yaml")
 #embed "../../../cluster/scenarios/clock-ahead.yaml"
+    NEXT("scenarios/demo/demo.yaml")
+#embed "../../../cluster/scenarios/demo/demo.yaml"
     NEXT("scenarios/disk-faults.yaml")
 #embed "../../../cluster/scenarios/disk-faults.yaml"
     NEXT("scenarios/disk-full.yaml")

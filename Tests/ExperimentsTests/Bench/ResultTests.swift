@@ -75,23 +75,6 @@ struct ResultTests {
         #expect(Self.words(run).contains("notification delay, p99 12 ms"))
     }
 
-    @Test("a process that is killed and started again keeps what it had used")
-    func meter() {
-        func use(_ user: UInt64, _ syncs: UInt64) -> ProcessUse {
-            var use = ProcessUse()
-            (use.cpu.user, use.syncs, use.residentBytes) = (user, syncs, user * 10)
-            return use
-        }
-        var meter = ProcessMeter()
-        meter.begin("node-1", use(100, 10))
-        meter.end("node-1", use(150, 14))
-        meter.begin("node-1", ProcessUse())
-        meter.end("node-1", use(30, 3))
-        #expect(meter.uses.map(\.name) == ["node-1"])
-        let used = meter.uses[0].use
-        #expect(used.cpu.user == 80 && used.syncs == 7 && used.residentBytes == 300)
-    }
-
     @Test("recovery from a step: the first moment after which p99 is small for a second")
     func step() {
         let steady = [Double](repeating: 5, count: 10)

@@ -48,24 +48,3 @@ struct AuditCommand: AsyncParsableCommand {
 }
 
 extension AuditReport: Output {}
-
-enum AuditSetup {
-    static func run(
-        _ workspace: Workspace, journal: String?, notifications: String? = nil,
-        progress: @escaping @Sendable (String) -> Void
-    ) throws -> AuditReport {
-        let topology = try workspace.topology()
-        var directories: [NodeID: String] = [:]
-        for node in topology.nodes {
-            let data = workspace.dataDirectory(node.id)
-            // Under another topology, a correct log would look invalid.
-            try OriginalTopology(in: data).checkIfReadable(topology, from: workspace.topologyFile)
-            directories[node.id] = data
-        }
-        return Auditor.run(
-            AuditInput(
-                topology: topology, directories: directories, journal: journal, notifications: notifications,
-                progress: progress
-            ))
-    }
-}

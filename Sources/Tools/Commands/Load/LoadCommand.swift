@@ -143,26 +143,6 @@ extension LoadCredits: ExpressibleByArgument {}
 extension LoadAuthorisations: ExpressibleByArgument {}
 
 enum LoadSetup {
-    static func configuration(
-        _ workspace: Workspace, plan: LoadPlan, asBureau: Bool = false
-    ) throws -> LoadConfiguration {
-        let state = try workspace.state()
-        try workspace.requireRunning()
-        signal(SIGPIPE, SIG_IGN)
-        let population = try population(workspace, state)
-        let institutions = population.instructing.map(\.participant)
-        var configuration = LoadConfiguration(
-            topology: try workspace.topology(),
-            identities: try asBureau ? Access.bureau(workspace) : Access.identities(institutions, workspace),
-            population: population, plan: plan)
-        let client = try Access.asRegulator(workspace)
-        defer { client.close() }
-        configuration.firstDay = try client.payableDay(of: ShardID(1))
-        let children = try workspace.supervision()?.children ?? []
-        configuration.processes = children.filter { $0.isRunning && ($0.node != nil || $0.name == "banks") }.map(\.pid)
-        return configuration
-    }
-
     /// The mix that suits a cluster. Says which one it is, and why.
     static func usualMix(_ workspace: Workspace) throws -> LoadMix {
         let state = try workspace.state()
@@ -178,32 +158,6 @@ enum LoadSetup {
                     + "suanpan cluster restart banks\(workspace.flag)")
         }
         return .clearing
-    }
-
-    /// The generated participants, or the participants in the directory if they came from a file. In the second case
-    /// all banks send equally many payments, and so do all institutions with a certificate.
-    private static func population(_ workspace: Workspace, _ state: ClusterState) throws -> Population {
-        if state.participants > 0 { return Population.generate(count: state.participants) }
-        let client = try Access.asRegulator(workspace)
-        defer { client.close() }
-        var population = Population.generate(count: Population.minimumCount)
-        let contents = try DirectoryContents(client)
-        population.participants = contents.participants.filter { $0.status == .active }
-        population.permissions = contents.permissions.filter { $0.status == .active }
-        let certified = workspace.certificates.participants
-        let institutions = population.participants.map(\.id).filter { id in
-            certified.contains(id)
-                && population.permissions.contains { $0.instructing == id && $0.debtors == .every(.bank) }
-        }
-        let banks = population.participants.filter { $0.kind == .bank }.map(\.id)
-        guard !institutions.isEmpty, !banks.isEmpty else {
-            throw LaunchError.failed(
-                "no participants for a load: it needs active banks, and an institution with a certificate and a "
-                    + "permission over 'every bank'")
-        }
-        population.instructing = institutions.map { .init(participant: $0, share: 1 / Double(institutions.count)) }
-        population.banks = banks.map { .init(participant: $0, share: 1 / Double(banks.count)) }
-        return population
     }
 
     /// Throws an error if a result cannot be written to `path`, so that this is found before the work. Changes nothing.

@@ -8,8 +8,8 @@ struct ReportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "report", abstract: "Render the HTML report of an earlier run, or compare two runs.",
         discussion: """
-            A run is a directory of 'suanpan chaos run', or a file with the output of 'suanpan bench --json'. Name \
-            two runs to compare them.
+            A run is a directory of 'suanpan chaos run', or a result of 'suanpan bench --json' or 'suanpan plan'. \
+            Name two runs to compare them.
 
             Examples:
               suanpan chaos run --seed 19 --duration 10s --rate 2000 --out run-19
@@ -38,6 +38,9 @@ struct ReportCommand: ParsableCommand {
             if output != "-" { Terminal.out(comparison.text) }
             return comparison.html
         }
-        return ReportPage.html(files[0].runs[0], Evaluation(files[0].runs[0]))
+        if let plan = files[0].plan { return PlanPage.html(plan, plan.requirements) }
+        let runs = files[0].runs
+        return runs.count > 1 || runs[0].faults.isEmpty
+            ? BenchPage.html(runs) : ReportPage.html(runs[0], Evaluation(runs[0]))
     }
 }

@@ -24,16 +24,6 @@ package struct ProcessUse: Codable, Hashable, Sendable {
         return use
     }
 
-    /// What a node has used. `nil` if the process has ended or does not respond.
-    package static func node(process: Int32, admin: UInt16) -> ProcessUse? {
-        guard let reply = AdminClient.get("/metrics", port: admin, timeoutMilliseconds: 2_000), reply.status == 200,
-            var use = of(process)
-        else { return nil }
-        use.logBytes = number(after: "suanpan_log_written_bytes_total ", in: reply.body)
-        use.syncs = number(after: "suanpan_log_syncs_total ", in: reply.body)
-        return use
-    }
-
     /// Takes the counters that only a node's metrics have. They stay as they are if the node does not respond.
     mutating func readMetrics(admin: UInt16) async {
         guard let reply = try? await HTTPClient.get("/metrics", port: admin, timeout: .seconds(2)), reply.status == .ok
@@ -80,27 +70,6 @@ package struct ProcessUse: Codable, Hashable, Sendable {
     }
 }
 
-/// Adds up what the processes use during a measurement. This also works if a process is killed and started again.
-package struct ProcessMeter: Sendable {
-    private var earlier: [String: ProcessUse] = [:]
-    private var used: [String: ProcessUse] = [:]
-
-    package init() {}
-
-    /// Starts to measure a process at this reading. For a process that has just started, pass `ProcessUse()`.
-    package mutating func begin(_ name: String, _ reading: ProcessUse) { earlier[name] = reading }
-
-    /// Stops to measure a process at this reading.
-    package mutating func end(_ name: String, _ reading: ProcessUse) {
-        guard let from = earlier.removeValue(forKey: name) else { return }
-        used[name] = (used[name] ?? ProcessUse()) + (reading - from)
-    }
-
-    package var uses: [ProcessFigures] {
-        used.map { ProcessFigures(name: $0.key, use: $0.value) }.sorted { $0.name < $1.name }
-    }
-}
-
 /// What one process of a case has used. The names are `load`, `node-1` and so on, and those that begin with `bank`.
 package struct ProcessFigures: Codable, Hashable, Sendable {
     package var name: String
@@ -109,6 +78,4 @@ package struct ProcessFigures: Codable, Hashable, Sendable {
         self.name = name
         self.use = use
     }
-    package var isNode: Bool { name.hasPrefix("node-") }
-    var isBank: Bool { name.hasPrefix("bank") }
 }

@@ -36,6 +36,7 @@ extension Run {
 
         var run = recordSoFar
         run.load = result
+        run.warmUpAccepted = load.warmUp.reduce(0) { $0 + $1.accepted }
         run.started = clock.wall.milliseconds
         run.conditions = ["machine": "\(Host.processorName), \(Host.description)"]
         run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type

@@ -5,9 +5,36 @@ import Text
 
 /// Compares the runs of two files, figure by figure. If a file has several runs, those with the same name are compared.
 package struct RunComparison: Sendable {
+    /// A run, or a plan.
+    private struct Subject {
+        let name: String
+        let verdict: Verdict
+        let reasons: [String]
+        let figures: [RunFigure]
+        let conditions: [String: String]
+        let run: RunRecord?
+
+        static func all(in file: RunFile) -> [Subject] {
+            if let plan = file.plan {
+                let forecast = Forecast(plan, plan.requirements)
+                return [
+                    Subject(
+                        name: "plan", verdict: forecast.verdict, reasons: forecast.conclusion, figures: plan.figures,
+                        conditions: plan.conditions, run: nil)
+                ]
+            }
+            return file.runs.map { run in
+                let evaluation = Evaluation(run)
+                return Subject(
+                    name: run.name, verdict: evaluation.verdict, reasons: evaluation.reasons, figures: run.figures,
+                    conditions: run.allConditions, run: run)
+            }
+        }
+    }
+
     private struct Pair {
-        let old: RunRecord
-        let new: RunRecord
+        let old: Subject
+        let new: Subject
 
         var name: String { old.name == new.name ? old.name : "\(old.name) and \(new.name)" }
 
@@ -18,7 +45,7 @@ package struct RunComparison: Sendable {
         }
 
         var conditions: [(name: String, old: String, new: String)] {
-            let (one, other) = (old.allConditions, new.allConditions)
+            let (one, other) = (old.conditions, new.conditions)
             return Set(one.keys).union(other.keys).sorted().map { ($0, one[$0] ?? "unknown", other[$0] ?? "unknown") }
         }
     }
@@ -28,17 +55,17 @@ package struct RunComparison: Sendable {
     package private(set) var warnings: [String] = []
 
     package init(old: RunFile, new: RunFile) {
-        let isSingle = old.runs.count == 1 && new.runs.count == 1
-        pairs = new.runs.compactMap { run in
-            old.runs.first { isSingle || $0.name == run.name }.map { Pair(old: $0, new: run) }
+        let (old, new) = (Subject.all(in: old), Subject.all(in: new))
+        let isSingle = old.count == 1 && new.count == 1
+        pairs = new.compactMap { run in
+            old.first { isSingle || $0.name == run.name }.map { Pair(old: $0, new: run) }
         }
         for (file, other, age) in [(old, new, "old"), (new, old, "new")] {
-            for run in file.runs {
-                let verdict = Evaluation(run).verdict
-                if !isSingle, !other.runs.contains(where: { $0.name == run.name }) {
+            for run in file {
+                if !isSingle, !other.contains(where: { $0.name == run.name }) {
                     warnings.append("\(run.name) is only in the \(age) result")
-                } else if verdict != .valid {
-                    warnings.append("\(run.name) is \(verdict.rawValue) in the \(age) result")
+                } else if run.verdict != .valid {
+                    warnings.append("\(run.name) is \(run.verdict.rawValue) in the \(age) result")
                 }
             }
         }
@@ -75,8 +102,7 @@ package struct RunComparison: Sendable {
             Repeat both runs before you trust a difference.</p>
             \(doubts)\(pairs.map(Self.table))
             """
-        if pairs.count == 1 {
-            let (old, new) = (pairs[0].old, pairs[0].new)
+        if pairs.count == 1, let old = pairs[0].old.run, let new = pairs[0].new.run {
             let frame = ReportPage.Frame([old, new])
             body += "\(Self.timeline("Old run", old, frame))\(Self.timeline("New run", new, frame))"
             body += ReportPage.outages([("old", Evaluation(old)), ("new", Evaluation(new))])
@@ -86,15 +112,15 @@ package struct RunComparison: Sendable {
 
     private static func table(_ pair: Pair) -> Markup {
         var table = SideBySide("", "old", "new")
-        table.add("verdict", verdict(Evaluation(pair.old)), verdict(Evaluation(pair.new)))
+        table.add("verdict", verdict(pair.old), verdict(pair.new))
         for (old, new) in pair.figures { table.add(figure: new.name, old, new.value, aim: new.aim, text: new.text) }
         for (name, old, new) in pair.conditions { table.add(condition: name, old, new) }
         return "<h2>\(pair.name)</h2>\n\(table.markup)"
     }
 
-    private static func verdict(_ evaluation: Evaluation) -> Markup {
-        let reasons: [Markup] = evaluation.reasons.map { "<p class='soft'>\($0)</p>" }
-        return "\(Mark.verdict(evaluation.verdict.rawValue))\(reasons)"
+    private static func verdict(_ subject: Subject) -> Markup {
+        let reasons: [Markup] = subject.reasons.map { "<p class='soft'>\($0)</p>" }
+        return "\(Mark.verdict(subject.verdict.rawValue))\(reasons)"
     }
 
     private static func timeline(_ name: String, _ run: RunRecord, _ frame: ReportPage.Frame) -> Markup {

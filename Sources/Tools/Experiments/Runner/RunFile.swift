@@ -1,20 +1,22 @@
 import LocalCluster
 import Text
 
-/// The file in which runs are kept: `run.json` of a chaos run, or the cases that `suanpan bench --json` prints.
+/// The file in which runs are kept: `run.json` of a chaos run, the cases that `suanpan bench --json` prints, or a plan.
 package struct RunFile: Codable, Sendable {
     private struct Head: Decodable { var version: Int }
     private static let currentVersion = 3
 
     private var version = currentVersion
     package var runs: [RunRecord]
+    /// A plan keeps only the figures of its many runs.
+    package var plan: PlanRecord?
 
-    package init(runs: [RunRecord]) { self.runs = runs }
+    package init(runs: [RunRecord] = [], plan: PlanRecord? = nil) { (self.runs, self.plan) = (runs, plan) }
 
     /// - Parameter path: a file, or the directory of a chaos run.
     package init(path: String) throws(LaunchError) {
         let file = FileStore.names(path) == nil ? path : "\(path)/run.json"
-        let makers = "a directory of 'suanpan chaos run', or the output of 'suanpan bench --json'"
+        let makers = "a directory of 'suanpan chaos run', or a result of 'suanpan bench --json' or 'suanpan plan'"
         guard let bytes = try? FileStore.bytes(file) else {
             throw .configuration("there is no run in \(path): name \(makers)")
         }
@@ -23,7 +25,7 @@ package struct RunFile: Codable, Sendable {
                 "\(file) has version \(head.version), and this program reads version \(Self.currentVersion): use the "
                     + "program that made it")
         }
-        guard let read = try? JSON.decode(Self.self, from: bytes), !read.runs.isEmpty else {
+        guard let read = try? JSON.decode(Self.self, from: bytes), !read.runs.isEmpty || read.plan != nil else {
             throw .configuration("\(file) has no runs, or is damaged: name \(makers)")
         }
         self = read

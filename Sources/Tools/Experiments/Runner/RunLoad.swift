@@ -25,6 +25,7 @@ struct RunLoad {
     private struct State {
         var clock: RunClock?
         var warmUp: [LoadInterval] = []
+        var isWarm = false
         var tenths: [LoadInterval] = []
         var accepted: UInt64 = 0
         var lateLimitMs = Double.infinity
@@ -46,14 +47,18 @@ struct RunLoad {
         var configuration = load
         configuration.intervalSeconds = 0.1
         configuration.slowMs = { shared.state.withLock { $0.lateLimitMs } }
-        configuration.endsWarmUp = { isWarm(shared.state.withLock { $0.warmUp }) }
+        configuration.endsWarmUp = { shared.state.withLock { $0.isWarm } }
         configuration.stops = { shared.isStopped.load(ordering: .relaxed) ? 1 : 0 }
         configuration.phase = { phase in
             shared.state.withLock { if phase == .measuring { $0.clock = RunClock() } else { $0.isSending = false } }
         }
         configuration.interval = { interval in
             shared.state.withLock { state in
-                guard !interval.isWarmUp else { return state.warmUp.append(interval) }
+                if interval.isWarmUp {
+                    state.warmUp.append(interval)
+                    state.isWarm = isWarm(state.warmUp)
+                    return
+                }
                 var tenth = interval
                 tenth.end = (state.tenths.last?.end ?? 0) + interval.seconds
                 state.tenths.append(tenth)
@@ -97,6 +102,7 @@ struct RunLoad {
     }
 
     var isSending: Bool { shared.state.withLock { $0.isSending } }
+    var warmUp: [LoadInterval] { shared.state.withLock { $0.warmUp } }
     var tenths: [LoadInterval] { shared.state.withLock { $0.tenths } }
     var accepted: UInt64 { shared.state.withLock { $0.accepted } }
 

@@ -17,7 +17,7 @@ package struct RunFigure: Sendable {
 }
 
 extension RunRecord {
-    package var figures: [RunFigure] { (loadFigures + faultFigures).compactMap { $0 } }
+    package var figures: [RunFigure] { (loadFigures + costFigures + faultFigures + caseFigures).compactMap { $0 } }
 
     private var loadFigures: [RunFigure?] {
         [
@@ -33,7 +33,7 @@ extension RunRecord {
         ]
     }
 
-    private var faultFigures: [RunFigure?] {
+    var faultFigures: [RunFigure?] {
         guard !faults.isEmpty else { return [] }
         let rows = Evaluation(self).rows.filter(\.isEffective)
         let outages = Evaluation.Outages(rows.map(\.figures.values))

@@ -185,6 +185,8 @@ package struct RunRecord: Codable, Sendable {
 
     /// What the load generator has seen.
     package var load = LoadResult()
+    /// Payments that were accepted before the measurement.
+    package var warmUpAccepted: UInt64 = 0
     /// How the payments ended, after those in doubt were queried.
     package var accepted: UInt64 = 0
     package var rejected: UInt64 = 0

@@ -18,6 +18,8 @@ package struct Testbed: Sendable {
     private let owner: Task<Void, any Error>?
 
     package var workspace: Workspace { supervisor.workspace }
+    /// A place for the journal of a load. It is removed with the cluster.
+    package var journal: String { "\(workspace.root)/journal.jsonl" }
     package var isOwn: Bool { owner != nil }
 
     // MARK: - Beginning
@@ -132,6 +134,7 @@ package struct Testbed: Sendable {
         await close()
         // The files of a cluster that another command has stopped may belong to the next run by now.
         guard case .failure(is CancellationError) = await owner?.result else { return }
+        unlink(journal)
         await Self.purge(workspace)
     }
 

@@ -29,8 +29,10 @@ package struct Child: Codable, Hashable, Sendable {
     }
 
     package static func console(port: Int) -> Child {
-        Child(name: "console", arguments: ["console", "--port", "\(port)"], reportsReady: true)
+        Child(name: consoleName, arguments: ["console", "--port", "\(port)"], reportsReady: true)
     }
+
+    static let consoleName = "console"
 
     /// For a sentence.
     var title: String { node.map { "node \($0)" } ?? "the process '\(name)'" }

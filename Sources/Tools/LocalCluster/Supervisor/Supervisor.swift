@@ -109,6 +109,7 @@ package actor Supervisor {
         let wasDown = isDown
         isDown = true
         await stopAll()
+        await kill([Child.consoleName])
         await removeCPULimits()
         if wasDown, case .failure = result { throw LaunchError.takenOver(workspace: workspace.root) }
         return try result.get()
@@ -171,7 +172,8 @@ package actor Supervisor {
         let task = Task {
             _ = try? await change { await $0.forgetFaults() }
             let killed = await terminate(now.runningNodes)
-            await kill(now.children.map(\.name))
+            // The console shows a stopped cluster too, and a new one would have another address.
+            await kill(now.children.map(\.name).filter { $0 != Child.consoleName })
             try? workspace.removeNodeFaults()
             now.phase = .stopped
             stop = nil

@@ -20,7 +20,7 @@ package struct SupervisorClient: Sendable {
     /// Starts the nodes and the banks that do not run, and does not wait for them.
     package func startAll() async throws { try await send(.startAll) }
 
-    /// Ends all faults, and stops all children. The supervisor stays. Returns the nodes that had to be killed.
+    /// Ends all faults, and stops all children but the console. Returns the nodes that had to be killed.
     @discardableResult
     package func stopAll() async throws -> [NodeID] { try await call(.stopAll).value }
 
