@@ -109,6 +109,6 @@ struct BenchCommand: AsyncParsableCommand {
             .name("git"), arguments: ["-C", folder, "describe", "--always", "--dirty", "--abbrev=12"],
             output: .string(limit: 1_024), error: .discarded)
         guard let git, git.terminationStatus.isSuccess else { return "unknown" }
-        return (git.standardOutput ?? "").filter { !$0.isWhitespace }
+        return git.standardOutput.filter { !$0.isWhitespace }
     }
 }

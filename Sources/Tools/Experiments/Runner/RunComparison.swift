@@ -85,7 +85,7 @@ package struct RunComparison: Sendable {
             }
             return Table([pair.name, "old", "new", "new/old"], rows: rows, right: [1, 2, 3]).text
         }
-        return warnings.map { "\($0)\n" }.joined() + tables.joined(separator: "\n")
+        return warnings.map { "\($0)\n" }.joined().wrapped(columns: 80) + tables.joined(separator: "\n")
     }
 
     /// One page, for people. A single pair of runs also gets its timelines, on axes with the same ends, and its
