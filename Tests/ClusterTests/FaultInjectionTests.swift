@@ -101,7 +101,7 @@ extension RealProcesses {
         }
         try cluster.mustRun(["cluster", "kill", "bank:17"])
         #expect(try cluster.status().banks?.authorising == 29)
-        try eventually("a timeout at bank 17") { try pay(debtor: 17).out.contains("AB05") }
+        try eventually("a timeout at bank 17") { try pay(debtor: 17).out.contains("AB11") }
         try eventually("an approval by bank 18") { try pay(debtor: 18).code == 0 }
         try cluster.mustRun(["cluster", "heal"])
         try eventually("an approval by bank 17") { try pay(debtor: 17).code == 0 }
