@@ -48,7 +48,9 @@ extension RealProcesses {
         let accepted = try await withThrowingTaskGroup { group in
             for (index, payment) in payments.enumerated() {
                 group.addTask { try await payer.pay(payment).outcome == .accepted }
-                if index == 1_000 { try cluster.kill(.leader(Int(payer.topology.slots.route(payment.id).rawValue))) }
+                if index == 1_000 {
+                    try cluster.kill(.leader(of: Int(payer.topology.slots.route(payment.id).rawValue)))
+                }
             }
             return try await group.reduce(0) { $0 + ($1 ? 1 : 0) }
         }
