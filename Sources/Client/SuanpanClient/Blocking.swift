@@ -62,9 +62,6 @@ extension SuanpanClient {
     package func payableDay(of shard: ShardID) throws -> BusinessDay {
         try blocking { try await self.payableDay(of: shard) }
     }
-    package func newID(debtor: ParticipantID, instructing: ParticipantID) throws -> TransactionID {
-        try blocking { try await self.newID(debtor: debtor, instructing: instructing) }
-    }
     package func change(_ changes: [DirectoryChange]) throws -> (reply: DirectoryChangeReply, applied: Int) {
         try blocking { try await self.change(changes) }
     }
