@@ -205,7 +205,7 @@ extension RealProcesses {
         let number = try #require(begun.out.firstMatch(of: /transfer ([0-9]+)/), "\(begun)").1
         // As if the command had been killed before it could notify the central bank.
         let books = cluster.text("central-bank.json").replacing("\"done\"", with: "\"open\"")
-            .replacing("\"200\"", with: "\"300\"")
+            .replacing("\"money\":200", with: "\"money\":300")
         try books.write(toFile: "\(cluster.path)/central-bank.json", atomically: true, encoding: .utf8)
 
         try cluster.pay([Payment(debtor: 17, sequence: 1, creditor: 2)])

@@ -1,8 +1,10 @@
 import ClearingModel
+import Client
 import Foundation
 import Settlement
 import Testing
 import Text
+import Wire
 
 /// The books of the simulated central bank.
 struct CentralBankTests {
@@ -82,6 +84,36 @@ struct CentralBankTests {
         #expect(throws: CentralBank.Refusal.self) { try bank.end(99, isAccepted: true) }
     }
 
+    @Test func whatTheLedgerRepliesToATransfer() throws {
+        var bank = CentralBank()
+        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, netDebitCap: 0)
+        let day = BusinessDay(20_780)
+        let first = try bank.open(500, of: owner, by: Self.agent, isWithdrawal: false, on: day, at: Self.time)
+        func decided(_ outcome: Outcome) -> RecordResult { .decided(feedLine(.none, 1, to: .none, outcome).decision) }
+        func take(_ result: RecordResult, _ transfer: CentralBank.Transfer) throws -> CentralBank.TransferProgress {
+            try bank.received(result, of: transfer, today: day.next)
+        }
+        let before = bank
+        for result in [.unknown, .refused(.unavailable), decided(.dayNotOpen)] {
+            #expect(try take(result, first) == .open)
+        }
+        #expect(try take(.expired, first) == .expired)
+        #expect(bank == before)
+        // A reply that comes twice moves the transfer once.
+        var ids = [first.record.id]
+        for result in [decided(.dayClosed), .refused(.chooseAnotherSequence)] {
+            let old = try bank.transfer(first.number)
+            let replies = [try take(result, old), try take(result, old)]
+            let new = try bank.transfer(first.number)
+            #expect(replies == [.moved(new), .moved(new)] && !ids.contains(new.record.id))
+            ids.append(new.record.id)
+        }
+        let other = try bank.open(7, of: owner, by: Self.agent, isWithdrawal: true, on: day.next, at: Self.time)
+        #expect(!ids.contains(other.record.id))
+        for _ in 1...2 { #expect(try take(decided(.accepted), other) == .ended(.accepted)) }
+        #expect(bank.money(of: owner.id) == 493 && bank.openTransfers.map(\.number) == [first.number])
+    }
+
     /// Somebody types a command again that was cut short.
     @Test func theSameTransferIsContinued() throws {
         var bank = CentralBank()
@@ -116,7 +148,10 @@ struct CentralBankTests {
         _ = try bank.settle(try sample(window: 1), at: Self.time)
         let text = String(decoding: try JSONEncoder().encode(bank), as: UTF8.self)
         #expect(try JSONDecoder().decode(CentralBank.self, from: Data(text.utf8)) == bank)
-        let damaged = text.replacing("\"5300\"", with: "\"53oo\"")
+        // No amount passes through a floating-point number.
+        let large = Data(text.replacing(":5300", with: ":\(Int128.max)").utf8)
+        #expect(try JSONDecoder().decode(CentralBank.self, from: large).money(of: ParticipantID(9)) == .max)
+        let damaged = text.replacing(":5300", with: ":53oo")
         #expect(throws: DecodingError.self) { try JSONDecoder().decode(CentralBank.self, from: Data(damaged.utf8)) }
     }
 

@@ -1,4 +1,5 @@
 import ClearingModel
+import Foundation
 import ISO20022
 import Settlement
 import Testing
@@ -21,13 +22,12 @@ struct SettlementFileTests {
     }
 
     private static let time = WallTime(milliseconds: 1_797_883_511_177)
-    private func message() throws -> SettlementMessage {
-        SettlementMessage(try sample(), agent: ParticipantID(30), time: Self.time, ClearingCalendar())
+    private func message(_ settlement: Settlement) throws -> String {
+        try settlement.message(agent: ParticipantID(30), time: Self.time, ClearingCalendar()) ?? ""
     }
 
     @Test func aMessageForBanks() throws {
-        let message = try message()
-        let text = try message.xml()
+        let text = try message(sample())
         for part in [
             "<Document xmlns=\"urn:iso:std:iso:20022:tech:xsd:pacs.009.001.08\">", "<NbOfTxs>2</NbOfTxs>",
             "<CreDtTm>2026-12-21T20:05:11.177Z</CreDtTm>", "<SttlmMtd>CLRG</SttlmMtd>",
@@ -40,14 +40,43 @@ struct SettlementFileTests {
         }
     }
 
+    @Test func whoOwesPaysTheAgent() throws {
+        let transfers = try XMLElement(document: Array(message(sample()).utf8)).children[0].children.dropFirst()
+        func leaf(_ element: XMLElement) -> String { element.children.first.map(leaf) ?? element.text }
+        let fields = transfers.map { $0.children.map(leaf) }
+        #expect(fields == [["7-9", "53.00", "30", "9"], ["7-104", "53.00", "104", "30"]])
+        #expect(try message(Settlement(WindowID(7), reports: [report(1, [])], cluster: testCluster)).isEmpty)
+    }
+
+    /// The schemas belong to ISO, so the repository has none. SUANPAN_SCHEMAS names a folder with them.
+    private static let schemas = ProcessInfo.processInfo.environment["SUANPAN_SCHEMAS"]
+
+    @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/xmllint")))
+    func xmllintAcceptsTheMessage() throws {
+        func isAccepted(_ text: String) throws -> Bool {
+            let (lint, input) = (Process(), Pipe())
+            lint.executableURL = URL(fileURLWithPath: "/usr/bin/xmllint")
+            lint.arguments = (Self.schemas.map { ["--schema", "\($0)/pacs.009.001.08.xsd"] } ?? []) + ["--noout", "-"]
+            lint.standardInput = input
+            lint.standardError = FileHandle.nullDevice
+            try lint.run()
+            try input.fileHandleForWriting.write(contentsOf: Data(text.utf8))
+            try input.fileHandleForWriting.close()
+            lint.waitUntilExit()
+            return lint.terminationStatus == 0
+        }
+        let text = try message(sample())
+        #expect(try isAccepted(text))
+        #expect(try !isAccepted(text.replacing(Self.schemas == nil ? "</CtrlSum>" : "CLRG", with: "wrong")))
+    }
+
     @Test func currenciesHaveDifferentDecimals() throws {
         let rows = [
             row(5, debits: 700, currency: 392), row(6, credits: 700, currency: 392),
             row(7, debits: 1_234, currency: 48), row(8, credits: 1_234, currency: 48),
         ]
         let settlement = try Settlement(WindowID(7), reports: [report(1, rows)], cluster: testCluster)
-        let message = SettlementMessage(settlement, agent: ParticipantID(30), time: Self.time, ClearingCalendar())
-        let text = try message.xml()
+        let text = try message(settlement)
         #expect(text.contains("Ccy=\"JPY\">700<") && text.contains("Ccy=\"BHD\">1.234<"), "\(text)")
         #expect(text.contains("<CtrlSum>1402.468</CtrlSum>"), "\(text)")
     }
@@ -55,8 +84,7 @@ struct SettlementFileTests {
     @Test func aCurrencyWithoutLetters() throws {
         let rows = [row(5, debits: 7, currency: 1), row(6, credits: 7, currency: 1)]
         let settlement = try Settlement(WindowID(7), reports: [report(1, rows)], cluster: testCluster)
-        let message = SettlementMessage(settlement, agent: ParticipantID(30), time: Self.time, ClearingCalendar())
-        let error = #expect(throws: SettlementError.self) { try message.xml() }
+        let error = #expect(throws: SettlementError.self) { try message(settlement) }
         #expect(error == .noLetters(currency: 1))
     }
 }

@@ -40,6 +40,16 @@ struct SettlementTests {
         #expect(wanted.allSatisfy { !idle.contains($0) }, "\(idle)")
     }
 
+    @Test("declares a participant in default that cannot pay what is due, and settles all the same")
+    func defaults() {
+        var parameters = WorldParameters(seed: 1)
+        parameters.seconds = 40
+        parameters.shards = 2
+        parameters.scenario = []
+        parameters.schedule = 1
+        #expect(!run(parameters).lines("has defaulted").isEmpty)
+    }
+
     @Test("settles two currencies by themselves, and accepts no payment between them")
     func twoCurrencies() {
         var parameters = WorldParameters(seed: 1)

@@ -1,7 +1,8 @@
 import ClearingModel
-import Foundation
+import Glibc
 import LocalCluster
 import Settlement
+import Text
 
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
 /// them before it goes on. A slow bank is a pause afterwards, and a lost answer is one that the caller does not look
@@ -29,7 +30,7 @@ extension Workspace {
         let bytes = try FileStore.bytes(centralBankFile)
         let stored: Stored
         do {
-            stored = try JSONDecoder().decode(Stored.self, from: Data(bytes))
+            stored = try JSON.decode(from: bytes)
         } catch {
             throw .configuration("\(centralBankFile) is damaged (\(error)): restore it")
         }
@@ -64,7 +65,7 @@ extension Workspace {
         let hasMovedMoney = books.transfers != before.transfers || books.bookings != before.bookings
         stored.books = books
         if hasMovedMoney { stored.revision += 1 }
-        try write(stored)
+        try FileStore.replace(centralBankFile, with: JSON.text(stored) + "\n", mode: 0o600)
         // The order is booked, so it must not fail any more. If the disk is full, the next order saves the number.
         // The file is the lock, so it is written in place. The number never gets shorter.
         let revision = "\(stored.revision)\n"
@@ -84,12 +85,5 @@ extension Workspace {
             throw .file(path: path, action: "lock", code: code)
         }
         return descriptor
-    }
-
-    private func write(_ stored: Stored) throws(LaunchError) {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
-        guard let data = try? encoder.encode(stored) else { preconditionFailure("numbers and texts always encode") }
-        try FileStore.replace(centralBankFile, with: String(decoding: data, as: UTF8.self) + "\n", mode: 0o600)
     }
 }

@@ -10,18 +10,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
         /// A direct participant. Its account is also for those that it sponsors.
         package let participant: UInt32
         package let currency: UInt16
-        private var held = TextAmount()
-
-        fileprivate init(participant: ParticipantID, currency: UInt16) {
-            self.participant = participant.rawValue
-            self.currency = currency
-        }
-
         /// In minor units.
-        package fileprivate(set) var money: Int128 {
-            get { held.units }
-            set { held.units = newValue }
-        }
+        package fileprivate(set) var money: Int128 = 0
     }
 
     /// A settled window.
@@ -85,6 +75,8 @@ package struct CentralBank: Codable, Hashable, Sendable {
     package private(set) var bookings: [Booking] = []
     /// Ascending by number.
     package internal(set) var transfers: [Transfer] = []
+    /// The last sequence that the id of a transfer has got.
+    var sequence: UInt64 = 0
     private var replies = 0
 
     package init() {}
@@ -96,6 +88,11 @@ package struct CentralBank: Codable, Hashable, Sendable {
             guard earlier.digest == settlement.digestText else {
                 throw .otherDigest(settlement.window, booked: earlier.digest)
             }
+            #if SUANPAN_MUTATIONS
+                if Mutation.active == .collectTwice {
+                    for one in settlement.positions { add(Int128(one.due), to: one.participant, one.currency) }
+                }
+            #endif
             return earlier
         }
         let last = bookings.last?.window ?? 0
@@ -118,6 +115,11 @@ package struct CentralBank: Codable, Hashable, Sendable {
         return booking
     }
 
+    /// What the settlement agent holds for a direct participant, in minor units.
+    package func money(of participant: ParticipantID) -> Int128 {
+        accounts.first { $0.participant == participant.rawValue }?.money ?? 0
+    }
+
     /// Whether the next reply is lost. The lost ones are spread evenly, beginning with the first.
     package mutating func losesReply() -> Bool {
         defer { replies += 1 }
@@ -129,30 +131,9 @@ package struct CentralBank: Codable, Hashable, Sendable {
     mutating func add(_ amount: Int128, to participant: ParticipantID, _ currency: UInt16) -> Int128 {
         let index = accounts.partitionPoint { $0.participant < participant.rawValue }
         if index == accounts.count || accounts[index].participant != participant.rawValue {
-            accounts.insert(Account(participant: participant, currency: currency), at: index)
+            accounts.insert(Account(participant: participant.rawValue, currency: currency), at: index)
         }
         accounts[index].money += amount
         return accounts[index].money
-    }
-}
-
-/// An amount that is text in JSON, because many programs read only small numbers exactly.
-private struct TextAmount: Codable, Hashable, Sendable {
-    var units: Int128 = 0
-
-    init() {}
-
-    init(from decoder: any Decoder) throws {
-        let container = try decoder.singleValueContainer()
-        let text = try container.decode(String.self)
-        guard let units = Int128(text) else {
-            throw DecodingError.dataCorruptedError(in: container, debugDescription: "'\(text)' is no amount")
-        }
-        self.units = units
-    }
-
-    func encode(to encoder: any Encoder) throws {
-        var container = encoder.singleValueContainer()
-        try container.encode("\(units)")
     }
 }

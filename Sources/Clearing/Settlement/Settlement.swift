@@ -124,6 +124,8 @@ package enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible
     case forgotten(WindowID)
     case damaged(WindowID, ShardID)
     case unbalanced(WindowID, currency: UInt16, difference: Int128)
+    /// The directory has the window as settled, and not with this digest.
+    case otherDigest(WindowID, String)
     /// ISO 20022 names currencies by letters.
     case noLetters(currency: UInt16)
 
@@ -140,6 +142,9 @@ package enum SettlementError: Error, Hashable, Sendable, CustomStringConvertible
         case .unbalanced(let window, let currency, let difference):
             "the net positions of window \(window) add up to \(Money(difference, currency: currency)), not to 0: "
                 + Self.help
+        case .otherDigest(let window, let digest):
+            "window \(window) was settled already, with other positions than these (digest \(digest)). "
+                + "Run 'suanpan audit', keep the data, and report this as a bug"
         case .noLetters(let currency):
             "ISO 4217 has no letters for currency \(currency), so there is no ISO 20022 message: write CSV instead"
         }

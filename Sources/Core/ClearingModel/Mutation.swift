@@ -58,6 +58,10 @@
         case trustClockAtStart
         /// A BIC or a member id that a profile has dropped is free for another participant.
         case reuseIdentifiers
+        /// The settlement agent takes the central bank's silence for a booking.
+        case settleWithoutBooking
+        /// The central bank collects what is due again when a window is submitted again.
+        case collectTwice
 
         /// The bug that this process contains. Set it once, before anything else runs.
         nonisolated(unsafe) public static var active: Mutation?

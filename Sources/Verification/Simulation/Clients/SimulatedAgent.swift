@@ -1,112 +1,105 @@
 import ClearingModel
 import Client
-import Ledger
+import Settlement
 import Wire
 
-/// The program of the settlement agent. Like `suanpan settle`, it looks at the state and does the next step. It often
-/// does a step twice. It may end after each step, and stay away for many windows. Then only the books of the central
-/// bank are left.
-///
-/// ```
-///   directory: which windows? ──▶ each shard: its report ──▶ central bank settles ──▶ directory: it is settled
-/// ```
+/// The program of the settlement agent: it drives the real `SettlementAgent` and `CentralBank`, as `suanpan settle` and
+/// the cash commands do. It often does a step twice. It may end after each step, and stay away for many windows. Then
+/// only the books of the central bank are left.
 struct SimulatedAgent {
     typealias PaymentRequest = SimulatedWorkload.PaymentRequest
 
     /// What the running program knows.
-    private struct Memory {
-        /// The windows, as the directory reported them last; `nil` = it has to query them.
-        var windows: WindowState?
-        /// The reports of the next window, one shard after the other.
-        var hashes: [UInt64] = []
-        var rows: [SettlementRow] = []
-        /// The rows of the next report are known up to this participant.
-        var page = ParticipantID.none
+    fileprivate struct Memory {
+        var agent: SettlementAgent
+        /// The token of the request for the agent's step; `nil` = none is under way.
+        var step: UInt64?
         var pending: [UInt64: PaymentRequest] = [:]
-        /// The orders that were sent, and are not decided.
+        /// The transfers as they were when the program sent them.
+        var transfers: [TransactionID: CentralBank.Transfer] = [:]
+        /// Those that are not to be sent again now.
         var sent: Set<TransactionID> = []
-        /// Orders of days that the cluster has forgotten. The participant's position tells whether they were accepted.
-        var forgotten: [Instruction] = []
-        /// The same, by the token of the query.
-        var authorisations: [UInt64: Instruction] = [:]
+        /// Transfers of days that the cluster has forgotten.
+        var expired: [CentralBank.Transfer] = []
+        /// The same, by the token of the query for their participant's position.
+        var inquiries: [UInt64: CentralBank.Transfer] = [:]
         /// What the program does once more.
         var again: [PaymentRequest.Kind] = []
-        /// It collects the reports also of a window that the central bank has settled.
-        var isThorough = false
     }
 
     /// Limit for its requests without a reply (`SimulatedWorkload.maximumPending`).
     static let maximumPending = 30
+    /// In a world with fingerprints of 12 bits, a day may have no free id left. A transfer is given up after so many.
+    private static let maximumIDs = 1_000
 
-    var bank: CentralBank
-    private let shards: Int
-    private let key: SipHash
-    private var random: SeededRandom
-    private var memory = Memory()
+    fileprivate(set) var bank = CentralBank()
+    var depositors: SimulatedDepositors
+    /// The last window that the directory has called settled.
+    fileprivate(set) var settled = WindowID.zero
+    /// Why the next window cannot be settled yet, for the report of a violation.
+    private(set) var obstacle = ""
+    /// The agent of a program that has just started.
+    private let newAgent: SettlementAgent
+    fileprivate var random: SeededRandom
+    fileprivate var memory: Memory
+    /// How often each transfer has got another id.
+    private var moves: [UInt64: Int] = [:]
     private var nextToken: UInt64 = 1
-    /// When the program starts again.
-    private var startsAt: UInt64 = 0
-    /// When it does the next step; `.max` = it waits for a reply.
+    /// When the program does the next step, and when it sends transfers again.
     private var stepsAt: UInt64 = 0
-    private var sendsOrdersAt: UInt64 = 0
+    private var sendsAt: UInt64 = 0
     private var hasDoneStep = false
     /// True in the liveness phase: the program runs all the time.
     private var isPrompt = false
-    /// Why the next window cannot be settled yet, for the report of a violation.
-    private var obstacle = ""
 
     init(_ parameters: WorldParameters, cluster: ClusterID, seed: UInt64) {
-        shards = parameters.shards
-        key = SipHash(cluster: cluster)
+        newAgent = SettlementAgent(cluster: cluster, shards: parameters.shards)
         random = SeededRandom(seed: seed ^ 0xA6E7)
-        bank = CentralBank(parameters, seed: seed)
+        depositors = SimulatedDepositors(parameters, seed: seed)
+        memory = Memory(agent: newAgent)
+        bank.behaviour.lostReplies = 20
     }
 
     mutating func beginLiveness() {
-        isPrompt = true
-        bank.beginLiveness()
-    }
-
-    /// What keeps the windows up to this one from being settled, for the report of a violation. `nil` = they are
-    /// settled.
-    func delay(of last: WindowID) -> String? {
-        if let windows = memory.windows, windows.settled >= last { return nil }
-        return "window \(bank.settled.next) of \(last) is not settled\(obstacle)"
+        (isPrompt, stepsAt, sendsAt) = (true, 0, 0)
+        depositors.beginLiveness(&bank)
     }
 
     /// Whether the program ends now. It then starts again, and knows nothing.
-    mutating func ends(_ now: UInt64) -> Bool {
-        guard hasDoneStep else { return false }
-        hasDoneStep = false
-        guard !isPrompt, random.oneIn(20) else { return false }
-        startsAt = now + (random.oneIn(6) ? 5_000_000 + random.below(30_000_000) : random.below(1_000_000))
-        memory = Memory()
-        memory.isThorough = random.oneIn(2)
-        (stepsAt, sendsOrdersAt) = (0, 0)
+    fileprivate mutating func ends(_ now: UInt64) -> Bool {
+        defer { hasDoneStep = false }
+        guard hasDoneStep, !isPrompt, random.oneIn(20) else { return false }
+        stepsAt = now + (random.oneIn(6) ? 5_000_000 + random.below(30_000_000) : random.below(1_000_000))
+        sendsAt = stepsAt
+        memory = Memory(agent: newAgent)
         return true
     }
 
     // MARK: Requests
 
-    /// The next request; `nil` if there is nothing to do now.
-    mutating func next(_ now: UInt64, day: BusinessDay) -> PaymentRequest? {
-        bank.serve(on: day)
-        guard isPrompt || now >= startsAt, memory.pending.count < Self.maximumPending else { return nil }
+    /// The step of the agent that is due.
+    fileprivate func step(_ now: UInt64) -> SettlementAgent.Step? {
+        memory.step == nil && now >= stepsAt ? memory.agent.step : nil
+    }
+
+    /// The next request to the cluster; `nil` if there is nothing to do now.
+    mutating func next(_ now: UInt64, day: BusinessDay, time: WallTime) -> PaymentRequest? {
+        depositors.visit(&bank, on: day, at: time)
+        guard memory.pending.count < Self.maximumPending else { return nil }
         if let kind = memory.again.popLast() { return intent(kind, now) }
-        if let order = memory.forgotten.popLast() {
-            let authorisation = intent(.position(order.id.debtor), now)
-            memory.authorisations[authorisation.token] = order
-            return authorisation
+        if let transfer = memory.expired.popLast() {
+            memory.inquiries[nextToken] = transfer
+            return intent(.position(transfer.record.id.debtor), now)
         }
-        if now >= stepsAt {
-            stepsAt = .max
-            return intent(nextStep, now)
+        if let kind = step(now)?.request {
+            memory.step = nextToken
+            return intent(kind, now)
         }
-        guard now >= sendsOrdersAt else { return nil }
-        let orders = bank.accounts.compactMap(\.order)
-        guard let order = orders.first(where: { !memory.sent.contains($0.id) }) else { return nil }
-        memory.sent.insert(order.id)
-        return intent(.submit(order), now)
+        guard now >= sendsAt, let transfer = bank.openTransfers.first(where: { !memory.sent.contains($0.record.id) })
+        else { return nil }
+        memory.sent.insert(transfer.record.id)
+        memory.transfers[transfer.record.id] = transfer
+        return intent(.submit(transfer.record), now)
     }
 
     private mutating func intent(_ kind: PaymentRequest.Kind, _ now: UInt64) -> PaymentRequest {
@@ -116,126 +109,148 @@ struct SimulatedAgent {
         return intent
     }
 
-    /// The next step towards the settlement of the next window.
-    private var nextStep: PaymentRequest.Kind {
-        guard let windows = memory.windows, windows.settled.next < windows.open else { return .windows(nil) }
-        let window = windows.settled.next
-        if let digest = bank.digest(of: window), !memory.isThorough || memory.hashes.count == shards {
-            return .windows(.settled(window, digest: digest))
-        }
-        let shard = ShardID(UInt16(memory.hashes.count + 1))
-        return .report(ReportRequest(shard: shard, window: window, after: memory.page))
-    }
-
     // MARK: Replies
 
     /// The request with this token has ended. `nil` if an earlier run of the program has sent it.
     mutating func ended(_ token: UInt64) -> PaymentRequest? {
         guard let intent = memory.pending.removeValue(forKey: token) else { return nil }
         hasDoneStep = true
-        if case .position = intent.kind { return intent }
+        // The agent repeats a default only after a look at the windows.
+        if case .change = intent.kind { return intent }
         if !isPrompt, random.oneIn(5) { memory.again.append(intent.kind) }
         return intent
     }
 
-    /// No reply has come. The program looks at the state again.
-    mutating func receivedNothing(of intent: PaymentRequest, at now: UInt64) {
-        if let order = memory.authorisations.removeValue(forKey: intent.token) { return memory.forgotten.append(order) }
-        memory.windows = nil
-        stepsAt = now + 100_000
-    }
-
-    mutating func observed(_ reply: WindowReply, at now: UInt64) {
-        if reply.windows.settled != memory.windows?.settled {
-            (memory.hashes, memory.rows, memory.page) = ([], [], .none)
+    /// - Parameter progress: `nil` = no reply has come.
+    fileprivate mutating func stepEnded(_ progress: SettlementAgent.Progress?, at now: UInt64) {
+        (memory.step, hasDoneStep, obstacle) = (nil, true, "")
+        if case .waiting(_, let cause) = progress { obstacle = ": \(cause)" }
+        switch progress {
+        case nil:
+            memory.agent.receivedNothing()
+            stepsAt = now + 100_000
+        case .idle, .waiting: stepsAt = now + (isPrompt ? 50_000 : random.below(1_000_000))
+        case .advanced, .defaulted, .settled: break
         }
-        memory.windows = reply.windows
-        let isWaiting = reply.windows.settled.next == reply.windows.open
-        stepsAt = isWaiting ? now + pause() : now
     }
 
-    private mutating func pause() -> UInt64 { isPrompt ? 50_000 : random.below(1_000_000) }
-
-    /// - Returns: the digest and the rows of the window, once the reports of all shards are there.
-    mutating func observed(
-        _ reply: ReportReply, to request: ReportRequest, at now: UInt64
-    ) -> (digest: UInt64, rows: [SettlementRow])? {
-        // The same page may come twice.
-        guard case .report(let expected) = nextStep, expected == request else { return nil }
-        stepsAt = now
-        switch reply.result {
-        case .found: break
-        case .notClosed:
-            obstacle = ": shard \(reply.shard) has closed \(reply.closed), and waits for shards \(reply.waitsFor)"
-            stepsAt = now + pause()
-            return nil
-        case .forgotten:
-            // It was settled long ago, so this program knows old windows.
-            memory.windows = nil
-            return nil
+    mutating func learned(_ result: RecordResult, of record: Instruction, at now: UInt64, on day: BusinessDay) {
+        guard let transfer = memory.transfers[record.id],
+            let progress = try? bank.received(result, of: transfer, today: day)
+        else { preconditionFailure("the books keep every transfer") }
+        switch progress {
+        case .ended: break
+        case .moved:
+            // Only the first reply for an id counts. Then nobody has sent the new one.
+            guard memory.sent.contains(record.id) else { return }
+            moves[transfer.number, default: 0] += 1
+            if moves[transfer.number] == Self.maximumIDs { try? bank.end(transfer.number, isAccepted: false) }
+        case .open: sendsAt = now + 100_000
+        case .expired: return memory.expired.append(transfer)
         }
-        memory.rows += reply.rows
-        memory.page = reply.hasMore ? reply.rows.last?.participant ?? .none : .none
-        if !reply.hasMore { memory.hashes.append(reply.hash) }
-        guard memory.hashes.count == shards else { return nil }
-        obstacle = ""
-        var writer = WireWriter()
-        for hash in memory.hashes { writer.u64(hash) }
-        return (writer.bytes.withUnsafeBytes { key.hash($0) }, memory.rows)
+        memory.sent.remove(record.id)
     }
 
-    mutating func learned(_ result: RecordResult, of order: Instruction, at now: UInt64, on day: BusinessDay) {
-        switch result {
-        case .decided(let decision) where decision.outcome == .dayClosed: bank.rename(order, on: day)
-        case .refused(.chooseAnotherSequence): bank.rename(order, on: day)
-        case .decided(let decision) where decision.outcome != .dayNotOpen:
-            bank.decided(order, isAccepted: decision.outcome == .accepted)
-        case .expired: return memory.forgotten.append(order)
-        case .decided, .conflict, .refused, .unknown: sendsOrdersAt = now + 100_000
-        }
-        memory.sent.remove(order.id)
-    }
-
-    /// The position of a participant tells whether an order was accepted before its day was forgotten.
-    mutating func observed(_ position: PositionReply, to intent: PaymentRequest, on day: BusinessDay) {
-        guard let order = memory.authorisations.removeValue(forKey: intent.token) else { return }
-        if position.prefunded == bank[position.participant].prefunded {
-            bank.rename(order, on: day)
+    /// Does what the cash commands ask of a person: the position tells whether an expired transfer was booked.
+    fileprivate mutating func inquiryEnded(_ token: UInt64, _ position: PositionReply?, on day: BusinessDay) {
+        guard let transfer = memory.inquiries.removeValue(forKey: token), bank.openTransfers.contains(transfer)
+        else { return }
+        guard let position else { return memory.expired.append(transfer) }
+        let done = bank.transfers.filter { $0.participant == transfer.participant && $0.state == .done }
+        let amounts = done.map { $0.isWithdrawal ? -Int128($0.amount) : Int128($0.amount) }
+        if position.prefunded == amounts.reduce(0, +) {
+            _ = try? bank.move(transfer, to: day)
         } else {
-            bank.decided(order, isAccepted: true)
+            try? bank.end(transfer.number, isAccepted: true)
         }
-        memory.sent.remove(order.id)
+    }
+}
+
+extension SettlementAgent.Step {
+    /// `nil` = the step is not for the cluster.
+    fileprivate var request: SimulatedWorkload.PaymentRequest.Kind? {
+        switch self {
+        case .windows(let operation): .windows(operation)
+        case .report(let request): .report(request)
+        case .change(let changes): .change(changes)
+        case .position(let participant): .position(participant)
+        case .book: nil
+        }
     }
 }
 
 extension SimulatedClient {
-    /// In each tick, the program of the settlement agent may end.
-    func mayEnd(in world: World) {
-        guard agent!.ends(world.now) else { return }
-        world.trace.add(.notice, at: world.now, node: 0, 0, "the settlement agent's program ends")
-        restart(in: world)
+    /// In each tick, the program of the settlement agent may end, or go to the central bank.
+    func agentTick(in world: World) {
+        if agent!.ends(world.now) {
+            world.trace.add(.notice, at: world.now, node: 0, 0, "the settlement agent's program ends")
+            return restart(in: world)
+        }
+        guard case .book(let settlement) = agent!.step(world.now) else { return }
+        step(in: world) {
+            // The request may be lost on its way, and so may the reply.
+            if agent!.random.oneIn(10) { return agent!.memory.agent.received(nil) }
+            world.checker.settles(settlement.window, digest: settlement.digest)
+            world.trace.add(
+                .notice, at: world.now, node: 0, 0, "the central bank is asked to settle window \(settlement.window)")
+            let booking = try agent!.bank.settle(settlement, at: world.wallNow)
+            let isLost = agent!.bank.losesReply()
+            return agent!.memory.agent.received(isLost ? nil : booking)
+        }
     }
 
-    /// A request of the settlement agent has ended.
+    /// A request of the settlement agent has ended. The checker sees every reply, also those to repeated steps.
     func agentEnded(_ intent: SimulatedWorkload.PaymentRequest, _ result: CallResult, in world: World) {
-        switch (intent.kind, result) {
-        case (.windows, .reply(.windowReply, let body)):
-            guard let reply = body.withUnsafeBytes({ try? WindowReply.decode($0) }) else {
-                return world.fail("ReplyIsWellFormed", "a reply can be read", "windows")
+        func read<Reply: ClientMessage>(_: Reply.Type) -> Reply? {
+            let reply = result.reply(as: Reply.self)
+            if case .reply = result, reply == nil {
+                world.fail("ReplyIsWellFormed", "a reply can be read", "\(intent.kind)")
             }
-            world.checker.observed(reply)
-            agent!.observed(reply, at: world.now)
-        case (.report(let request), .reply(.reportReply, let body)):
-            guard let reply = body.withUnsafeBytes({ try? ReportReply.decode($0) }) else {
-                return world.fail("ReplyIsWellFormed", "a reply can be read", "report of window \(request.window)")
-            }
-            world.checker.observed(reply, to: request)
-            guard let file = agent!.observed(reply, to: request, at: world.now) else { return }
-            world.checker.settles(request.window, digest: file.digest)
-            world.trace.add(
-                .notice, at: world.now, node: 0, 0, "the central bank is asked to settle window \(request.window)")
-            agent!.bank.settle(request.window, digest: file.digest, file.rows)
-        default: agent!.receivedNothing(of: intent, at: world.now)
+            return reply
+        }
+        func advance<Reply>(_ reply: Reply?, _ take: (inout SettlementAgent, Reply) throws -> SettlementAgent.Progress)
+        {
+            guard intent.token == agent!.memory.step else { return }
+            step(in: world) { try reply.map { try take(&agent!.memory.agent, $0) } }
+        }
+        switch intent.kind {
+        case .windows:
+            let reply = read(WindowReply.self)
+            if let reply { observed(reply, in: world) }
+            advance(reply) { try $0.received($1) }
+        case .report(let request):
+            let reply = read(ReportReply.self)
+            if let reply { world.checker.observed(reply, to: request) }
+            advance(reply) { try $0.received($1) }
+        case .change:
+            let reply = read(DirectoryChangeReply.self)
+            advance(reply?.failures.isEmpty == true ? reply : nil) { $0.received($1.version) }
+        case .position:
+            let reply = read(PositionReply.self)
+            agent!.inquiryEnded(intent.token, reply, on: world.day)
+            advance(reply) { $0.received($1) }
+        case .submit, .query: break
+        }
+    }
+
+    private func step(in world: World, _ work: () throws -> SettlementAgent.Progress?) {
+        do {
+            let progress = try work()
+            agent!.stepEnded(progress, at: world.now)
+        } catch {
+            world.fail("NoWindowRefused", "neither the agent nor the central bank refuses a window", "\(error)")
+        }
+    }
+
+    /// Once a window is settled, the operator ends the defaults that it has caused.
+    private func observed(_ reply: WindowReply, in world: World) {
+        world.checker.observed(reply)
+        let (old, new) = (agent!.settled.rawValue, reply.windows.settled.rawValue)
+        guard new > old else { return }
+        agent!.settled = reply.windows.settled
+        for participant in agent!.bank.bookings.filter({ (old + 1...new).contains($0.window) }).flatMap(\.inDefault) {
+            world.trace.add(.notice, at: world.now, node: 0, 0, "participant \(participant) has defaulted")
+            world.simulatedOperator.changes.append(.defaulted(ParticipantID(participant), false))
         }
     }
 }

@@ -32,6 +32,8 @@ extension SimulatedClient {
                 call(PositionRequest(participant: participant), token: intent.token, timeout: intent.timeout, in: world)
             case .windows(let order):
                 call(WindowRequest(order), token: intent.token, timeout: intent.timeout, in: world)
+            case .change(let changes):
+                call(DirectoryChangeRequest(changes: changes), token: intent.token, timeout: intent.timeout, in: world)
             case .report(let request): call(request, token: intent.token, timeout: intent.timeout, in: world)
             }
         }
@@ -39,7 +41,7 @@ extension SimulatedClient {
 
     private func nextRequest(in world: World) -> SimulatedWorkload.PaymentRequest? {
         if bank != nil { return bank!.next(world.now) }
-        if agent != nil { return agent!.next(world.now, day: world.day) }
+        if agent != nil { return agent!.next(world.now, day: world.day, time: world.wallNow) }
         if hostile != nil {
             guard world.simulatedOperator.isChanging, workload.pendingCount < HostileParticipant.maximumPending,
                 let record = hostile!.next(world.now, day: world.day, &workload)
@@ -110,9 +112,9 @@ extension SimulatedClient {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "position of \(participant)")
             }
             world.checker.positionRead(participant, reply, after: after)
-            agent?.observed(reply, to: intent, on: world.day)
-        default: if agent != nil { agentEnded(intent, call.result, in: world) }
+        default: break
         }
+        if agent != nil { agentEnded(intent, call.result, in: world) }
     }
 
     private func observed(

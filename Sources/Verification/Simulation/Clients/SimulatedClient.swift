@@ -41,8 +41,9 @@ final class SimulatedClient {
             switch role {
             case .office: Authority(roles: [.operator("office")])
             case .hostile: Authority(roles: [.participant(HostileParticipant.id)])
-            // It reads all positions.
-            case .agent: Authority(roles: [.participant(parameters.agent), .regulator("central bank")])
+            // It reads all positions, and declares defaults.
+            case .agent:
+                Authority(roles: [.participant(parameters.agent), .regulator("central bank"), .operator("agent")])
             // Every client may instruct for every participant, so two clients can use the same id at the same time.
             case .payer, .subscriber, .bank: listener?.authority ?? parameters.everybody
             }
@@ -75,7 +76,7 @@ final class SimulatedClient {
     func tick(in world: World) {
         core.tick(now: monotonic(world), &out)
         if listener != nil { wander(in: world) }
-        if agent != nil { mayEnd(in: world) }
+        if agent != nil { agentTick(in: world) }
         if role != .office, role != .subscriber { submitMore(in: world) }
         scheduleIteration(in: world)
         world.queue.push(.clientTick(client: number), at: world.now + 10_000)

@@ -1,4 +1,5 @@
 import ClearingModel
+import Settlement
 import Wire
 
 /// Operators who cut off settlement windows: by hand, or by giving the cluster a schedule. They look at the state, and
@@ -81,20 +82,28 @@ extension World {
     var unsettled: [String] {
         guard let agent else { return [] }
         guard let last = cutOffs.lastWindow else { return ["the last window is not cut off"] }
-        return openOrders + [agent.delay(of: last)].compactMap { $0 }
+        if agent.settled >= last { return openOrders }
+        return openOrders + ["window \(agent.settled.next) of \(last) is not settled\(agent.obstacle)"]
     }
 
     /// Deposits and withdrawals that are not decided, for reports.
-    var openOrders: [String] { agent?.bank.openOrders ?? [] }
+    var openOrders: [String] {
+        guard let agent else { return [] }
+        return agent.bank.openTransfers.map { "\($0.record.id) of the central bank is not decided" }
+            + agent.depositors.savings.map { "participant \($0.owner) waits to prefund \($0.amount)" }
+    }
 
     /// Compares the accounts at the central bank with the ledger.
     func checkMoney() {
-        guard let bank = agent?.bank else { return }
-        for account in bank.accounts {
-            let sponsored = parameters.indirect.direct == account.owner ? [parameters.indirect] : []
+        guard let agent else { return }
+        let (bank, open) = (agent.bank, agent.bank.openTransfers)
+        for owner in agent.depositors.owners {
+            // The central bank has a deposit before the ledger, and pays a withdrawal after it.
+            let underWay = -Int128(open.first { $0.participant == owner.rawValue }?.amount ?? 0)
+            let sponsored = parameters.indirect.direct == owner ? [parameters.indirect] : []
             checker.account(
-                of: [account.owner] + sponsored, has: account.balance, underWay: account.underWay,
-                settled: bank.settled)
+                of: [owner] + sponsored, has: bank.money(of: owner), underWay: underWay,
+                settled: WindowID(bank.bookings.last?.window ?? 0))
         }
     }
 }

@@ -45,6 +45,7 @@ struct SimulatedWorkload {
             case position(ParticipantID)
             case windows(WindowOperation?)
             case report(ReportRequest)
+            case change([DirectoryChange])
         }
         var token: UInt64
         var kind: Kind

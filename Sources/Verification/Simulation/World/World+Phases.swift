@@ -73,7 +73,7 @@ extension World {
         trace.add(.phase, at: now, node: 0, 0, "safety phase")
         safetyStart = now
         for client in clients where client.role == .payer { client.workload.isPaying = true }
-        clients.last?.agent?.bank.open()
+        clients.last?.agent?.depositors.open()
         simulatedOperator.isChanging = true
         for (place, fault) in plan.enumerated() where fault.after == nil {
             queue.push(.fault(place), at: safetyStart + fault.at)
