@@ -93,7 +93,7 @@ extension RealProcesses {
         (["simulate", "bank", "--late", "2"], 64, "--late"),
         (["simulate", "bank", "--decline", "0.1:gift"], 64, "The reasons are accountInsufficientFunds, "),
         (["simulate", "bank", "--tail", "200ms"], 64, "--latency"),
-        (["simulate", "bank", "--outage", "20s-10s"], 64, "--outage '20s-10s'"),
+        (["simulate", "bank", "--outage", "20s-10s"], 64, "the earlier time first"),
         (["pay", "--creditor", "1", "--amount", "-5"], 64, "--amount"),
         (["payment", "17-1-20269999-1"], 64, "17-1-20269999-1"),
         (["cluster", "status"], 69, "cluster up"), (["cluster", "down"], 69, "cluster up"),
@@ -103,7 +103,7 @@ extension RealProcesses {
         (["participants", "fund", "17", "0.00", "--currency", "CNY"], 64, "amount 0.00: out of range"),
         (["settle"], 69, "cluster up"),
         (["participants", "withdraw", "17", "0.05"], 69, "cluster up"), (["window", "cut-off"], 69, "cluster up"),
-        (["simulate", "central-bank", "--lose-replies", "101"], 64, "--lose-replies 101"),
+        (["simulate", "central-bank", "--lose-replies", "101"], 64, "give 0 to 100"),
         (
             ["window", "reconcile", "/no/such/file", "--participant", "1", "--window", "1"], 64,
             "/no/such/file cannot be read"
@@ -112,7 +112,7 @@ extension RealProcesses {
             ["window", "reconcile", "/", "--participant", "1", "--window", "1"], 64,
             "/ cannot be read: it is a directory"
         ),
-        (["window", "statement", "17", "--window", "0"], 64, "--window 0"),
+        (["window", "statement", "17", "--window", "0"], 64, "numbered from 1"),
         (["settle", "--file", "settlement.txt"], 64, "--file settlement.txt: the name must end in .csv or .xml"),
         // Found before the work: without a cluster it would be 69.
         (["audit", "--journal", "/no/such/file"], 64, "--journal /no/such/file cannot be read"),

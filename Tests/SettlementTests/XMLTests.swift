@@ -1,6 +1,6 @@
 import ISO20022
-import Settlement
 import Testing
+import Text
 
 struct XMLTests {
     private func read(_ text: String) throws -> XMLElement { try XMLElement(document: Array(text.utf8)) }

@@ -1,5 +1,5 @@
 import CLibXML2
-import Settlement
+import Text
 
 /// An element of an XML document, as messages of banks have them: with a text or with other elements. libxml2 reads and
 /// writes the documents.

@@ -28,8 +28,6 @@ final class BankEngine: ClientDriverOwner {
     /// The last report: its number, and the figures at that time.
     private var second = 0
     private var reported = BankResult()
-    /// How often somebody had stopped the banks when they began to drain.
-    private var stops = 0
     private var isInterrupted = false
     /// How long a response waits for its result. After that it is sent again.
     private static let timeout = MonotonicTime.Span.seconds(10)
@@ -117,19 +115,17 @@ final class BankEngine: ClientDriverOwner {
             report()
             signings.query(driver, now: now)
         }
-        let requested = isInterrupted ? 1 : configuration.stops()
         switch phase {
         case .subscribing, .responding:
-            guard requested > 0 || elapsed >= configuration.seconds ?? .infinity else { return }
+            guard isInterrupted || elapsed >= configuration.seconds ?? .infinity else { return }
             phase = .draining
-            stops = requested
             if desk.waiting > 0 {
                 configuration.live("waiting for the results of \(desk.waiting) responses; Ctrl-C ends the wait")
             }
         case .draining:
-            guard desk.waiting == 0 || requested > stops else { return }
+            guard desk.waiting == 0 else { return }
             var result = desk.result
-            result.interrupted = requested > 0
+            result.interrupted = isInterrupted
             result.errors = driver.errors
             end(.success(result))
         case .ended: break

@@ -16,16 +16,13 @@ package struct BankConfiguration: Sendable {
     /// Whether the banks also respond to the requests that were pending before they started. For that, the nodes scan
     /// all retained payments.
     package var isFromStart = false
-    /// The banks end after this time. With `nil`, they end when somebody stops them.
+    /// The banks end after this time. With `nil`, they end when their task is cancelled.
     package var seconds: Double?
     /// Called when the subscriptions to all shards are confirmed.
     package var ready: @Sendable () -> Void = {}
     /// Called with a line of progress after each second in which something has happened, and when the banks have to
-    /// wait. `ready`, `live` and `stops` are called on the event loop of the banks.
+    /// wait. `ready` and `live` are called on the event loop of the banks.
     package var live: @Sendable (String) -> Void = { _ in }
-    /// Called once a millisecond: how often a stop was requested. After the first time the banks take no more requests.
-    /// The next time ends the wait for the last results.
-    package var stops: @Sendable () -> Int = { 0 }
 
     package init(topology: ClusterTopology, identities: [ClientIdentity], agreementFile: String) {
         self.topology = topology
@@ -58,27 +55,10 @@ package enum BankRunner {
             started.whenSuccess { $0.value.interrupt() }
         }
     }
+}
 
-    /// Runs banks on an event loop of their own. Blocks the calling thread until they have ended.
-    ///
-    /// - Throws: `ClientError.refused` if the cluster refuses a subscription.
-    package static func run(_ configuration: BankConfiguration) throws -> BankResult {
-        guard !configuration.identities.isEmpty else { throw LoadError.invalid("there is no bank to simulate") }
-        let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-        defer { try? group.syncShutdownGracefully() }
-        let loop = group.next()
-        let finished = loop.makePromise(of: BankResult.self)
-        loop.execute {
-            do {
-                let engine = try BankEngine(configuration, loop: loop, finished: finished)
-                // The driver refers to the engine only weakly. This reference keeps it alive until the end.
-                let keep = NIOLoopBound(engine, eventLoop: loop)
-                finished.futureResult.whenComplete { _ in _ = keep.value.phase }
-                engine.begin()
-            } catch {
-                finished.fail(error)
-            }
-        }
-        return try finished.futureResult.wait()
-    }
+extension [Participant] {
+    /// The participants that simulated banks may play. An FX provider that approves a source leg must also pay the
+    /// payee, so 'suanpan simulate fx-provider' plays it.
+    package var banks: [ParticipantID] { filter { $0.kind != .fxProvider }.map(\.id) }
 }

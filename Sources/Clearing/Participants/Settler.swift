@@ -1,142 +1,174 @@
 import ClearingModel
-import CommandSupport
 import ISO20022
 import LocalCluster
-import Participants
 import Settlement
 import SuanpanClient
 import Text
 import Wire
 
-/// Settles closed windows, one after the other.
-///
-/// ```
-///   reports of all shards ──▶ central bank ──▶ file ──▶ directory: defaults ──▶ directory: settled
-/// ```
-/// Each step is idempotent. So it does not matter where an earlier settlement has stopped.
-struct Settler {
-    enum Step {
-        /// Every window that was cut off is settled.
-        case nothingToDo(open: WindowID)
-        /// The next window is not closed yet. The error says why.
-        case waiting(SettlementError)
-        /// The central bank's reply was lost.
-        case noReply(WindowID)
-        case settled(Settlement, CentralBank.Booking)
-    }
-
+/// Drives a `SettlementAgent` with the cluster and the central bank of a workspace. It may be cancelled or killed at
+/// any moment: the next one goes on, and no window is settled twice.
+package struct Settler: Sendable {
     private let workspace: Workspace
-    private let file: String?
-    private let agent: ParticipantID
-    private let client: SuanpanClient
-    private let reader: SuanpanClient
+    /// Where the settlement file of each window is written. The name ends in .csv or .xml, and gets the window's number.
+    package var file: String?
+    /// How long to wait until a window is closed, or until the central bank replies.
+    package var timeout = Duration.seconds(30)
+    /// Gets messages for people.
+    package var note: @Sendable (String) -> Void = { _ in }
 
-    /// - Parameter file: where the settlement file of each window is written. The name ends in .csv or .xml. The number
-    ///   of the window is added to it.
-    init(_ workspace: Workspace, file: String? = nil) throws {
-        self.workspace = workspace
-        self.file = file
+    package init(_ workspace: Workspace) { self.workspace = workspace }
+
+    /// Settles every window that is cut off.
+    package func settleClosed() async throws -> [Settlement] {
+        var all: [Settlement] = []
+        _ = try await run(follows: false) { settlement, _ in all.append(settlement) }
+        return all
+    }
+
+    /// Settles every window that is cut off, and returns the open one.
+    ///
+    /// - Parameter follows: whether to settle later windows too, until the task is cancelled. Then it also outlasts
+    ///   the timeout, a cluster that is down, and a full disk.
+    package func run(follows: Bool, _ settled: (Settlement, CentralBank.Booking) -> Void) async throws -> WindowID {
         let reader = try Access.asRegulator(workspace)
-        self.reader = reader
-        do {
-            agent = try Access.settlementAgent(of: DirectoryContents(reader).participants, in: workspace)
-            client = try Access.asParticipant(agent, workspace)
-        } catch {
-            reader.close()
-            throw error
+        defer { reader.close() }
+        let id = try await Access.settlementAgent(of: reader.allParticipants(), in: workspace)
+        let client = try Access.asParticipant(id, workspace)
+        defer { client.close() }
+        var agent = SettlementAgent(cluster: client.topology.cluster, shards: client.topology.shardCount)
+        var deadline = ContinuousClock.now + timeout
+        // The last window for which a note says that the central bank has not replied.
+        var unanswered: WindowID?
+        while true {
+            try Task.checkCancellation()
+            do {
+                switch try await step(&agent, as: id, client, reader) {
+                case .advanced: break
+                case .idle(let open):
+                    guard follows else { return open }
+                    deadline = .now + timeout
+                    try await Task.sleep(for: .milliseconds(100))
+                case .waiting(let window, let obstacle):
+                    if obstacle == .centralBank, unanswered != window {
+                        note("window \(window): the central bank has not replied; retrying until it does")
+                        unanswered = window
+                    }
+                    if deadline <= .now {
+                        let error = await failure(of: window, obstacle, reader)
+                        guard follows else { throw error }
+                        if obstacle != .centralBank { note("\(error)") }
+                        deadline = .now + max(timeout, .seconds(1))
+                    }
+                    try await Task.sleep(for: .milliseconds(obstacle == .centralBank ? 200 : 50))
+                case .defaulted(let position):
+                    note(
+                        "participant \(position.participant) is in default: it could not pay the "
+                            + "\(Money(position.due, currency: position.currency)) that were due, and its collateral "
+                            + "has paid them. It can neither send payments nor withdraw money until "
+                            + position.participant.release(in: workspace))
+                case .settled(let settlement, let booking):
+                    settled(settlement, booking)
+                    deadline = .now + timeout
+                }
+            } catch let error where follows && Self.isTransient(error) && !Task.isCancelled {
+                agent.receivedNothing()
+                note("\(error); trying again")
+                try await Task.sleep(for: .seconds(1))
+            }
         }
     }
 
-    func close() {
-        client.close()
-        reader.close()
-    }
-
-    /// Polls the windows' status, and settles the next one if it is closed.
-    func step() throws -> Step {
-        let known = try client.windows()
-        let next = known.windows.settled.next
-        guard next < known.windows.open else { return .nothingToDo(open: known.windows.open) }
-        // The reports are large. So fetch them only when all of them are there.
-        let waits = try WindowStatusPoll(reader, known).waits(for: next)
-        guard waits.isEmpty else { return .waiting(.notClosed(next, waits)) }
-        let settlement = try noteRefusal(of: next) { try reader.settlement(of: next) }
-        guard let booking = try noteRefusal(of: next, { try submit(settlement) }) else { return .noReply(next) }
-        if let file { try write(settlement, booking, to: file) }
-        try declareDefault(of: booking.inDefault, after: settlement)
-        let reply = try client.windows(.settled(next, digest: settlement.digest))
-        guard reply.result != .otherDigest else {
-            throw LaunchError.failed(
-                "window \(next) was settled already, with other positions than these (digest "
-                    + "\(settlement.digestText)). Run 'suanpan audit\(workspace.flag)', keep the data, and report this "
-                    + "as a bug")
-        }
-        return .settled(settlement, booking)
-    }
-
-    /// Lets `cluster status` know if a step fails in a way that a second try does not mend.
-    private func noteRefusal<Value>(of window: WindowID, _ step: () throws -> Value) throws -> Value {
-        do {
-            return try step()
-        } catch let error where error is SettlementError || error is LaunchError {
-            // The first error is the one that the operator needs.
-            try? workspace.noteRefusal(of: window, why: "\(error)")
-            throw error
+    /// A shard may have no leader for a while, all nodes may be down, and a disk may be full.
+    private static func isTransient(_ error: any Error) -> Bool {
+        switch error {
+        case ClientError.misconfigured: false
+        case is ClientError, LaunchError.file, LaunchError.notRunning: true
+        default: false
         }
     }
 
-    /// `nil` = the reply was lost. The same window may be submitted again, and is booked once.
-    private func submit(_ settlement: Settlement) throws -> CentralBank.Booking? {
-        let now = Clocks.wall()
-        let (booking, behaviour, isLost) = try workspace.atCentralBank { bank throws(CentralBank.Refusal) in
-            let booking = try bank.settle(settlement, at: now)
-            return (booking, bank.behaviour, bank.losesReply())
+    /// Why the wait for a window has timed out.
+    private func failure(
+        of window: WindowID, _ obstacle: SettlementAgent.Obstacle, _ reader: SuanpanClient
+    ) async -> any Error {
+        switch obstacle {
+        case .notClosed(let wait):
+            // The agent has seen only the first shard that waits. Another one may be the cause.
+            let waits = (try? await WindowStatusPoll(reader))?.waits(for: window) ?? []
+            return SettlementError.notClosed(window, waits.isEmpty ? [wait] : waits)
+        case .centralBank:
+            return LaunchError.failed(
+                "the central bank has not replied for window \(window). It may have booked it: "
+                    + "'suanpan settle\(workspace.flag)' retries, and nothing is booked twice")
+        case .lagging(let shard):
+            return LaunchError.unavailable("shard \(shard) lags behind the directory", in: workspace)
         }
-        if behaviour.delayMilliseconds > 0 {
-            Deadline.pause(milliseconds: behaviour.delayMilliseconds) { Interrupts.count > 0 }
-            // Ctrl-C ends the pause early, before the reply has come.
-            if Interrupts.count > 0 { return nil }
+    }
+
+    // MARK: - Steps
+
+    private func step(
+        _ agent: inout SettlementAgent, as id: ParticipantID, _ client: SuanpanClient, _ reader: SuanpanClient
+    ) async throws -> SettlementAgent.Progress {
+        switch agent.step {
+        case .windows(let operation): return try await agent.received(client.windows(operation))
+        case .change(let changes): return try await agent.received(workspace.change(changes))
+        case .position(let participant): return try await agent.received(reader.position(of: participant))
+        case .report(let request):
+            do {
+                return try await agent.received(reader.send(request))
+            } catch let error as ClientError where error.isTransient {
+                return .waiting(request.window, .notClosed(SettlementError.Wait(shard: request.shard, waitsFor: nil)))
+            } catch let error as SettlementError {
+                throw noted(error, request.window)
+            }
+        case .book(let settlement):
+            let booking: CentralBank.Booking?
+            do { booking = try await book(settlement) } catch let error as LaunchError {
+                throw noted(error, settlement.window)
+            }
+            // The file comes first, because no agent returns to a window that is settled.
+            if let booking { try write(settlement, booking, agent: id, client.topology.calendar) }
+            return agent.received(booking)
         }
+    }
+
+    /// Lets `cluster status` know why a window cannot be settled.
+    private func noted(_ error: any Error, _ window: WindowID) -> any Error {
+        // The first error is the one that the operator needs.
+        try? workspace.noteRefusal(of: window, why: "\(error)")
+        return error
+    }
+
+    /// `nil` = no reply has come.
+    private func book(_ settlement: Settlement) async throws -> CentralBank.Booking? {
+        if workspace.isCentralBankDown { return nil }
+        let (booking, isLost, delay) = try await workspace.atCentralBank { bank in
+            (try bank.settle(settlement, at: Clocks.wall()), bank.losesReply(), bank.behaviour.delayMilliseconds)
+        }
+        try await Task.sleep(for: .milliseconds(delay))
         return isLost ? nil : booking
     }
 
-    private func declareDefault(of numbers: [UInt32], after settlement: Settlement) throws {
-        // If another command has settled the window, a participant may have paid since then, and may send again.
-        guard !numbers.isEmpty, try client.windows().windows.settled < settlement.window else { return }
-        let participants = numbers.map { ParticipantID($0) }
-        let version = try DirectoryImport.send(participants.map { .defaulted($0, true) }, to: workspace)
-        for participant in participants {
-            // The settlement lets a participant pay again. So its shard must know of the default first.
-            let deadline = Deadline(seconds: 10)
-            while try reader.position(of: participant).directoryVersion < version {
-                if deadline.hasPassed {
-                    throw LaunchError.unavailable("a shard lags behind the directory", in: workspace)
-                }
-                Deadline.pause(milliseconds: 10)
-            }
-            guard let position = settlement.positions.first(where: { $0.participant == participant }) else { continue }
-            let due = Money(position.due, currency: position.currency)
-            Terminal.note(
-                "participant \(participant) is in default: it could not pay the \(due) that were due, and its "
-                    + "collateral has paid them. It can neither send payments nor withdraw money until "
-                    + participant.release(in: workspace))
-        }
-    }
-
-    // MARK: - The settlement file
-
-    private func write(_ settlement: Settlement, _ booking: CentralBank.Booking, to file: String) throws {
-        let ending = file.suffix(4)
-        let isMessage = ending.lowercased() == ".xml"
-        let time = WallTime(booking.time)
-        let message = SettlementMessage(settlement, agent: agent, time: time, client.topology.calendar)
-        // ISO 20022 has no message without transfers.
-        guard !isMessage || !message.positions.isEmpty else {
-            return Terminal.note("window \(settlement.window): no money moves, so there is no file")
-        }
+    private func write(
+        _ settlement: Settlement, _ booking: CentralBank.Booking, agent: ParticipantID, _ calendar: ClearingCalendar
+    ) throws {
+        guard let file else { return }
+        let (ending, time) = (file.suffix(4), WallTime(booking.time))
+        let text =
+            ending.lowercased() == ".xml" ? try settlement.message(agent: agent, time: time, calendar) : settlement.csv
+        guard let text else { return note("window \(settlement.window): no money moves, so there is no file") }
         // `settlement.csv` becomes `settlement-7.csv`.
         let path = "\(file.dropLast(4))-\(settlement.window)\(ending)"
-        try LoadSetup.write(isMessage ? message.xml() : settlement.csv, to: path)
-        Terminal.note("written: \(path)")
+        try FileStore.replace(path, with: text)
+        note("written: \(path)")
+    }
+}
+
+extension ParticipantID {
+    /// The command that ends the participant's default.
+    package func release(in workspace: Workspace) -> String {
+        "'suanpan participants set \(self) --end-default\(workspace.flag)'"
     }
 }

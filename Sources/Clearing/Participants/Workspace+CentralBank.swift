@@ -46,31 +46,33 @@ extension Workspace {
     }
 
     /// Reads, changes and writes the books in one step. If the central bank refuses, nothing is changed.
-    package func atCentralBank<Reply>(
-        _ order: (inout CentralBank) throws(CentralBank.Refusal) -> Reply
-    ) throws(LaunchError) -> Reply {
-        guard hasCluster else { throw .noCluster(workspace: root) }
+    package func atCentralBank<Reply: Sendable>(
+        _ order: @escaping @Sendable (inout CentralBank) throws -> Reply
+    ) async throws -> Reply {
+        do {
+            return try await onThread { try changeBooks(order) }
+        } catch let refusal as CentralBank.Refusal {
+            throw LaunchError.failed("the central bank refuses: \(refusal)")
+        }
+    }
+
+    private func changeBooks<Reply>(_ order: (inout CentralBank) throws -> Reply) throws -> Reply {
+        guard hasCluster else { throw LaunchError.noCluster(workspace: root) }
         let lock = try lockBooks()
         defer { close(lock) }
         var stored = try stored()
         let before = stored.books
-        var books = before
-        let answer: Reply
-        do throws(CentralBank.Refusal) {
-            answer = try order(&books)
-        } catch {
-            throw .failed("the central bank refuses: \(error)")
+        let reply = try order(&stored.books)
+        guard stored.books != before else { return reply }
+        if stored.books.transfers != before.transfers || stored.books.bookings != before.bookings {
+            stored.revision += 1
         }
-        guard books != before else { return answer }
-        let hasMovedMoney = books.transfers != before.transfers || books.bookings != before.bookings
-        stored.books = books
-        if hasMovedMoney { stored.revision += 1 }
         try FileStore.replace(centralBankFile, with: JSON.text(stored) + "\n", mode: 0o600)
         // The order is booked, so it must not fail any more. If the disk is full, the next order saves the number.
         // The file is the lock, so it is written in place. The number never gets shorter.
         let revision = "\(stored.revision)\n"
         if pwrite(lock, revision, revision.utf8.count, 0) > 0 { fsync(lock) }
-        return answer
+        return reply
     }
 
     /// Waits until no other process has the lock. It is held until the caller closes the descriptor.

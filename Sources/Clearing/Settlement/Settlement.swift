@@ -15,11 +15,7 @@ package struct Settlement: Hashable, Sendable {
     ///
     /// - Parameter reports: what each shard has replied, in the order of the shards.
     package init(_ window: WindowID, reports: [ReportReply], cluster: ClusterID) throws(SettlementError) {
-        if reports.contains(where: { $0.result == .forgotten }) { throw .forgotten(window) }
-        let open = reports.filter { $0.result == .notClosed }
-        guard open.isEmpty else {
-            throw .notClosed(window, open.map { .init(shard: $0.shard, waitsFor: $0.waitsFor) })
-        }
+        try Self.requireClosed(window, reports)
         let hash = SipHash(cluster: cluster)
         var hashes = WireWriter()
         for report in reports {
@@ -38,6 +34,13 @@ package struct Settlement: Hashable, Sendable {
         for sum in sums where sum.net != 0 {
             throw .unbalanced(window, currency: sum.currency, difference: sum.net)
         }
+    }
+
+    /// Throws an error unless each of these shards has its report.
+    package static func requireClosed(_ window: WindowID, _ reports: [ReportReply]) throws(SettlementError) {
+        if reports.contains(where: { $0.result == .forgotten }) { throw .forgotten(window) }
+        let open = reports.filter { $0.result == .notClosed }
+        guard open.isEmpty else { throw .notClosed(window, open.map { .init(shard: $0.shard, waitsFor: $0.waitsFor) }) }
     }
 
     /// The digest as 16 hexadecimal digits.

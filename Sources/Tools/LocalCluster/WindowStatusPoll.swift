@@ -1,12 +1,11 @@
 import ClearingModel
-import LocalCluster
 import Settlement
 import SuanpanClient
 import Wire
 
 /// The status of the windows: what the directory has decided, and how far each shard is.
-struct WindowStatusPoll {
-    enum State: String {
+package struct WindowStatusPoll: Sendable {
+    package enum State: String, Encodable, Sendable {
         case open
         /// It is cut off. Some shards still wait for credits.
         case closing
@@ -15,31 +14,30 @@ struct WindowStatusPoll {
         case settled
     }
 
-    let directory: WindowReply
+    package let directory: WindowReply
     /// Each shard's reply; `nil` = there was none.
     private let statuses: [(shard: ShardID, reply: ReportReply?)]
 
-    /// - Parameter known: the directory's latest reply. Otherwise it is queried.
-    init(_ client: SuanpanClient, _ known: WindowReply? = nil) throws {
-        directory = try known ?? client.windows()
-        statuses = try client.windowStatuses()
+    package init(_ client: SuanpanClient) async throws {
+        directory = try await client.windows(nil)
+        statuses = try await client.windowStatuses()
     }
 
-    func state(of window: WindowID) -> State {
+    package func state(of window: WindowID) -> State {
         if window >= directory.windows.open { return .open }
         if window <= directory.windows.settled { return .settled }
         return waits(for: window).isEmpty ? .closed : .closing
     }
 
     /// The shards that have not closed the window yet. Those without a leader come first, because others wait for them.
-    func waits(for window: WindowID) -> [SettlementError.Wait] {
+    package func waits(for window: WindowID) -> [SettlementError.Wait] {
         let silent = statuses.filter { $0.reply == nil }
         let late = statuses.filter { status in status.reply.map { $0.closed < window } ?? false }
         return (silent + late).map { SettlementError.Wait(shard: $0.shard, waitsFor: $0.reply?.waitsFor) }
     }
 
     /// A few words, for a table.
-    func text(of window: WindowID) -> String {
+    package func text(of window: WindowID) -> String {
         let state = state(of: window)
         guard state == .closing else { return state.rawValue }
         let waits = waits(for: window)
@@ -54,18 +52,19 @@ extension SuanpanClient {
     /// Joins the reports of all shards for a window.
     ///
     /// - Throws: `SettlementError.notClosed` if a shard has not closed the window yet.
-    func settlement(of window: WindowID) throws -> Settlement {
-        let reports = try clearingShards.map { try report(of: $0, window: window) }
+    package func settlement(of window: WindowID) async throws -> Settlement {
+        var reports: [ReportReply] = []
+        for shard in clearingShards { reports.append(try await report(of: shard, window: window)) }
         return try Settlement(window, reports: reports, cluster: topology.cluster)
     }
 
     /// Throws an error if the window was not cut off yet.
-    func requireCutOff(_ window: WindowID, in directory: Workspace) throws {
-        let open = try windows().windows.open
+    package func requireCutOff(_ window: WindowID, in workspace: Workspace) async throws {
+        let open = try await windows().open
         guard window >= open else { return }
         throw LaunchError.failed(
             window == open
-                ? "window \(window) is still open: 'suanpan window cut-off\(directory.flag)' ends it"
+                ? "window \(window) is still open: 'suanpan window cut-off\(workspace.flag)' ends it"
                 : "there is no window \(window) yet: the open one is \(open)")
     }
 }

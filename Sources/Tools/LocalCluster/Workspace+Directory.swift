@@ -1,18 +1,14 @@
 import ClearingModel
-import CommandSupport
-import LocalCluster
-import Text
+import SuanpanClient
 import Wire
 
-/// Sends changes to the directory.
-enum DirectoryImport {
-    /// Sends changes as an operator. If the directory refuses a change, throws an error that names the first refused
-    /// change.
+extension Workspace {
+    /// Sends changes to the directory, as an operator. Throws an error that names the first refused change.
     @discardableResult
-    static func send(_ changes: [DirectoryChange], to workspace: Workspace) throws -> DirectoryVersion {
-        let client = try Access.asOperator(workspace, timeoutSeconds: 20)
+    package func change(_ changes: [DirectoryChange]) async throws -> DirectoryVersion {
+        let client = try Access.asOperator(self, timeout: .seconds(20))
         defer { client.close() }
-        let (reply, applied) = try client.change(changes)
+        let (reply, applied) = try await client.change(changes)
         guard let failure = reply.failures.first else { return reply.version }
         let effect =
             applied == 0
@@ -21,5 +17,11 @@ enum DirectoryImport {
                 + "correct the file, and import it again"
         throw LaunchError.failed(
             "the directory refused \(DirectoryFile.key(changes[failure.change])): \(failure.error.message). \(effect)")
+    }
+}
+
+extension SuanpanClient {
+    package func permissions() async throws -> [Permission] {
+        try await list(.permissions).compactMap { if case .permission(let one) = $0 { one } else { nil } }
     }
 }

@@ -28,9 +28,9 @@ struct ClusterBanks {
             // A new cluster waits for the banks as soon as it has its participants.
             if round % 10 == 0 || known?.count ?? -1 < generated,
                 let newest = try? await client.cluster().groups.map(\.directoryVersion).max(), newest != version,
-                let contents = try? await onThread({ try DirectoryContents(client) })
+                let participants = try? await client.allParticipants()
             {
-                (version, known) = (newest, contents.banks.sorted())
+                (version, known) = (newest, participants.banks.sorted())
             }
             if let error = shift?.error {
                 // For example, a shard was recovered without payments of which these banks were notified.

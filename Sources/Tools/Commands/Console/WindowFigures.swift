@@ -41,7 +41,7 @@ final class WindowFigures: Sendable {
     private let cachedNames = Mutex<(expiry: Deadline, names: [UInt32: String])>((Deadline(seconds: 0), [:]))
 
     func snapshot(_ client: SuanpanClient) throws -> ClearingSnapshot {
-        let status = try WindowStatusPoll(client)
+        let status = try blocking { try await WindowStatusPoll(client) }
         let open = status.directory.windows.open.rawValue
         let first = open - min(open, Self.shownWindows) + 1
         let windows = (first...open).reversed().map { WindowID($0) }
@@ -64,7 +64,9 @@ final class WindowFigures: Sendable {
     private func figures(of windows: [WindowID], _ client: SuanpanClient) -> [WindowID: Closed] {
         let cluster = client.topology.cluster
         var known = (closed.withLock { $0[cluster] } ?? [:]).filter { windows.contains($0.key) }
-        if let next = windows.first(where: { known[$0] == nil }), let settlement = try? client.settlement(of: next) {
+        if let next = windows.first(where: { known[$0] == nil }),
+            let settlement = try? blocking({ try await client.settlement(of: next) })
+        {
             known[next] = Closed(settlement)
         }
         let new = known

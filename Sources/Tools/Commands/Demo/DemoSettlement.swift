@@ -17,7 +17,7 @@ extension Demo {
         let began = ContinuousClock.now
         let window = try await operatorClient.windows().open
         _ = try await operatorClient.windows(.cutOff(window.next))
-        guard let settlement = try await settleNext() else {
+        guard let settlement = try await Settler(workspace).settleClosed().last else {
             throw LaunchError.failed("another command has settled window \(window)")
         }
         let milliseconds = (.now - began).wholeMilliseconds
@@ -34,17 +34,6 @@ extension Demo {
         Terminal.out("  central bank  collected \(due) from the net debtors")
         let count = try await compare(positions)
         Terminal.out("  reconciled    central bank and ledger agree on the \(count) largest positions")
-    }
-
-    private func settleNext() async throws -> Settlement? {
-        try await poll(every: .milliseconds(5), for: .seconds(30)) {
-            try await onThread { () -> Settlement? in
-                let settler = try Settler(workspace)
-                defer { settler.close() }
-                if case .settled(let settlement, _) = try settler.step() { return settlement }
-                return nil
-            }
-        }
     }
 
     /// Waits until the ledger has the same money as the central bank, for the participants with the largest positions.

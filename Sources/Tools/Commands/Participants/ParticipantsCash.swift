@@ -9,7 +9,7 @@ import SuanpanClient
 import Text
 import Wire
 
-struct ParticipantsFund: ParsableCommand {
+struct ParticipantsFund: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fund", abstract: "Prefund a participant: deposit its money with the settlement agent.",
         discussion: """
@@ -21,10 +21,10 @@ struct ParticipantsFund: ParsableCommand {
             """)
     @OptionGroup var cash: CashOptions
 
-    func run() throws { try cash.run(isWithdrawal: false) }
+    func run() async throws { try await cash.run(isWithdrawal: false) }
 }
 
-struct ParticipantsWithdraw: ParsableCommand {
+struct ParticipantsWithdraw: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "withdraw", abstract: "Withdraw a participant's money from the settlement agent.",
         discussion: """
@@ -37,10 +37,10 @@ struct ParticipantsWithdraw: ParsableCommand {
             """)
     @OptionGroup var cash: CashOptions
 
-    func run() throws { try cash.run(isWithdrawal: true) }
+    func run() async throws { try await cash.run(isWithdrawal: true) }
 }
 
-/// A deposit or a withdrawal. The central bank gives it a number, and the id in the ledger is made from this number.
+/// A deposit or a withdrawal. The central bank gives it a number, and an id for the ledger.
 struct CashOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant: an id, name, BIC or member id.") var participant: ParticipantOption
@@ -48,41 +48,52 @@ struct CashOptions: ParsableArguments {
     @Option(help: "The ISO 4217 code, as in CNY (default: the participant's currency).") var currency: CurrencyOption?
     @Option(help: "Continue this interrupted transfer. It is booked only once.") var transfer: UInt64?
 
-    func run(isWithdrawal: Bool) throws {
+    func run(isWithdrawal: Bool) async throws {
         if let currency { _ = try amount.minorUnits(in: currency.number, flag: "amount") }
         let workspace = location.workspace
         let reader = try Access.asRegulator(workspace)
         defer { reader.close() }
-        let participants = try DirectoryContents(reader).participants
-        let owner = try owner(participant.id(in: workspace), among: participants)
+        let participants = try await reader.allParticipants()
+        let owner = try await owner(participant.id(in: workspace), among: participants)
         try currency?.require(owner.currency, of: "participant \(owner.id)")
         let amount = try amount.minorUnits(in: owner.currency, flag: "amount")
-        try requireCurrentBooks(reader)
-        let known = try earlier(amount, of: owner.id, isWithdrawal: isWithdrawal)
-        let agent =
-            if let known {
-                ParticipantID(known.agent)
-            } else {
-                try Access.settlementAgent(of: participants, in: workspace)
-            }
+        try await requireCurrentBooks(reader)
+        let known = try await earlier(amount, of: owner.id, isWithdrawal: isWithdrawal)
+        let agent = try known?.record.id.instructing ?? Access.settlementAgent(of: participants, in: workspace)
         let client = try Access.asParticipant(agent, workspace)
         defer { client.close() }
-        let home = client.topology.slots.home(of: owner.id)
-        let today = try client.payableDay(of: home)
-        var current = try known ?? begin(amount, isWithdrawal: isWithdrawal, of: owner, by: agent, on: today)
-        while true {
-            let result = try client.submit([current.record])[0].result
-            if case .decided(let decision) = result, decision.outcome == .dayClosed {
-                let (old, day) = (current, try client.payableDay(of: home))
-                let moved = try workspace.atCentralBank { bank throws(CentralBank.Refusal) in
-                    try bank.move(old, to: day)
-                }
-                if moved != current {
-                    current = moved
-                    continue
-                }
-            }
-            return try end(current, result, reader)
+        let today = try await client.payableDay(of: client.topology.slots.home(of: owner.id))
+        if let known { return try await submit(known, today: today, client, reader) }
+        let new = try await workspace.atCentralBank {
+            try $0.open(amount, of: owner, by: agent, isWithdrawal: isWithdrawal, on: today, at: Clocks.wall())
+        }
+        try await submit(new, today: today, client, reader)
+    }
+
+    /// Submits the transfer to the ledger. Reports the reply to the central bank and the user.
+    private func submit(
+        _ transfer: CentralBank.Transfer, today: BusinessDay, _ client: SuanpanClient, _ reader: SuanpanClient
+    ) async throws {
+        let (record, id) = (transfer.record, transfer.record.id.debtor)
+        let result = (try? await client.submit([record]))?[0].result ?? .unknown
+        var day = today
+        if case .decided(let decision) = result, decision.outcome == .dayClosed {
+            day = (try? await client.payableDay(of: decision.shard)) ?? record.id.day
+        }
+        switch try await location.workspace.atCentralBank({ [day] in try $0.received(result, of: transfer, today: day) }
+        ) {
+        case .moved(let moved): try await submit(moved, today: day, client, reader)
+        case .open, .expired:
+            Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
+            throw ExitCode(ExitStatus.unknown)
+        case .ended(.accepted):
+            let names = await ParticipantNames(of: [id], in: location.workspace)
+            Terminal.out(
+                "participant \(names.label(id)) has \(transfer.isWithdrawal ? "withdrawn" : "deposited") "
+                    + "\(record.money) (transfer \(transfer.number))")
+        case .ended(let outcome):
+            // The ledger has rejected the transfer, also if it does not say now what the participant has.
+            throw LaunchError.failed(rejection(outcome, of: record.money, by: id, try? await reader.position(of: id)))
         }
     }
 
@@ -103,21 +114,22 @@ struct CashOptions: ParsableArguments {
     }
 
     /// The whole workspace may be an older copy. Then only the ledger shows that the books lack windows.
-    private func requireCurrentBooks(_ reader: SuanpanClient) throws {
-        let settled = try reader.windows().windows.settled
+    private func requireCurrentBooks(_ reader: SuanpanClient) async throws {
+        if location.workspace.isCentralBankDown {
+            throw LaunchError.failed("the central bank does not reply, and no money has moved: try again later")
+        }
+        let settled = try await reader.windows().settled
         guard try (location.workspace.centralBank().bookings.last?.window ?? 0) < settled.rawValue else { return }
         throw LaunchError.configuration(
             "\(location.workspace.centralBankFile) lacks window \(settled), which is settled: restore the newest file")
     }
 
     /// The transfer that the user wants to continue; `nil` = a new one.
-    private func earlier(_ amount: UInt64, of participant: ParticipantID, isWithdrawal: Bool) throws -> CentralBank
-        .Transfer?
+    private func earlier(_ amount: UInt64, of participant: ParticipantID, isWithdrawal: Bool) async throws
+        -> CentralBank.Transfer?
     {
         guard let transfer else { return nil }
-        let known = try location.workspace.atCentralBank { bank throws(CentralBank.Refusal) in
-            try bank.transfer(transfer)
-        }
+        let known = try await location.workspace.atCentralBank { try $0.transfer(transfer) }
         guard known.participant == participant.rawValue, known.amount == amount, known.isWithdrawal == isWithdrawal
         else {
             throw FlagError("--transfer \(transfer) is another one: '\(known.command(location.workspace))'")
@@ -130,42 +142,14 @@ struct CashOptions: ParsableArguments {
         return known
     }
 
-    private func begin(
-        _ amount: UInt64, isWithdrawal: Bool, of owner: Participant, by agent: ParticipantID, on day: BusinessDay
-    ) throws -> CentralBank.Transfer {
-        let now = Clocks.wall()
-        return try location.workspace.atCentralBank { bank throws(CentralBank.Refusal) in
-            try bank.open(amount, of: owner, by: agent, isWithdrawal: isWithdrawal, on: day, at: now)
-        }
-    }
-
-    /// Reports the ledger's outcome to the central bank and the user.
-    private func end(_ transfer: CentralBank.Transfer, _ result: RecordResult, _ reader: SuanpanClient) throws {
-        let id = ParticipantID(transfer.participant)
-        guard case .decided(let decision) = result, let outcome = decision.outcome, outcome.isKept else {
-            Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
-            throw ExitCode(ExitStatus.unknown)
-        }
-        try location.workspace.atCentralBank { bank throws(CentralBank.Refusal) in
-            try bank.end(transfer.number, isAccepted: outcome.isAccepted)
-        }
-        guard outcome.isAccepted else {
-            throw LaunchError.failed(rejection(outcome, of: transfer.record.money, by: id, reader))
-        }
-        let names = ParticipantNames(of: [id], in: location.workspace)
-        Terminal.out(
-            "participant \(names.label(id)) has \(transfer.isWithdrawal ? "withdrawn" : "deposited") "
-                + "\(transfer.record.money) (transfer \(transfer.number))")
-    }
-
     /// Why the ledger has rejected the transfer, and what to do.
-    private func rejection(_ outcome: Outcome, of amount: Money, by id: ParticipantID, _ reader: SuanpanClient)
+    private func rejection(_ outcome: Outcome, of amount: Money, by id: ParticipantID, _ position: PositionReply?)
         -> String
     {
         let workspace = location.workspace
         switch outcome {
-        case .insufficientFunds: return "participant \(id) cannot withdraw \(amount) now\(explanation(for: id, reader))"
-        case .debtorSuspended where (try? reader.position(of: id))?.isInDefault == true:
+        case .insufficientFunds: return "participant \(id) cannot withdraw \(amount) now\(explanation(position))"
+        case .debtorSuspended where position?.isInDefault == true:
             return "participant \(id) cannot withdraw, because it is in default: "
                 + "\(id.release(in: workspace)) allows it again"
         case .debtorSuspended:
@@ -176,12 +160,9 @@ struct CashOptions: ParsableArguments {
     }
 
     /// How much the participant can withdraw, and why not more.
-    private func explanation(for id: ParticipantID, _ reader: SuanpanClient) -> String {
+    private func explanation(_ position: PositionReply?) -> String {
         let reason = "windows that are not settled may need the money"
-        // The ledger has refused the withdrawal, also if it does not say now what the participant has.
-        guard let position = try? reader.position(of: id),
-            let withdrawable = position.withdrawable
-        else { return ": \(reason)" }
+        guard let position, let withdrawable = position.withdrawable else { return ": \(reason)" }
         let money = position.prefunded + position.settled
         return ", but at most \(Money(withdrawable, currency: position.currency)): it has "
             + "\(Money(money, currency: position.currency)) at the settlement agent"
@@ -192,7 +173,7 @@ struct CashOptions: ParsableArguments {
     private func reason(_ transfer: CentralBank.Transfer, _ result: RecordResult) -> String {
         let reason =
             switch result {
-            case .decided(let decision): PaymentText.name(decision)
+            case .decided(let decision): decision.outcomeName
             case .conflict: "another record has its id"
             case .refused(let code): code.reason
             case .unknown: "no reply in time"
@@ -205,13 +186,6 @@ struct CashOptions: ParsableArguments {
         return "\(reason), so nobody can say whether it was booked. "
             + "'suanpan participants position \(transfer.participant)\(flag)' shows what the ledger has "
             + "(prefunded and settled), and 'suanpan simulate central-bank\(flag)' what it must have"
-    }
-}
-
-extension ParticipantID {
-    /// The command that ends the participant's default.
-    func release(in workspace: Workspace) -> String {
-        "'suanpan participants set \(self) --end-default\(workspace.flag)'"
     }
 }
 

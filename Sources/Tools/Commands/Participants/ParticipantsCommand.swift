@@ -1,8 +1,8 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
-import Foundation
 import LocalCluster
+import Participants
 import SuanpanClient
 import Text
 import Wire
@@ -23,36 +23,24 @@ struct ParticipantsCommand: ParsableCommand {
         ])
 }
 
-/// All participants and permissions in the directory.
-struct DirectoryContents {
-    let participants: [Participant]
-    let permissions: [Permission]
-
-    init(_ client: SuanpanClient) throws {
-        let items = try client.list(.participants) + client.list(.permissions)
-        participants = items.compactMap { if case .participant(let one) = $0 { one } else { nil } }
-        permissions = items.compactMap { if case .permission(let one) = $0 { one } else { nil } }
-    }
-}
-
-extension Launcher {
+extension Workspace {
     /// Sends changes, and waits until every shard uses them. Once the directory has them, the command has succeeded.
-    func apply(_ changes: [DirectoryChange]) throws {
-        let version = try DirectoryImport.send(changes, to: workspace)
-        if try workspace.isElsewhere() {
+    func apply(_ changes: [DirectoryChange]) async throws {
+        let version = try await change(changes)
+        if try isElsewhere() {
             return Terminal.out("changed; every shard applies it within a second (directory version \(version))")
         }
-        guard let behind = try shards(behind: version) else {
+        guard let behind = try await shards(behind: version) else {
             return Terminal.out("changed, and applied by every shard (directory version \(version))")
         }
         Terminal.out("changed (directory version \(version))")
         Terminal.note(
             "not yet in use in \(behind): a shard fetches the change once it has a leader. "
-                + "See 'suanpan cluster status\(workspace.flag)'")
+                + "See 'suanpan cluster status\(flag)'")
     }
 }
 
-struct ParticipantsImport: ParsableCommand {
+struct ParticipantsImport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
         abstract: "Add or change participants, permissions or merchants from a CSV file.",
@@ -82,33 +70,33 @@ struct ParticipantsImport: ParsableCommand {
     @Argument(help: "The CSV file.", completion: .file(extensions: ["csv"])) var file: String
     @Flag(help: "Only show what would change.") var dryRun = false
 
-    func run() throws {
+    func run() async throws {
         var contents = try DirectoryFile(path: file)
         let workspace = location.workspace
         let client = try Access.asOperator(workspace)
         defer { client.close() }
-        let existing = try DirectoryContents(client)
-        let merchants = try contents.hasMerchants ? client.merchants() : []
-        let profiles = try client.profiles()
-        var present: [DirectoryChange] = existing.participants.map { .participant($0) }
-        present += existing.permissions.map { .permission($0) }
+        let (participants, permissions) = try await (client.allParticipants(), client.permissions())
+        let merchants = try await contents.hasMerchants ? client.merchants() : []
+        let profiles = try await client.profiles()
+        var present: [DirectoryChange] = participants.map { .participant($0) }
+        present += permissions.map { .permission($0) }
         present += merchants.map { .merchant($0) }
         present += profiles.map { .profile($0) }
         contents.keepUnnamedValues(of: present)
         let errors = contents.errors(
-            existing: existing.participants, permissions: existing.permissions, merchants: Set(merchants.map(\.id)),
+            existing: participants, permissions: permissions, merchants: Set(merchants.map(\.id)),
             profiles: profiles, in: try workspace.topology())
         guard errors.isEmpty else { throw DirectoryFile.ImportError(file: file, errors: errors) }
         Terminal.out(contents.differences(from: present).joined(separator: "\n"))
         if dryRun { return Terminal.note("nothing was imported, because of --dry-run") }
         // Merchants do not reach the shards.
-        guard contents.hasMerchants else { return try Launcher.local(workspace).apply(contents.changes) }
-        try DirectoryImport.send(contents.changes, to: workspace)
+        guard contents.hasMerchants else { return try await workspace.apply(contents.changes) }
+        try await workspace.change(contents.changes)
         Terminal.out("imported \(contents.changes.count.counted("merchant"))")
     }
 }
 
-struct ParticipantsList: ParsableCommand {
+struct ParticipantsList: AsyncParsableCommand {
     enum Subject: EnumerableFlag {
         case participants, profiles, permissions, merchants
 
@@ -128,21 +116,21 @@ struct ParticipantsList: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Flag var subject = Subject.participants
     @Flag(help: "Print CSV that can be imported again.") var csv = false
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        if csv, json { throw FlagError("give --csv or --json, not both") }
+    func run() async throws {
+        if csv, output.json { throw FlagError("give --csv or --json, not both") }
         let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
-        let profiles = try client.profiles()
+        let profiles = try await client.profiles()
         let tables = DirectoryTables(names: ParticipantNames(profiles))
         if subject == .merchants {
-            let merchants = try client.merchants()
+            let merchants = try await client.merchants()
             return show(tables.merchants(merchants), DirectoryFile.csv(merchants))
         }
-        let contents = try DirectoryContents(client)
-        let (participants, permissions) = (contents.participants, contents.permissions)
+        let participants = try await client.allParticipants()
         if subject == .permissions {
+            let permissions = try await client.permissions()
             return show(tables.permissions(permissions, among: participants), DirectoryFile.csv(permissions))
         }
         show(
@@ -152,26 +140,45 @@ struct ParticipantsList: ParsableCommand {
 
     /// The JSON has the columns of the CSV. It also shows defaults, which no import can change.
     private func show(_ table: @autoclosure () -> Table, _ file: @autoclosure () -> String, inDefault: [Bool]? = nil) {
-        guard json else { return Terminal.out(csv ? file() : table().text) }
+        guard output.json else { return Terminal.out(csv ? file() : table().text) }
         var errors: [FileError] = []
         let read = CSVTable(file(), errors: &errors)
         let objects = read.rows.enumerated().map { index, row in
-            var fields = zip(read.header, row).map { ($0.text, Self.value($1.text, of: $0.text)) }
-            if let inDefault { fields.append(("inDefault", inDefault[index])) }
-            return JSONObject(fields)
+            let fields = zip(read.header, row).filter { !$1.text.isEmpty }.map {
+                ($0.text, Field($1.text, of: $0.text))
+            }
+            return Dictionary(
+                uniqueKeysWithValues: fields + (inDefault.map { [("inDefault", Field($0[index]))] } ?? []))
         }
-        Terminal.out("[" + objects.map(\.json).joined(separator: ",\n ") + "]")
+        output.render(objects, text: "")
     }
 
-    private static func value(_ text: String, of column: String) -> any JSONValue {
-        // A shop may be called "7", and a member id keeps its leading zeros.
-        let isText = ["name", "city", "clearingSystem", "memberId"].contains(column)
-        if !isText, let number = UInt64(text) { return number }
-        return text.isEmpty ? String?.none : text
+    private struct Field: Encodable {
+        private let value: any Encodable
+
+        init(_ flag: Bool) { value = flag }
+
+        init(_ text: String, of column: String) {
+            // A shop may be called "7", and a member id keeps its leading zeros.
+            let isText = ["name", "city", "clearingSystem", "memberId"].contains(column)
+            if !isText, let number = UInt64(text) { value = number } else { value = text }
+        }
+
+        func encode(to encoder: any Encoder) throws { try value.encode(to: encoder) }
     }
 }
 
-struct ParticipantsSet: ParsableCommand {
+extension ParticipantStatus: ExpressibleByArgument {
+    public static var allValueStrings: [String] { allCases.map { "\($0)" } }
+    public static var defaultCompletionKind: CompletionKind { .list(allValueStrings) }
+
+    public init?(argument: String) {
+        guard let known = Self.allCases.first(where: { "\($0)" == argument }) else { return nil }
+        self = known
+    }
+}
+
+struct ParticipantsSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set", abstract: "Change one participant, without a restart.",
         discussion: """
@@ -191,63 +198,54 @@ struct ParticipantsSet: ParsableCommand {
         name: .customLong("member-id"),
         help: ArgumentHelp("Its id in a clearing system, as in USABA:021000021.", valueName: "system:id"))
     var memberID: String?
-    @Option(
-        help: "onboarding, active, sendSuspended, suspended or closing.",
-        completion: .list(ParticipantStatus.allCases.map { "\($0)" }))
-    var status: String?
+    @Option(help: "Its status.") var status: ParticipantStatus?
     @Option(help: ArgumentHelp("Its largest net debit position, as in 1000.00.", valueName: "amount"))
     var netDebitCap: MoneyOption?
     @Option(help: "The cap's ISO 4217 code, as in CNY (default: the participant's currency).")
     var currency: CurrencyOption?
     @Option(
+        in: DurationOption.responseTimeouts,
         help: ArgumentHelp(
             "How long it may take to respond to an authorisation request, as in 2s.", valueName: "duration"))
-    var responseTimeout: String?
+    var responseTimeout: DurationOption?
     @Flag(help: "Issue a certificate into the workspace, so that it can instruct from here.")
     var certificate = false
     @Flag(help: "End its default, after it has repaid what its collateral covered.") var endDefault = false
 
-    func run() throws {
-        let responseTimeout = try self.responseTimeout.map { try parseResponseTimeout($0) }
-        let status = try self.status.map(Self.status)
+    func run() async throws {
         let changesParticipant = status != nil || netDebitCap != nil || responseTimeout != nil
         let changesProfile = name != nil || bic != nil || memberID != nil
         guard changesParticipant || changesProfile || endDefault || certificate else {
             throw FlagError("nothing to set: give an option such as --name, --status or --net-debit-cap")
         }
         let workspace = location.workspace
-        let id = try participant.id(in: workspace)
+        let id = try await participant.id(in: workspace)
         let client = try Access.asOperator(workspace)
         defer { client.close() }
-        guard var changed = try DirectoryContents(client).participants.first(where: { $0.id == id }) else {
+        guard var changed = try await client.allParticipants().first(where: { $0.id == id }) else {
             throw LaunchError.failed(
                 "there is no participant \(id): 'suanpan participants import FILE\(workspace.flag)' adds one")
         }
         try currency?.require(changed.currency, of: "participant \(id)")
         changed.status = status ?? changed.status
-        changed.responseTimeout = responseTimeout ?? changed.responseTimeout
+        // In units of 100 ms.
+        if let responseTimeout { changed.responseTimeout = UInt16((responseTimeout.seconds * 10).rounded()) }
         if let netDebitCap {
             changed.netDebitCap = try netDebitCap.minorUnits(
                 in: changed.currency, flag: "--net-debit-cap", range: 0...Limits.maximumNetDebitCap)
         }
         var changes: [DirectoryChange] = changesParticipant ? [.participant(changed)] : []
-        if changesProfile { changes.append(.profile(try profile(of: id, was: client.profile(of: id)))) }
+        if changesProfile { changes.append(.profile(try await profile(of: id, was: client.profile(of: id)))) }
         if endDefault { changes.append(.defaulted(id, false)) }
         if certificate {
             try workspace.certificates.issue(participant: id, cluster: try workspace.topology().cluster)
             Terminal.out("issued \(workspace.certificates.certificate(Certificates.name(of: id)))")
             if changes.isEmpty { return }
         }
-        try Launcher.local(workspace).apply(changes)
+        try await workspace.apply(changes)
         if changed.isInDefault, !endDefault {
             Terminal.note("participant \(id) stays in default until \(id.release(in: workspace))")
         }
-    }
-
-    private static func status(_ text: String) throws -> ParticipantStatus {
-        if let known = ParticipantStatus.allCases.first(where: { "\($0)" == text }) { return known }
-        let names = ParticipantStatus.allCases.map { "\($0)" }.joined(separator: ", ")
-        throw FlagError("--status '\(text)': choose one of \(names)")
     }
 
     private func profile(of id: ParticipantID, was old: ParticipantProfile?) throws(FlagError) -> ParticipantProfile {

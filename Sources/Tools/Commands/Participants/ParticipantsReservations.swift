@@ -7,7 +7,7 @@ import SuanpanClient
 import Text
 import Wire
 
-struct ParticipantsReservations: ParsableCommand {
+struct ParticipantsReservations: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "reservations", abstract: "Show or cancel the open reservations of a debtor.",
         discussion: """
@@ -23,25 +23,24 @@ struct ParticipantsReservations: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The debtor: its id, name, BIC or member id.") var participant: ParticipantOption
     @Option(help: "Only the reservations that this participant has instructed.") var instructing: ParticipantOption?
-    @Option(help: "Only the reservation with this id.") var id: String?
+    @Option(help: "Only the reservation with this id.") var id: TransactionID?
     @Flag(help: "Cancel them.") var cancel = false
     @Flag(help: "Print a line of JSON for each reservation.") var json = false
 
-    func run() throws {
-        let wanted = try id.map { try parseID($0) }
-        let debtor = try participant.id(in: location.workspace)
-        let instructing = try instructing?.id(in: location.workspace, flag: "--instructing")
-        let (reservations, currency) = try openReservations(of: debtor)
+    func run() async throws {
+        let debtor = try await participant.id(in: location.workspace)
+        let instructing = try await instructing?.id(in: location.workspace, flag: "--instructing")
+        let (reservations, currency) = try await openReservations(of: debtor)
         let open = reservations.filter {
-            let id = $0.payment.id
-            return id == wanted ?? id && id.instructing == instructing ?? id.instructing
+            let found = $0.payment.id
+            return found == id ?? found && found.instructing == instructing ?? found.instructing
         }
         guard cancel else { return show(open, as: "reserved", in: currency) }
         let records = open.filter { $0.payment.authorisedBy == .creditor }.map(\.payment.cancelling)
         let client = try Access.asOperator(location.workspace)
         defer { client.close() }
         var ended: [FeedLine] = []
-        for (record, completion) in zip(records, try client.submit(records)) {
+        for (record, completion) in zip(records, try await client.submit(records)) {
             if case .decided(let decision) = completion.result { ended.append(FeedLine(decision, record)) }
         }
         // An approval may have come first.
@@ -57,16 +56,13 @@ struct ParticipantsReservations: ParsableCommand {
     }
 
     /// In log order. Of the past, a subscription delivers only the reservations that are still open.
-    private func openReservations(of debtor: ParticipantID) throws -> (lines: [FeedLine], currency: UInt16) {
+    private func openReservations(of debtor: ParticipantID) async throws -> (lines: [FeedLine], currency: UInt16) {
         let workspace = location.workspace
         let reader = try Access.asRegulator(workspace)
         defer { reader.close() }
-        let position = try workspace.query { try reader.position(of: debtor) }
-        guard position.status != nil else {
-            throw LaunchError.failed(
-                "there is no participant \(debtor): 'suanpan participants list\(workspace.flag)' shows all of them")
-        }
-        let open = try PastPayments.read(
+        let position = try await workspace.query { try await reader.position(of: debtor) }
+        guard position.status != nil else { throw LaunchError.unknownParticipant(debtor, in: workspace) }
+        let open = try await reader.pastPayments(
             of: debtor, [.reservations, .debits], from: [position.shard], in: workspace,
             into: [TransactionID: FeedLine]()
         ) { open, lines in

@@ -1,12 +1,12 @@
 import ArgumentParser
 import ClearingModel
-import CommandSupport
 import LocalCluster
 import Settlement
+import SuanpanClient
 import Text
 import Wire
 
-struct PositionCommand: ParsableCommand {
+struct PositionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "position", abstract: "Show a participant's position.",
         discussion: """
@@ -18,33 +18,45 @@ struct PositionCommand: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Argument(help: "The participant: an id, name, BIC or member id.") var participant: ParticipantOption
-    @Option(help: "How long to wait for the cluster's reply.") var timeout = DurationOption(seconds: 10)
-    @Flag(help: "Print JSON.") var json = false
+    @Option(in: DurationOption.timeouts, help: "How long to wait for the cluster's reply.") var timeout =
+        DurationOption(seconds: 10)
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        let participant = try participant.id(in: location.workspace)
-        let client = try Access.asRegulator(location.workspace, timeoutSeconds: timeout.seconds)
+    private struct Result: Encodable {
+        struct Window: Encodable {
+            let window: WindowID
+            let debits, credits: Int128
+        }
+
+        let participant: ParticipantID
+        let shard: ShardID
+        let status: String
+        let inDefault: Bool
+        let currency: UInt16
+        let applied: LogIndex
+        let netDebitCap: UInt64
+        let prefunded, settled, reserved, available: Int128
+        let withdrawable: Int128?
+        let windows: [Window]
+    }
+
+    func run() async throws {
+        let participant = try await participant.id(in: location.workspace)
+        let client = try Access.asRegulator(location.workspace, timeout: timeout.duration)
         defer { client.close() }
-        let reply = try client.position(of: participant)
+        let reply = try await client.position(of: participant)
         guard let status = reply.status else {
             throw LaunchError.unknownParticipant(participant, in: location.workspace)
         }
-        if json {
-            let windows = reply.rows.map { row -> JSONObject in
-                ["window": row.window.rawValue, "debits": row.postedDebits, "credits": row.postedCredits]
-            }
-            let fields: JSONObject = [
-                "participant": participant.rawValue, "shard": reply.shard.rawValue, "status": "\(status)",
-                "inDefault": reply.isInDefault,
-                "currency": reply.currency, "applied": reply.applied.rawValue, "netDebitCap": reply.netDebitCap,
-                "prefunded": reply.prefunded, "settled": reply.settled, "reserved": reply.reserved,
-                "available": reply.available, "withdrawable": reply.withdrawable, "windows": windows,
-            ]
-            Terminal.out(fields.json)
-            return
-        }
+        let result = Result(
+            participant: participant, shard: reply.shard, status: "\(status)", inDefault: reply.isInDefault,
+            currency: reply.currency, applied: reply.applied, netDebitCap: reply.netDebitCap,
+            prefunded: reply.prefunded,
+            settled: reply.settled, reserved: reply.reserved, available: reply.available,
+            withdrawable: reply.withdrawable,
+            windows: reply.rows.map { .init(window: $0.window, debits: $0.postedDebits, credits: $0.postedCredits) })
         func money(_ minorUnits: some BinaryInteger) -> String { "\(Money(minorUnits, currency: reply.currency))" }
-        let names = ParticipantNames(of: [participant], in: location.workspace)
+        let names = await ParticipantNames(of: output.json ? [] : [participant], in: location.workspace)
         var rows = [
             ["participant", names.label(participant)], ["shard", "\(reply.shard)"],
             ["status", "\(status)" + (reply.isInDefault ? ", in default" : "")],
@@ -53,9 +65,11 @@ struct PositionCommand: ParsableCommand {
             ["available", money(reply.available)],
         ]
         if let withdrawable = reply.withdrawable { rows.append(["withdrawable", money(withdrawable)]) }
-        Terminal.out(Table(rows: rows, right: [1]).shortening(column: 1).text)
-        guard !reply.rows.isEmpty else { return }
+        var text = Table(rows: rows, right: [1]).shortening(column: 1).text
         let windows = reply.rows.map { ["\($0.window)", money($0.postedDebits), money($0.postedCredits)] }
-        Terminal.out("\n" + Table(["window", "debits", "credits"], rows: windows, right: [1, 2]).text)
+        if !windows.isEmpty {
+            text += "\n" + Table(["window", "debits", "credits"], rows: windows, right: [1, 2]).text
+        }
+        output.render(result, text: text)
     }
 }

@@ -123,7 +123,7 @@ extension ConsoleOptions {
     func start(beside launcher: Launcher) { _ = try? launcher.call { await start($0) } }
 }
 
-extension DirectoryImport {
+enum DirectoryImport {
     static func generated(in workspace: Workspace, launcher: Launcher, caps: Population.Caps) throws {
         try launcher.call { try await $0.up(caps: caps) }
     }

@@ -4,7 +4,6 @@ import CommandSupport
 import LocalCluster
 import Participants
 import SuanpanClient
-import Workload
 
 struct BankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -39,13 +38,13 @@ struct BankCommand: AsyncParsableCommand {
             counts them.
             """)
     var bookings = false
-    @Option(name: .customLong("for"), help: "How long, as in 60s (default: until Ctrl-C).") var duration: String?
+    @Option(name: .customLong("for"), help: "How long, as in 60s (default: until Ctrl-C).") var duration:
+        DurationOption?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         let workspace = location.workspace
         let behaviour = try responses.behaviour()
-        let seconds = try duration.map { try BankResponseOptions.seconds($0, flag: "for") }
         func configuration(of banks: [ParticipantID]) throws -> BankConfiguration {
             var configuration = BankConfiguration(
                 topology: try workspace.topology(), identities: try Access.bureaus(for: banks, workspace),
@@ -53,14 +52,14 @@ struct BankCommand: AsyncParsableCommand {
             configuration.behaviour = behaviour
             configuration.subscribesToBookings = bookings
             configuration.isFromStart = fromStart
-            configuration.seconds = seconds
+            configuration.seconds = duration?.seconds
             configuration.live = { Terminal.note($0) }
             return configuration
         }
         if Supervisor.isChild, participants == "all", except == nil {
             return try await ClusterBanks(workspace: workspace, configuration: configuration).run()
         }
-        let banks = try banks(in: workspace)
+        let banks = try await banks(in: workspace)
         var chosen = try configuration(of: banks)
         chosen.ready = {
             Supervisor.report(ChildReport(participants: banks.count))
@@ -74,108 +73,88 @@ struct BankCommand: AsyncParsableCommand {
     }
 
     /// The participants that the user has chosen.
-    private func banks(in workspace: Workspace) throws -> [ParticipantID] {
+    private func banks(in workspace: Workspace) async throws -> [ParticipantID] {
         let chosen =
-            participants == "all" ? nil : try Self.participants(participants, flag: "participants", in: workspace)
-        let left = try except.map { try Self.participants($0, flag: "except", in: workspace) } ?? []
+            participants == "all" ? nil : try await Self.participants(participants, "--participants", workspace)
+        let left = try await Self.participants(except, "--except", workspace)
         let client = try Access.asRegulator(workspace)
         defer { client.close() }
-        let contents = try DirectoryContents(client)
-        let known = Set(contents.participants.map(\.id))
-        if let stranger = ((chosen ?? []) + left).first(where: { !known.contains($0) }) {
-            throw LaunchError.failed(
-                "there is no participant \(stranger): 'suanpan participants list\(workspace.flag)' shows all of them")
+        let all = try await client.allParticipants()
+        if let stranger = Set((chosen ?? []) + left).subtracting(all.map(\.id)).min() {
+            throw LaunchError.unknownParticipant(stranger, in: workspace)
         }
-        let banks = Set(chosen ?? contents.banks).subtracting(left).sorted()
+        let banks = Set(chosen ?? all.banks).subtracting(left).sorted()
         guard !banks.isEmpty else { throw LaunchError.failed("no participant is left to simulate: change --except") }
         return banks
     }
 
     /// Reads participants that are separated by commas.
-    static func participants(_ text: String, flag: String, in workspace: Workspace) throws -> [ParticipantID] {
-        try text.split(separator: ",", omittingEmptySubsequences: false).map {
-            try ParticipantOption(argument: String($0)).id(in: workspace, flag: "--\(flag)")
+    static func participants(_ text: String?, _ flag: String, _ workspace: Workspace) async throws -> [ParticipantID] {
+        var ids: [ParticipantID] = []
+        for word in text?.split(separator: ",", omittingEmptySubsequences: false) ?? [] {
+            ids.append(try await ParticipantOption(argument: String(word)).id(in: workspace, flag: flag))
         }
+        return ids
     }
 }
 
 /// How the banks respond.
 struct BankResponseOptions: ParsableArguments {
     @Option(help: "The median response time; 0 = at once (default 60ms).")
-    var latency: String?
+    var latency: DurationOption?
     @Option(help: "The p99 of the response time (default 200ms, or as --latency).")
-    var tail: String?
+    var tail: DurationOption?
     @Option(
         help: """
             The share of the requests to decline: SHARE or SHARE:REASON, as in 0.03:accountBlocked. Repeat \
             the option for more reasons (default: 0.04 in all, for several reasons).
-            """)
-    var decline: [String] = []
-    @Option(help: "FROM-TO, as in 10s-20s: an outage, in which requests get no response.") var outage: String?
-    @Option(help: "The share of responses that come after the timeout.") var late = 0.0
-    @Option(help: "The share of requests that get a response, and then the opposite one.") var contradict = 0.0
-    @Option(name: .customLong("repeat"), help: "The share of responses that are sent twice.") var repeated = 0.0
+            """, transform: Self.decline)
+    var decline: [BankBehaviour.Decline] = []
+    @Option(help: "FROM-TO, as in 10s-20s: an outage, in which requests get no response.", transform: Self.span)
+    var outage: Range<Double>?
+    @Option(in: 0...1, help: "The share of responses that come after the timeout.") var late = 0.0
+    @Option(in: 0...1, help: "The share of requests that get a response, and then the opposite one.") var contradict =
+        0.0
+    @Option(name: .customLong("repeat"), in: 0...1, help: "The share of responses that are sent twice.") var repeated =
+        0.0
     @Option(help: "The same seed gives the same responses.") var seed: UInt64 = 1
 
     func behaviour() throws(FlagError) -> BankBehaviour {
         var behaviour = BankBehaviour.usual
-        behaviour.seed = seed
+        if let tail, latency.map({ $0.seconds == 0 || $0 > tail }) ?? true {
+            throw FlagError("--tail \(tail): needs a --latency that is not longer")
+        }
         if let latency {
-            behaviour.medianMilliseconds = try Self.seconds(latency, flag: "latency") * 1_000
-            behaviour.tailMilliseconds = behaviour.medianMilliseconds
+            behaviour.medianMilliseconds = latency.seconds * 1_000
+            behaviour.tailMilliseconds = (tail ?? latency).seconds * 1_000
         }
-        if let tail {
-            behaviour.tailMilliseconds = try Self.seconds(tail, flag: "tail") * 1_000
-            let median = behaviour.medianMilliseconds
-            guard latency != nil, median > 0, behaviour.tailMilliseconds >= median else {
-                throw FlagError("--tail \(tail): needs a --latency that is not longer")
-            }
-        }
-        if !decline.isEmpty { behaviour.declines = [] }
-        for text in decline {
-            let one = try Self.decline(text)
-            if one.share != 0 { behaviour.declines.append(one) }
-        }
-        if let outage { behaviour.outage = try Self.span(outage) }
+        if !decline.isEmpty { behaviour.declines = decline.filter { $0.share > 0 } }
         (behaviour.late, behaviour.contradicting, behaviour.repeated) = (late, contradict, repeated)
-        let declineFlags = decline.count > 1 ? "all --decline together" : "--decline"
-        let shares: [(String, Double)] = [
-            (declineFlags, behaviour.declines.reduce(0) { $0 + $1.share }), ("--late", late),
-            ("--contradict", contradict), ("--repeat", repeated),
-            ("--contradict and --repeat together", contradict + repeated),
-        ]
-        for (flags, share) in shares where !(0...1).contains(share) {
-            throw FlagError("\(flags): a share is a number from 0 to 1, as in 0.05")
-        }
+        (behaviour.outage, behaviour.seed) = (outage, seed)
+        if decline.reduce(0, { $0 + $1.share }) > 1 { throw FlagError("--decline: give shares of at most 1 in all") }
+        if contradict + repeated > 1 { throw FlagError("--contradict and --repeat: give shares of at most 1 in all") }
         return behaviour
     }
 
-    static func seconds(_ text: String, flag: String) throws(FlagError) -> Double {
-        if ["0", "0ms", "0s", "0m", "0h"].contains(text) { return 0 }
-        guard let seconds = LoadPlan.seconds(text) else {
-            throw FlagError("--\(flag) '\(text)': give a time, as in 500ms, 30s or 5m")
+    private static func span(_ text: String) throws -> Range<Double> {
+        let ends = text.split(separator: "-", omittingEmptySubsequences: false).map {
+            DurationOption(argument: String($0))
         }
-        return seconds
+        guard ends.count == 2, let from = ends[0], let to = ends[1], from < to else {
+            throw ValidationError("give FROM-TO with the earlier time first, as in 10s-20s")
+        }
+        return from.seconds..<to.seconds
     }
 
-    private static func span(_ text: String) throws(FlagError) -> Range<Double> {
-        let ends = text.split(separator: "-", omittingEmptySubsequences: false).map(String.init)
-        guard ends.count == 2 else { throw FlagError("--outage '\(text)': give FROM-TO, as in 10s-20s") }
-        let from = try seconds(ends[0], flag: "outage")
-        let to = try seconds(ends[1], flag: "outage")
-        guard from < to else { throw FlagError("--outage '\(text)': the end must come after the beginning") }
-        return from..<to
-    }
-
-    private static func decline(_ text: String) throws(FlagError) -> BankBehaviour.Decline {
+    private static func decline(_ text: String) throws -> BankBehaviour.Decline {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         let reasons = Outcome.allCases.filter { Outcome.declineReasons.contains($0) }
         let name = parts.count == 1 ? Outcome.accountInsufficientFunds.name : parts[1]
         guard parts.count <= 2, let share = Double(parts[0]), share >= 0,
             let reason = reasons.first(where: { $0.name == name })
         else {
-            throw FlagError(
-                "--decline '\(text)': give SHARE or SHARE:REASON, as in 0.03:accountBlocked. The reasons are "
+            throw ValidationError(
+                "give SHARE or SHARE:REASON, as in 0.03:accountBlocked. The reasons are "
                     + reasons.map(\.name).joined(separator: ", "))
         }
         return .init(reason, share: share)

@@ -6,9 +6,8 @@ import Participants
 import Settlement
 import SuanpanClient
 import Text
-import Wire
 
-struct CentralBankCommand: ParsableCommand {
+struct CentralBankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "central-bank", abstract: "Show the simulated central bank's books, or change its behaviour.",
         discussion: """
@@ -22,68 +21,56 @@ struct CentralBankCommand: ParsableCommand {
               suanpan simulate central-bank --delay 0 --lose-replies 0
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "How long it takes to reply to 'suanpan settle', as in 2s; 0 = at once.") var delay: String?
-    @Option(help: "The percentage of these replies that are lost after it has booked.") var loseReplies: Int?
+    @Option(
+        in: DurationOption(seconds: 0)...DurationOption(argument: "1h")!,
+        help: "How long it takes to reply to 'suanpan settle', as in 2s; 0 = at once.")
+    var delay: DurationOption?
+    @Option(in: 0...100, help: "The percentage of these replies that are lost after it has booked.") var loseReplies:
+        Int?
     @Option(help: "Participants that cannot pay what is due, as in 17,18, or 'none'.") var short: String?
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
+
+    private struct Result: Encodable {
+        let settled: UInt32
+        let delayMilliseconds, lostReplies: Int
+        let short: [UInt32]
+        let openTransfers: [UInt64]
+        let accounts: [CentralBank.Account]
+    }
 
     private var isChange: Bool { delay != nil || loseReplies != nil || short != nil }
 
-    func run() throws {
-        let change = try change()
-        let bank: CentralBank
-        if isChange {
-            bank = try location.workspace.atCentralBank { books -> CentralBank in
-                change(&books.behaviour)
-                return books
-            }
-        } else {
-            bank = try location.workspace.centralBank()
-        }
-        Terminal.out(json ? Self.object(bank).json : text(bank))
+    func run() async throws {
+        let bank = isChange ? try await change() : try location.workspace.centralBank()
+        // Below hundreds of accounts, nobody would see what has changed.
+        let shown = isChange || output.json ? [] : bank.accounts.filter { $0.money != 0 }
+        let names = await ParticipantNames(of: shown.map { ParticipantID($0.participant) }, in: location.workspace)
+        let result = Result(
+            settled: bank.bookings.last?.window ?? 0, delayMilliseconds: bank.behaviour.delayMilliseconds,
+            lostReplies: bank.behaviour.lostReplies, short: bank.behaviour.short,
+            openTransfers: bank.openTransfers.map(\.number), accounts: bank.accounts)
+        output.render(result, text: text(bank, shown, names))
     }
 
-    /// What the flags change.
-    private func change() throws -> (inout CentralBank.Behaviour) -> Void {
-        let seconds = try delay.map { try BankResponseOptions.seconds($0, flag: "delay") }
-        if let seconds, seconds > 3_600 { throw FlagError("--delay \(delay ?? ""): give at most 1h") }
-        if let loseReplies, !(0...100).contains(loseReplies) {
-            throw FlagError("--lose-replies \(loseReplies): give 0 to 100")
-        }
-        let participants = try short.map { try $0 == "none" ? [] : known($0) }
-        return { behaviour in
-            if let seconds { behaviour.delayMilliseconds = Int(seconds * 1_000) }
-            if let loseReplies { behaviour.lostReplies = loseReplies }
-            if let participants { behaviour.short = participants.map(\.rawValue) }
-        }
-    }
-
-    /// With a mistyped number, everybody would still pay, and the user would wonder why.
-    private func known(_ text: String) throws -> [ParticipantID] {
-        let ids = try BankCommand.participants(text, flag: "short", in: location.workspace)
-        let client = try Access.asRegulator(location.workspace)
-        defer { client.close() }
-        for id in ids {
-            guard try client.position(of: id).status != nil else {
-                throw FlagError("--short \(text): there is no participant \(id)")
+    private func change() async throws -> CentralBank {
+        let ids = try await BankCommand.participants(short == "none" ? nil : short, "--short", location.workspace)
+        if !ids.isEmpty {
+            // With a mistyped number, everybody would still pay, and the user would wonder why.
+            let client = try Access.asRegulator(location.workspace)
+            defer { client.close() }
+            if let stranger = Set(ids).subtracting(try await client.allParticipants().map(\.id)).min() {
+                throw FlagError("--short: there is no participant \(stranger)")
             }
         }
-        return ids
-    }
-
-    private static func object(_ bank: CentralBank) -> JSONObject {
-        let accounts = bank.accounts.map { account -> JSONObject in
-            ["participant": account.participant, "currency": account.currency, "money": account.money]
+        return try await location.workspace.atCentralBank { bank in
+            if let delay { bank.behaviour.delayMilliseconds = Int(delay.seconds * 1_000) }
+            if let loseReplies { bank.behaviour.lostReplies = loseReplies }
+            if short != nil { bank.behaviour.short = ids.map(\.rawValue) }
+            return bank
         }
-        let open = bank.transfers.filter { $0.state == .open }.map(\.number)
-        return [
-            "settled": bank.bookings.last?.window ?? 0, "delayMilliseconds": bank.behaviour.delayMilliseconds,
-            "lostReplies": bank.behaviour.lostReplies, "short": bank.behaviour.short, "openTransfers": open,
-            "accounts": accounts,
-        ]
     }
 
-    private func text(_ bank: CentralBank) -> String {
+    private func text(_ bank: CentralBank, _ accounts: [CentralBank.Account], _ names: ParticipantNames) -> String {
         let behaviour = bank.behaviour
         let short = behaviour.short.map(\.description).joined(separator: ", ")
         let facts = [
@@ -93,24 +80,15 @@ struct CentralBankCommand: ParsableCommand {
             ["short of funds", short.isEmpty ? "nobody" : short],
         ]
         var text = Table(rows: facts).text
-        // Below hundreds of accounts, nobody would see what has changed.
-        if isChange { return text }
-        let accounts = bank.accounts.filter { $0.money != 0 }
-        if !accounts.isEmpty {
-            let names = ParticipantNames(of: accounts.map { ParticipantID($0.participant) }, in: location.workspace)
-            let rows = accounts.map {
-                [
-                    "\($0.participant)", names.name(ParticipantID($0.participant)),
-                    "\(Money($0.money, currency: $0.currency))",
-                ]
-            }
-            text +=
-                "\n"
-                + Table(["participant", "name", "balance at the settlement agent"], rows: rows, right: [2]).shortening(
-                    column: 1
-                ).text
+        let rows = accounts.map {
+            [
+                "\($0.participant)", names.name(ParticipantID($0.participant)),
+                "\(Money($0.money, currency: $0.currency))",
+            ]
         }
-        for transfer in bank.transfers where transfer.state == .open {
+        let table = Table(["participant", "name", "balance at the settlement agent"], rows: rows, right: [2])
+        if !rows.isEmpty { text += "\n" + table.shortening(column: 1).text }
+        for transfer in bank.openTransfers where !isChange {
             text +=
                 "\ntransfer \(transfer.number) was interrupted. To continue: \(transfer.command(location.workspace))"
         }

@@ -22,10 +22,10 @@ struct CalendarCommand: ParsableCommand {
     static func changeOverrides(
         in workspace: Workspace, mayClose: Bool = false,
         _ change: (inout CalendarOverrides, _ usual: ClosedRange<BusinessDay>) -> Void
-    ) throws {
+    ) async throws {
         let client = try Access.asOperator(workspace)
-        let calendar = try client.cluster().topology.calendar
-        client.close()
+        defer { client.close() }
+        let calendar = try await client.cluster().topology.calendar
         let now = Clocks.wall()
         var changed = calendar
         change(&changed.overrides, calendar.usualDays(at: now))
@@ -36,11 +36,11 @@ struct CalendarCommand: ParsableCommand {
                     + "\(Limits.maximumOpenDays) days are open. If it may close, "
                     + "'suanpan calendar hold --release\(workspace.flag)' first")
         }
-        try Launcher.local(workspace).apply([.calendar(changed.overrides)])
+        try await workspace.apply([.calendar(changed.overrides)])
     }
 }
 
-struct CalendarShow: ParsableCommand {
+struct CalendarShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "Show the hours, the overrides, and each shard's open days.",
         discussion: """
@@ -48,38 +48,49 @@ struct CalendarShow: ParsableCommand {
               suanpan calendar show
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    private struct Result: Output {
+        struct Shard: Encodable {
+            let id: ShardID
+            let openDays: [String]
+        }
+
+        let today, nextDayOpens, previousDayCloses: String
+        let zoneOffsetMinutes: Int32
+        let heldFrom, openedThrough: String?
+        let shards: [Shard]
+
+        var text: String {
+            var rows = [
+                ["today", today], ["next day opens at", nextDayOpens], ["previous day closes at", previousDayCloses],
+                ["zone", zone(zoneOffsetMinutes)],
+            ]
+            if let heldFrom { rows.append(["held open from", heldFrom]) }
+            if let openedThrough { rows.append(["opened early", openedThrough]) }
+            rows += shards.map {
+                ["open days, shard \($0.id)", $0.openDays.isEmpty ? "none" : $0.openDays.joined(separator: " ")]
+            }
+            return Table(["calendar", ""], rows: rows).text
+        }
+    }
+
+    func run() async throws {
         let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
-        let calendar = try client.cluster().topology.calendar
-        let today = calendar.day(at: Clocks.wall())
-        let overrides = calendar.overrides
-        let heldFrom: String? = overrides.heldFrom == .none ? nil : overrides.heldFrom.compactText
-        let openedThrough: String? = overrides.openedThrough >= today ? overrides.openedThrough.compactText : nil
-        let shards = client.topology.placements.map(\.shard).filter { !$0.isDirectory }
-        let open = try shards.map { shard in (shard: shard, days: Self.days(try client.openDays(of: shard))) }
-        let (opens, closes) = (hoursAndMinutes(calendar.nextDayOpens), hoursAndMinutes(calendar.previousDayCloses))
-        if json {
-            let openDays = open.map { one -> JSONObject in ["id": one.shard.rawValue, "openDays": one.days] }
-            let fields: JSONObject = [
-                "today": today.compactText, "nextDayOpens": opens, "previousDayCloses": closes,
-                "zoneOffsetMinutes": Int(calendar.zoneOffsetMinutes), "heldFrom": heldFrom,
-                "openedThrough": openedThrough, "shards": openDays,
-            ]
-            return Terminal.out(fields.json)
+        let calendar = try await client.cluster().topology.calendar
+        let (today, overrides) = (calendar.day(at: Clocks.wall()), calendar.overrides)
+        var shards: [Result.Shard] = []
+        for shard in client.clearingShards {
+            shards.append(.init(id: shard, openDays: Self.days(try await client.openDays(of: shard))))
         }
-        var rows = [
-            ["today", today.compactText], ["next day opens at", opens], ["previous day closes at", closes],
-            ["zone", Self.zone(calendar.zoneOffsetMinutes)],
-        ]
-        if let heldFrom { rows.append(["held open from", heldFrom]) }
-        if let openedThrough { rows.append(["opened early", openedThrough]) }
-        for (shard, days) in open {
-            rows.append(["open days, shard \(shard)", days.isEmpty ? "none" : days.joined(separator: " ")])
-        }
-        Terminal.out(Table(["calendar", ""], rows: rows).text)
+        let result = Result(
+            today: today.compactText, nextDayOpens: hoursAndMinutes(calendar.nextDayOpens),
+            previousDayCloses: hoursAndMinutes(calendar.previousDayCloses),
+            zoneOffsetMinutes: calendar.zoneOffsetMinutes,
+            heldFrom: overrides.heldFrom == .none ? nil : overrides.heldFrom.compactText,
+            openedThrough: overrides.openedThrough >= today ? overrides.openedThrough.compactText : nil, shards: shards)
+        output.render(result)
     }
 
     /// As in `UTC+08:00`.
@@ -93,7 +104,7 @@ struct CalendarShow: ParsableCommand {
     }
 }
 
-struct CalendarHold: ParsableCommand {
+struct CalendarHold: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "hold", abstract: "Keep the open days open past their hours, until --release.",
         discussion: """
@@ -106,8 +117,8 @@ struct CalendarHold: ParsableCommand {
     @OptionGroup var location: WorkspaceOptions
     @Flag(help: "Let days close at their usual hours again.") var release = false
 
-    func run() throws {
-        try CalendarCommand.changeOverrides(in: location.workspace, mayClose: release) { overrides, usual in
+    func run() async throws {
+        try await CalendarCommand.changeOverrides(in: location.workspace, mayClose: release) { overrides, usual in
             // If days are already held open, they stay open.
             let held = overrides.heldFrom == .none ? usual.lowerBound : min(overrides.heldFrom, usual.lowerBound)
             overrides.heldFrom = release ? .none : held
@@ -119,7 +130,7 @@ struct CalendarHold: ParsableCommand {
     }
 }
 
-struct CalendarOpenNext: ParsableCommand {
+struct CalendarOpenNext: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open-next",
         abstract: "Open the next business day now.",
@@ -131,8 +142,8 @@ struct CalendarOpenNext: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
 
-    func run() throws {
-        try CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
+    func run() async throws {
+        try await CalendarCommand.changeOverrides(in: location.workspace) { overrides, usual in
             overrides.openedThrough = usual.upperBound.next
         }
         Terminal.out(
@@ -141,7 +152,7 @@ struct CalendarOpenNext: ParsableCommand {
     }
 }
 
-struct CalendarConfirm: ParsableCommand {
+struct CalendarConfirm: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "confirm", abstract: "Confirm the date, after the cluster was down for more than two days.",
         discussion: """
@@ -152,33 +163,25 @@ struct CalendarConfirm: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
     @Option(help: "Today in the calendar's zone, as YYYYMMDD. Do not take it from the nodes' clocks.")
-    var date: String
+    var date: BusinessDay
 
-    func run() throws {
-        guard let today = BusinessDay(compactText: date) else {
-            throw FlagError("--date '\(date)': give a date, as in 20261123")
-        }
-        let client = try Access.asOperator(location.workspace)
+    func run() async throws {
+        let workspace = location.workspace
+        let client = try Access.asOperator(workspace)
         defer { client.close() }
-        let deadline = Deadline(seconds: 30)
         for shard in client.topology.placements.map(\.shard) {
-            while try !confirm(today, to: shard, client) {
-                guard !deadline.hasPassed else {
-                    throw LaunchError.unavailable("\([shard].named) logs nothing", in: location.workspace)
+            // The reply is `done` once the shard's log has reached the date.
+            let isDone = try await waitUntil(for: .seconds(30)) {
+                let reply = try await workspace.query {
+                    try await client.send(OperateRequest(.confirmDate(shard: shard, today: date)))
                 }
-                Deadline.pause(milliseconds: 20)
+                guard reply.result == .done || reply.result == .started else {
+                    throw LaunchError.failed("\(reply.message): set the clocks, or name the right day with --date")
+                }
+                return reply.result == .done
             }
+            guard isDone else { throw LaunchError.unavailable("\([shard].named) logs nothing", in: workspace) }
         }
         Terminal.out("all shards follow their clocks")
-    }
-
-    /// Returns whether the shard's log has reached the date.
-    private func confirm(_ today: BusinessDay, to shard: ShardID, _ client: SuanpanClient) throws -> Bool {
-        let operation = Operation.confirmDate(shard: shard, today: today)
-        let reply = try location.workspace.query { try client.operate(operation, at: .leader(shard)) }
-        guard reply.result == .done || reply.result == .started else {
-            throw LaunchError.failed("\(reply.message): set the clocks, or name the right day with --date")
-        }
-        return reply.result == .done
     }
 }

@@ -2,11 +2,11 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import Participants
 import Settlement
-import SuanpanClient
 import Text
 
-struct SettleCommand: ParsableCommand {
+struct SettleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "settle", abstract: "Settle the closed windows at the simulated central bank.",
         discussion: """
@@ -29,95 +29,60 @@ struct SettleCommand: ParsableCommand {
             """,
         completion: .file())
     var file: String?
-    @Option(help: "How long to wait until a window is closed, or until the central bank responds.")
+    @Option(
+        in: DurationOption.waits, help: "How long to wait until a window is closed, or until the central bank responds."
+    )
     var timeout = DurationOption(seconds: 30)
-    @Flag(help: "Print a line of JSON for each window.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    func run() async throws {
         if let file, ![".csv", ".xml"].contains(file.suffix(4).lowercased()) {
             throw FlagError("--file \(file): the name must end in .csv or .xml")
         }
         try LoadSetup.requireWritable(file, flag: "file")
-        let settler = try Settler(location.workspace, file: file)
-        defer { settler.close() }
-        Interrupts.install()
-        if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
-        var maximumWait = Deadline(seconds: timeout.wholeSeconds)
-        var hasSettled = false
-        // The window for which the central bank has not replied, as last reported.
-        var pending: WindowID?
-        while Interrupts.count == 0 {
+        var settler = Settler(location.workspace)
+        (settler.file, settler.timeout) = (file, timeout.duration)
+        settler.note = { Terminal.note($0) }
+        try await untilInterrupted { [settler] in
+            if follow { Terminal.note("settling each window as soon as it is closed, until Ctrl-C") }
             do {
-                switch try settler.step() {
-                case .nothingToDo(let open):
-                    guard follow else {
-                        if !hasSettled {
-                            Terminal.note("nothing to settle: window \(open) is open, and no other one waits")
-                        }
-                        return
-                    }
-                    maximumWait = Deadline(seconds: timeout.wholeSeconds)
-                    Deadline.pause(milliseconds: 100)
-                case .waiting(let error):
-                    if maximumWait.hasPassed {
-                        guard follow else { throw error }
-                        Terminal.note("\(error)")
-                        maximumWait = Deadline(seconds: max(timeout.wholeSeconds, 1))
-                    }
-                    Deadline.pause(milliseconds: 50)
-                // Ctrl-C has ended the wait for the reply. Now it ends the loop.
-                case .noReply where Interrupts.count > 0: break
-                case .noReply(let window):
-                    guard follow || !maximumWait.hasPassed else {
-                        throw LaunchError.failed(
-                            "the central bank has not replied for window \(window). It may have booked it: "
-                                + "'suanpan settle\(location.workspace.flag)' retries, and nothing is booked twice")
-                    }
-                    if pending != window {
-                        Terminal.note("window \(window): the central bank has not replied; retrying until it does")
-                        pending = window
-                    }
-                    Deadline.pause(milliseconds: 200)
-                case .settled(let settlement, let booking):
-                    report(settlement, booking)
+                var hasSettled = false
+                let open = try await settler.run(follows: follow) {
+                    output.render(SettledWindow($0, $1))
                     hasSettled = true
-                    maximumWait = Deadline(seconds: timeout.wholeSeconds)
                 }
-            } catch let error where follow && Self.isTransient(error) {
-                Terminal.note("\(error); trying again")
-                Deadline.pause(milliseconds: 1_000)
+                if !hasSettled { Terminal.note("nothing to settle: window \(open) is open, and no other one waits") }
+            } catch _ where Task.isCancelled {
+                Terminal.note(
+                    "interrupted: 'suanpan settle\(location.workspace.flag)' continues where this one has stopped")
+                throw ExitCode(ExitStatus.interrupted)
             }
         }
-        Terminal.note("interrupted: 'suanpan settle\(location.workspace.flag)' continues where this one has stopped")
-        throw ExitCode(ExitStatus.interrupted)
+    }
+}
+
+private struct SettledWindow: Output {
+    struct Collected: Encodable {
+        let currency: UInt16
+        let due: UInt128
     }
 
-    /// A shard may have no leader for a while, all nodes may be down, and a disk may be full.
-    private static func isTransient(_ error: any Error) -> Bool {
-        if case ClientError.misconfigured = error { return false }
-        if error is ClientError { return true }
-        switch error as? LaunchError {
-        case .file?, .notRunning?: return true
-        default: return false
-        }
+    let window: WindowID
+    let digest: String
+    let payments: UInt64
+    let participants: Int
+    let collected: [Collected]
+    let inDefault: [UInt32]
+
+    init(_ settlement: Settlement, _ booking: CentralBank.Booking) {
+        (window, digest, inDefault) = (settlement.window, settlement.digestText, booking.inDefault)
+        (payments, participants) = (settlement.sums.reduce(0) { $0 + $1.debitCount }, settlement.rows.count)
+        collected = settlement.sums.map { Collected(currency: $0.currency, due: $0.due) }
     }
 
-    private func report(_ settlement: Settlement, _ booking: CentralBank.Booking) {
-        let sums = settlement.sums
-        let payments = sums.reduce(0) { $0 + $1.debitCount }
-        if json {
-            let due = sums.map { sum -> JSONObject in ["currency": sum.currency, "due": sum.due] }
-            let fields: JSONObject = [
-                "window": settlement.window.rawValue, "digest": settlement.digestText, "payments": payments,
-                "participants": settlement.rows.count, "collected": due, "inDefault": booking.inDefault,
-            ]
-            Terminal.out(fields.json)
-        } else {
-            let due = sums.filter { $0.due > 0 }.map { "\(Money($0.due, currency: $0.currency))" }
-            Terminal.out(
-                "window \(settlement.window) is settled: \(payments.counted("payment")) of "
-                    + "\(settlement.rows.count.counted("participant")); "
-                    + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: ", "))"))
-        }
+    var text: String {
+        let due = collected.filter { $0.due > 0 }.map { "\(Money($0.due, currency: $0.currency))" }
+        return "window \(window) is settled: \(payments.counted("payment")) of \(participants.counted("participant")); "
+            + (due.isEmpty ? "nothing was due" : "collected \(due.joined(separator: ", "))")
     }
 }

@@ -11,22 +11,43 @@ import Wire
 /// Whose payments of which window.
 struct StatementOptions: ParsableArguments {
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "The number of a closed window.") var window: UInt32
+    @Option(help: "A closed window. Windows are numbered from 1.") var window: WindowID
 
-    func statement(of participant: ParticipantID) throws -> Statement {
-        guard window > 0 else { throw FlagError("--window 0: windows are numbered from 1") }
-        let (statement, sums) = try StatementReader.read(
-            participant, WindowID(window), in: location.workspace)
-        let names = ParticipantNames(of: [participant], in: location.workspace)
+    /// Reads the subscriptions of all shards, until it has what the closed report says.
+    func statement(of participant: ParticipantID) async throws -> Statement {
+        let workspace = location.workspace
+        let client = try Access.asRegulator(workspace)
+        defer { client.close() }
+        let currency = try await client.currency(of: participant, in: workspace)
+        try await client.requireCutOff(window, in: workspace)
+        let report = try await client.report(of: client.topology.slots.home(of: participant), window: window)
+        try Settlement.requireClosed(window, [report])
+        let row = report.rows.first { $0.participant == participant }
+        // A closed window has no payments behind the present ends of the logs.
+        var past = try await client.pastPayments(
+            of: participant, [.debits, .credits], from: client.clearingShards, in: workspace,
+            into: StatementCollector(participant: participant, window: window), until: { $0.isComplete(row) }
+        ) { collector, lines in collector.receive(lines) }
+        let sums = past.collected.sums
+        guard past.collected.isComplete(row) else {
+            let booked = row.map { $0.debitCount + $0.creditCount } ?? 0
+            throw LaunchError.failed(
+                "the closed window has \(booked) payments of participant \(participant), and the shards have sent "
+                    + "\(sums.debitCount + sums.creditCount). "
+                    + (past.isExpired
+                        ? "The cluster no longer keeps the payments of all days of this window"
+                        : "Run 'suanpan audit\(workspace.flag)', keep the data, and report this as a bug"))
+        }
+        let names = await ParticipantNames(of: [participant], in: workspace)
         Terminal.note(
             "window \(window), participant \(names.label(participant)): "
-                + "\(sums.debitCount.counted("debit")) totalling \(Money(sums.debits, currency: sums.currency)), "
-                + "\(sums.creditCount.counted("credit")) totalling \(Money(sums.credits, currency: sums.currency))")
-        return statement
+                + "\(sums.debitCount.counted("debit")) totalling \(Money(sums.debits, currency: currency)), "
+                + "\(sums.creditCount.counted("credit")) totalling \(Money(sums.credits, currency: currency))")
+        return past.collected.take()
     }
 }
 
-struct StatementCommand: ParsableCommand {
+struct StatementCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "statement", abstract: "Write a participant's statement of a closed window, as CSV.",
         discussion: """
@@ -38,14 +59,14 @@ struct StatementCommand: ParsableCommand {
     @OptionGroup var options: StatementOptions
     @Flag(help: "Print a line of JSON for each payment.") var json = false
 
-    func run() throws {
-        try options.statement(of: participant.id(in: options.location.workspace)).write(asJSON: json) {
+    func run() async throws {
+        try await options.statement(of: participant.id(in: options.location.workspace)).write(asJSON: json) {
             Terminal.out(lines: $0)
         }
     }
 }
 
-struct ReconcileCommand: ParsableCommand {
+struct ReconcileCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "reconcile", abstract: "Reconcile a participant's own list of payments with its statement.",
         discussion: """
@@ -71,19 +92,18 @@ struct ReconcileCommand: ParsableCommand {
     @OptionGroup var options: StatementOptions
     @Flag(help: "Print JSON, with all differences.") var json = false
 
-    func run() throws {
+    func run() async throws {
         let data = try contents()
-        let participant = try fromCluster {
-            try self.participant.id(in: options.location.workspace, flag: "--participant")
+        let participant = try await fromCluster {
+            try await self.participant.id(in: options.location.workspace, flag: "--participant")
         }
-        let currency = try fromCluster { try self.currency(of: participant) }
+        let currency = try await fromCluster { try await self.currency(of: participant) }
         let own = try ownPayments(data, of: participant, in: currency)
-        let result = Reconciliation(own, try fromCluster { try options.statement(of: participant) })
+        let result = Reconciliation(own, try await fromCluster { try await options.statement(of: participant) })
         let counts = Reconciliation.Finding.Kind.allCases.map { (kind: $0.rawValue, count: result.count($0)) }
         let differences = counts.reduce(0) { $0 + $1.count }
         if json {
-            let payments: JSONObject = ["payments": own.payments.count]
-            Self.write(result, after: payments + JSONObject(counts.map { ($0.kind, $0.count) }))
+            Self.write(result, after: Dictionary(uniqueKeysWithValues: counts + [("payments", own.payments.count)]))
         } else if differences == 0 {
             Terminal.out("no difference: \(own.payments.count.counted("payment"))")
         } else {
@@ -96,30 +116,39 @@ struct ReconcileCommand: ParsableCommand {
         if differences > 0 { throw ExitCode(ExitStatus.failed) }
     }
 
+    private struct Difference: Encodable {
+        let difference, id: String
+        let line: UInt32?
+        let amount, booked: UInt64?
+    }
+
     /// Writes one JSON object, with a line for each finding. The lines are not collected: there may be millions.
-    private static func write(_ result: Reconciliation, after sums: JSONObject) {
-        Terminal.out("\(sums.json.dropLast()), \"findings\": [")
+    private static func write(_ result: Reconciliation, after sums: [String: Int]) {
+        Terminal.out("\(JSON.text(sums).dropLast()),\"findings\":[")
         // A terminal shows a line as it is only if the line begins with a bracket. So the commas are at the ends.
         var last: String?
         for finding in result {
             if let last { Terminal.out("\(last),") }
-            last = object(finding).json
+            last = JSON.text(
+                Difference(
+                    difference: finding.kind.rawValue, id: "\(finding.id)", line: finding.line,
+                    amount: finding.ownAmount, booked: finding.bookedAmount))
         }
         if let last { Terminal.out(last) }
         Terminal.out("]}")
     }
 
-    private func currency(of participant: ParticipantID) throws -> CurrencyCode {
+    private func currency(of participant: ParticipantID) async throws -> CurrencyCode {
         let client = try Access.asRegulator(options.location.workspace)
         defer { client.close() }
-        let number = try client.currency(of: participant, in: options.location.workspace)
+        let number = try await client.currency(of: participant, in: options.location.workspace)
         if let currency = CurrencyCode(number: number) { return currency }
         throw LaunchError.failed("participant \(participant) has the currency \(number), which is not in ISO 4217")
     }
 
-    private func fromCluster<Value>(_ query: () throws -> Value) throws -> Value {
+    private func fromCluster<Value>(_ query: () async throws -> Value) async throws -> Value {
         do {
-            return try query()
+            return try await query()
         } catch let error where Self.isFailure(error) {
             Terminal.note("suanpan: \(error)")
             throw ExitCode(ExitStatus.unknown)
@@ -129,6 +158,7 @@ struct ReconcileCommand: ParsableCommand {
     /// Whether other commands end with the exit code 1 after this error. Here, 1 says that there are differences.
     private static func isFailure(_ error: any Error) -> Bool {
         if let error = error as? LaunchError { return error.exitCode == ExitStatus.failed }
+        if case ClientError.misconfigured = error { return false }
         return error is ClientError || error is SettlementError
     }
 
@@ -155,13 +185,6 @@ struct ReconcileCommand: ParsableCommand {
                 + ["nothing was compared: correct these lines and run the command again"]
             throw FlagError(lines.joined(separator: "\n"))
         }
-    }
-
-    private static func object(_ finding: Reconciliation.Finding) -> JSONObject {
-        [
-            "difference": finding.kind.rawValue, "id": "\(finding.id)", "line": finding.line,
-            "amount": finding.ownAmount, "booked": finding.bookedAmount,
-        ]
     }
 
     private static func row(_ finding: Reconciliation.Finding, _ currency: CurrencyCode) -> [String] {

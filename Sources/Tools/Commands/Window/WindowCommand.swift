@@ -3,11 +3,11 @@ import ClearingModel
 import CommandSupport
 import ISO20022
 import LocalCluster
+import Participants
 import Settlement
 import SuanpanClient
 import Text
 import Wire
-import Workload
 
 /// `suanpan window …`: shows the settlement windows, and cuts them off.
 struct WindowCommand: ParsableCommand {
@@ -33,7 +33,14 @@ struct WindowCommand: ParsableCommand {
     }
 }
 
-struct WindowList: ParsableCommand {
+extension WindowID: ExpressibleByArgument {
+    public init?(argument: String) {
+        guard let number = UInt32(argument), number > 0 else { return nil }
+        self.init(number)
+    }
+}
+
+struct WindowList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List the open window, the unsettled ones, and the last settled one.",
         discussion: """
@@ -44,94 +51,101 @@ struct WindowList: ParsableCommand {
               suanpan window list
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
+    private struct Result: Encodable {
+        struct Window: Encodable {
+            let window: WindowID
+            let state: WindowStatusPoll.State
+        }
+
+        let open, settled: WindowID
+        let scheduleSeconds: UInt32
+        let lastCutOff: UInt64
+        let windows: [Window]
+    }
+
+    func run() async throws {
         let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
-        let status = try WindowStatusPoll(client)
+        let status = try await WindowStatusPoll(client)
         let reply = status.directory
         let first = max(reply.windows.settled.rawValue, 1)
         let windows = (first...reply.windows.open.rawValue).reversed().map { WindowID($0) }
-        if json {
-            let states = windows.map { window -> JSONObject in
-                ["window": window.rawValue, "state": status.state(of: window).rawValue]
-            }
-            let fields: JSONObject = [
-                "open": reply.windows.open.rawValue, "settled": reply.windows.settled.rawValue,
-                "scheduleSeconds": reply.scheduleSeconds, "lastCutOff": reply.cutOffAt.rawValue, "windows": states,
-            ]
-            return Terminal.out(fields.json)
-        }
-        Terminal.out(Table(["window", "state"], rows: windows.map { ["\($0)", status.text(of: $0)] }).text)
         let calendar = client.topology.calendar
-        Terminal.out(WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.workspace))
-        if reply.cutOffAt > .zero { Terminal.out("last cut-off: \(Self.text(reply.cutOffAt))") }
-        guard reply.scheduleSeconds > 0 else { return }
-        let next = calendar.nextCutOff(after: Clocks.wall(), every: reply.scheduleSeconds)
-        Terminal.out("next cut-off: \(Self.text(next))")
+        var text = Table(["window", "state"], rows: windows.map { ["\($0)", status.text(of: $0)] }).text
+        text += WindowSchedule.text(reply.scheduleSeconds, calendar, in: location.workspace)
+        if reply.cutOffAt > .zero { text += "\nlast cut-off: \(Self.text(reply.cutOffAt))" }
+        if reply.scheduleSeconds > 0 {
+            text +=
+                "\nnext cut-off: \(Self.text(calendar.nextCutOff(after: Clocks.wall(), every: reply.scheduleSeconds)))"
+        }
+        let result = Result(
+            open: reply.windows.open, settled: reply.windows.settled, scheduleSeconds: reply.scheduleSeconds,
+            lastCutOff: reply.cutOffAt.rawValue, windows: windows.map { .init(window: $0, state: status.state(of: $0)) }
+        )
+        output.render(result, text: text)
     }
 
     private static func text(_ time: WallTime) -> String { "\(time.date) \(time.timeOfDay) UTC" }
 }
 
-/// A window, and the cluster that has it.
-struct WindowOptions: ParsableArguments {
-    @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The window's number.") var window: UInt32
-
-    func id() throws(FlagError) -> WindowID {
-        guard window > 0 else { throw FlagError("window 0: windows are numbered from 1") }
-        return WindowID(window)
-    }
-}
-
-struct WindowShow: ParsableCommand {
+struct WindowShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "Show what a window waits for, or its totals.",
         discussion: WindowCommand.examples("show 1"))
-    @OptionGroup var options: WindowOptions
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var location: WorkspaceOptions
+    @Argument(help: "The window. Windows are numbered from 1.") var window: WindowID
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        let (id, workspace) = (try options.id(), options.location.workspace)
-        let client = try Access.asRegulator(workspace)
-        defer { client.close() }
-        let status = try WindowStatusPoll(client)
-        guard id <= status.directory.windows.open else { return try client.requireCutOff(id, in: workspace) }
-        let (state, waits) = (status.state(of: id), status.waits(for: id))
-        let hasSums = state == .closed || state == .settled
-        let settlement = try hasSums ? client.settlement(of: id) : nil
-        let sums = settlement?.sums ?? []
-        func participants(_ currency: UInt16) -> Int { settlement?.rows.count { $0.currency == currency } ?? 0 }
-        if json {
-            let reasons = state == .closing ? waits.map(\.description) : []
-            let currencies = sums.map { sum -> JSONObject in
-                [
-                    "currency": sum.currency, "participants": participants(sum.currency), "payments": sum.debitCount,
-                    "amount": sum.debits, "due": sum.due,
-                ]
+    private struct Result: Output {
+        struct Totals: Encodable {
+            let currency: UInt16
+            let participants: Int
+            let payments: UInt64
+            let amount, due: UInt128
+        }
+
+        let window: WindowID
+        let state: WindowStatusPoll.State
+        var digest: String?
+        var waits: [String] = []
+        var currencies: [Totals] = []
+
+        var text: String {
+            let head = "window \(window) is \(state.rawValue)" + (digest.map { ", digest \($0)" } ?? "")
+            guard !currencies.isEmpty else { return ([head] + waits).joined(separator: "\n  ") }
+            let rows = currencies.map { sum in
+                [Money.letters(sum.currency), sum.participants.grouped, sum.payments.grouped]
+                    + [sum.amount, sum.due].map { Money($0, currency: sum.currency).number }
             }
-            let fields: JSONObject = [
-                "window": id.rawValue, "state": state.rawValue, "digest": settlement?.digestText,
-                "waits": reasons, "currencies": currencies,
-            ]
-            return Terminal.out(fields.json)
+            return head + "\n\n" + Table(["currency", "participants", "payments", "amount", "due"], rows: rows).text
         }
-        Terminal.out("window \(id) is \(state.rawValue)" + (settlement.map { ", digest \($0.digestText)" } ?? ""))
-        if state == .closing { for wait in waits { Terminal.out("  \(wait)") } }
-        guard !sums.isEmpty else { return }
-        let rows = sums.map { sum in
-            [
-                Money.letters(sum.currency), participants(sum.currency).grouped, sum.debitCount.grouped,
-                Money(sum.debits, currency: sum.currency).number, Money(sum.due, currency: sum.currency).number,
-            ]
+    }
+
+    func run() async throws {
+        let client = try Access.asRegulator(location.workspace)
+        defer { client.close() }
+        let status = try await WindowStatusPoll(client)
+        if window > status.directory.windows.open { try await client.requireCutOff(window, in: location.workspace) }
+        var result = Result(window: window, state: status.state(of: window))
+        switch result.state {
+        case .open: break
+        case .closing: result.waits = status.waits(for: window).map(\.description)
+        case .closed, .settled:
+            let settlement = try await client.settlement(of: window)
+            result.digest = settlement.digestText
+            result.currencies = settlement.sums.map { sum in
+                .init(
+                    currency: sum.currency, participants: settlement.rows.count { $0.currency == sum.currency },
+                    payments: sum.debitCount, amount: sum.debits, due: sum.due)
+            }
         }
-        Terminal.out("\n" + Table(["currency", "participants", "payments", "amount", "due"], rows: rows).text)
+        output.render(result)
     }
 }
 
-struct WindowPositions: ParsableCommand {
+struct WindowPositions: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "positions", abstract: "Show the multilateral net positions of a closed window.",
         discussion: """
@@ -141,30 +155,39 @@ struct WindowPositions: ParsableCommand {
 
             \(WindowCommand.examples("positions 1"))
             """)
-    @OptionGroup var options: WindowOptions
+    @OptionGroup var location: WorkspaceOptions
+    @Argument(help: "The window. Windows are numbered from 1.") var window: WindowID
     @Flag(help: "The settlement file, as CSV, with the totals at the end.") var csv = false
     @Flag(help: "The settlement file of a settled window as an ISO 20022 message (pacs.009).") var xml = false
-    @Flag(help: "Print JSON.") var json = false
+    @OptionGroup var output: OutputOptions
 
-    func run() throws {
-        if [csv, xml, json].count(where: { $0 }) > 1 { throw FlagError("give only one of --csv, --xml and --json") }
-        let (id, workspace) = (try options.id(), options.location.workspace)
-        let client = try Access.asRegulator(workspace)
-        defer { client.close() }
-        try client.requireCutOff(id, in: workspace)
-        let settlement = try client.settlement(of: id)
-        if csv { return Terminal.out(settlement.csv) }
-        if xml { return Terminal.out(try message(settlement, client).xml()) }
-        if json {
-            let rows = settlement.rows.map { row -> JSONObject in
-                [
-                    "participant": row.participant.rawValue, "currency": row.currency, "debits": row.debits,
-                    "credits": row.credits, "net": row.net, "due": row.due,
-                ]
-            }
-            return Terminal.out(rows.json)
+    private struct Position: Encodable {
+        let participant: ParticipantID
+        let currency: UInt16
+        let debits, credits, due: UInt128
+        let net: Int128
+    }
+
+    func run() async throws {
+        if [csv, xml, output.json].count(where: { $0 }) > 1 {
+            throw FlagError("give only one of --csv, --xml and --json")
         }
-        let names = ParticipantNames(of: settlement.rows.map(\.participant), in: workspace)
+        let client = try Access.asRegulator(location.workspace)
+        defer { client.close() }
+        try await client.requireCutOff(window, in: location.workspace)
+        let settlement = try await client.settlement(of: window)
+        if csv { return Terminal.out(settlement.csv) }
+        if xml { return Terminal.out(try await message(settlement, client)) }
+        let names = await ParticipantNames(of: settlement.rows.map(\.participant), in: location.workspace)
+        let positions = settlement.rows.map {
+            Position(
+                participant: $0.participant, currency: $0.currency, debits: $0.debits, credits: $0.credits, due: $0.due,
+                net: $0.net)
+        }
+        output.render(positions, text: text(settlement, names))
+    }
+
+    private func text(_ settlement: Settlement, _ names: ParticipantNames) -> String {
         func amounts(_ row: SettlementRow) -> [String] {
             [Int128(row.debits), Int128(row.credits), row.net, Int128(row.due)]
                 .map { Money($0, currency: row.currency).number }
@@ -178,12 +201,12 @@ struct WindowPositions: ParsableCommand {
             return Table(header, rows: rows + [["sum", ""] + amounts(sum)], right: [0, 2, 3, 4, 5], left: [1])
                 .shortening(column: 1).text
         }
-        Terminal.out(tables.isEmpty ? "window \(id) has no payments" : tables.joined(separator: "\n"))
+        return tables.isEmpty ? "window \(window) has no payments" : tables.joined(separator: "\n")
     }
 
     /// The message that 'suanpan settle --file' writes. It has the time when the central bank has booked the window.
-    private func message(_ settlement: Settlement, _ client: SuanpanClient) throws -> SettlementMessage {
-        let (window, workspace) = (settlement.window, options.location.workspace)
+    private func message(_ settlement: Settlement, _ client: SuanpanClient) async throws -> String {
+        let workspace = location.workspace
         let booking = try workspace.centralBank().bookings.last {
             $0.window == window.rawValue && $0.digest == settlement.digestText
         }
@@ -191,10 +214,9 @@ struct WindowPositions: ParsableCommand {
             throw LaunchError.failed(
                 "the central bank has not booked window \(window): 'suanpan settle\(workspace.flag)' settles it")
         }
-        let agent = try Access.settlementAgent(of: DirectoryContents(client).participants, in: workspace)
-        let time = WallTime(booking.time)
-        let message = SettlementMessage(settlement, agent: agent, time: time, client.topology.calendar)
-        guard !message.positions.isEmpty else {
+        let agent = try await Access.settlementAgent(of: client.allParticipants(), in: workspace)
+        guard let message = try settlement.message(agent: agent, time: WallTime(booking.time), client.topology.calendar)
+        else {
             throw LaunchError.failed(
                 "no money moves in window \(window), and ISO 20022 has no message without transfers")
         }
@@ -202,7 +224,7 @@ struct WindowPositions: ParsableCommand {
     }
 }
 
-struct WindowCutOff: ParsableCommand {
+struct WindowCutOff: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cut-off", abstract: "Cut off the open window now.",
         discussion: """
@@ -213,12 +235,12 @@ struct WindowCutOff: ParsableCommand {
             """)
     @OptionGroup var location: WorkspaceOptions
 
-    func run() throws {
+    func run() async throws {
         let workspace = location.workspace
         let client = try Access.asOperator(workspace)
         defer { client.close() }
-        let window = try client.windows().windows.open
-        let reply = try client.windows(.cutOff(window.next))
+        let window = try await client.windows().open
+        let reply = try await client.windows(.cutOff(window.next))
         guard reply.result != .backlog else {
             throw LaunchError.failed(
                 "window \(window) stays open, because \(Limits.unsettledWindows - 1) windows are not settled yet: "
@@ -229,7 +251,7 @@ struct WindowCutOff: ParsableCommand {
     }
 }
 
-struct WindowSchedule: ParsableCommand {
+struct WindowSchedule: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "schedule", abstract: "Schedule cut-offs: at midnight, and then at an interval.",
         discussion: """
@@ -238,16 +260,20 @@ struct WindowSchedule: ParsableCommand {
               suanpan window schedule off
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Argument(help: "The time between two cut-offs, 1s to 24h, or 'off'.") var every: String
+    @Argument(help: "The time between two cut-offs, 1s to 24h, or 'off'.", transform: Self.seconds) var every: UInt32
 
-    func run() throws {
-        let seconds = every == "off" ? 0 : LoadPlan.seconds(every) ?? 0
-        guard every == "off" || (1...86_400).contains(seconds), seconds == seconds.rounded() else {
-            throw FlagError("'\(every)' is no schedule: give whole seconds from 1s to 24h, as in 2h, or 'off'")
-        }
+    private static func seconds(_ text: String) throws -> UInt32 {
+        if text == "off" { return 0 }
+        guard let seconds = DurationOption(argument: text).flatMap({ UInt32(exactly: $0.seconds) }),
+            (1...86_400).contains(seconds)
+        else { throw ValidationError("give whole seconds from 1s to 24h, as in 2h, or 'off'") }
+        return seconds
+    }
+
+    func run() async throws {
         let client = try Access.asOperator(location.workspace)
         defer { client.close() }
-        let reply = try client.windows(.schedule(seconds: UInt32(seconds)))
+        let reply = try await client.windows(.schedule(seconds: every))
         Terminal.out(Self.text(reply.scheduleSeconds, client.topology.calendar, in: location.workspace))
     }
 
