@@ -1,4 +1,5 @@
 import ClearingModel
+import Text
 import Workload
 
 /// An agreement, as the payer's bank keeps it: one institution may debit one account.
@@ -63,7 +64,7 @@ package struct Agreement: Hashable, Sendable {
 
     /// Reads a line without its line feed. `nil` = it is no agreement.
     init?(line: String) {
-        let fields = line.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        let fields = line.withCSVLines { $0.advance() ? $0.texts : [] }
         guard fields.count == 6, let number = UInt64(fields[0]), let signing = TransactionID(fields[1]),
             let account = UInt64(fields[2]), let maximumAmount = UInt64(fields[3]),
             let validUntil = fields[4].isEmpty ? BusinessDay.none : BusinessDay(compactText: fields[4]),
