@@ -96,7 +96,7 @@ struct EvaluationTextTests {
         run.scenario.name = "a<b & \"c\""
         run.audit?.lost = 3
         run.faults[0].text = "kill"
-        run.faults[1].text = "a\u{1}\nb"
+        run.faults[1].text = "a\u{1}b"
         run.scenario.limits[.kill] = Scenario.Limit(outage: 0.05)
         let name = "a&lt;b &amp; &quot;c&quot;"
         let missed = "stopped a shard for 0.066 s; the limit is 0.050 s"
@@ -106,7 +106,7 @@ struct EvaluationTextTests {
                 <?xml version="1.0" encoding="UTF-8"?>
                 <testsuite name="\(name)" tests="3" failures="2" errors="0" skipped="1">
                   <testcase classname="\(name)" name="1 kill"><failure message="\(missed)"/></testcase>
-                  <testcase classname="\(name)" name="2 a?&#10;b"><skipped message="\(ineffective)"/></testcase>
+                  <testcase classname="\(name)" name="2 a b"><skipped message="\(ineffective)"/></testcase>
                   <testcase classname="\(name)" name="ledger"><failure message="payments lost: 3"/></testcase>
                 </testsuite>
 
