@@ -40,25 +40,17 @@ struct RecentLogTests {
         for _ in 0..<3 { cluster.round() }
         let log = try log()
         for (payment, decision) in paid {
-            let found = log.payment(
-                payment.id, of: decision.shard, at: LogIndex(decision.index), slot: Int(decision.slot))
-            #expect(found == payment)
             let home = home(of: payment)
             let credit = try #require(log.credit(of: decision, to: payment.creditor, in: home))
             #expect(credit.index == before[Int(home.rawValue)].next && credit.ledgerTime > decision.ledgerTime)
         }
     }
 
-    @Test func nothingIsFoundInAnotherPlaceOrWithoutTime() throws {
+    @Test func nothingIsFoundWithoutTime() throws {
         let (payment, decision) = try #require(pay().first)
         cluster.round()
-        let (index, slot) = (LogIndex(decision.index), Int(decision.slot))
-        let log = try log()
-        #expect(log.payment(payment.id, of: decision.shard, at: index, slot: slot) != nil)
-        #expect(log.payment(payment.id, of: decision.shard, at: index, slot: slot + 1) == nil)
-        #expect(log.payment(payment.id, of: decision.shard, at: index.next, slot: slot) == nil)
-        let late = try self.log(isOver: true)
-        #expect(late.payment(payment.id, of: decision.shard, at: index, slot: slot) == nil)
+        #expect(try log().credit(of: decision, to: payment.creditor, in: home(of: payment)) != nil)
+        let late = try log(isOver: true)
         #expect(late.credit(of: decision, to: payment.creditor, in: home(of: payment)) == nil)
     }
 }

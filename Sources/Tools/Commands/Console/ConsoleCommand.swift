@@ -2,7 +2,6 @@ import ArgumentParser
 import CommandSupport
 import Console
 import LocalCluster
-import ServiceLifecycle
 
 struct ConsoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -18,20 +17,20 @@ struct ConsoleCommand: AsyncParsableCommand {
     static let usualPort = 7390
 
     @OptionGroup var location: WorkspaceOptions
-    @Option(in: 0...65_535, help: "The port of the page on 127.0.0.1; 0 = any free port.") var port = ConsoleCommand
-        .usualPort
+    @Option(in: 0...65_535, help: "The port of the page on 127.0.0.1; 0 = any free port.")
+    var port = ConsoleCommand.usualPort
     @Flag(help: "Only show the cluster: no fault injection.") var readOnly = false
 
     func run() async throws {
         let workspace = location.workspace
         try workspace.requireNodesHere()
         let source = ClusterSource(workspace)
-        try await interruptible { [port, readOnly] in
+        try await untilInterrupted { [port, readOnly] in
             let server = try await ConsoleServer(source: source, port: port, isReadOnly: readOnly)
             Terminal.out(server.address)
             Supervisor.report(ChildReport(address: server.address))
             Terminal.note("the console of the cluster in \(workspace.root). Ctrl-C ends it; the cluster keeps running")
-            await cancelWhenGracefulShutdown { await server.run() }
+            await server.run()
         }
         let faults = (try? workspace.supervision())?.faults ?? []
         if !faults.isEmpty {

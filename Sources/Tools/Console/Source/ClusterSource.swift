@@ -1,55 +1,67 @@
 import ClearingModel
-import Console
 import Faults
 import LocalCluster
-import Synchronization
+import SuanpanClient
 
 /// The cluster of a workspace, behind its console. A call that fails changes nothing for the next one.
 ///
 /// ```
-/// snapshot            admin ports of the nodes, and the list of faults
-/// clearing, payment  a regulator's client, which stays connected; the log of one node
-/// begin, heal        what 'suanpan cluster partition' and its like do
+/// snapshot           admin ports of the nodes, and the supervisor's list of faults
+/// clearing, payment  a regulator's client, which stays connected
+/// inject, heal       the supervisor
 /// ```
-final class ClusterSource: ConsoleSource {
+package actor ClusterSource: ConsoleSource {
     let workspace: Workspace
-    let regulator: CachedClient
-    private var supervisor: SupervisorClient { SupervisorClient(workspace) }
-    private let windows = WindowFigures()
+    private let supervisor: SupervisorClient
     /// The last topology, and the text of its file.
-    private let known = Mutex<(text: String, topology: ClusterTopology)?>(nil)
+    private var known: (text: String, topology: ClusterTopology)?
+    private var client: SuanpanClient?
+    private var windows = WindowFigures()
 
-    init(_ workspace: Workspace) {
+    package init(_ workspace: Workspace) {
         self.workspace = workspace
-        regulator = CachedClient(workspace)
+        supervisor = SupervisorClient(workspace)
     }
 
-    /// Reads the topology again only if its file has changed.
+    /// Reads the topology again only if its file has changed. The workspace may have another cluster then.
     func topology() throws -> ClusterTopology {
         let text = FileStore.read(workspace.topologyFile) ?? ""
-        if let last = known.withLock({ $0 }), last.text == text { return last.topology }
+        if let known, known.text == text { return known.topology }
         let topology = try workspace.topology()
-        known.withLock { $0 = (text, topology) }
+        (known, client, windows) = ((text, topology), nil, WindowFigures())
         return topology
     }
 
-    func snapshot() async throws -> ClusterSnapshot {
+    /// Runs a query as a regulator. After an error, the next query gets a new client: the certificates may be new.
+    func query<Value>(_ query: (SuanpanClient) async throws -> Value) async throws -> Value {
+        _ = try topology()
+        let regulator = try client ?? Access.asRegulator(workspace, timeout: .seconds(3))
+        client = regulator
+        do {
+            return try await query(regulator)
+        } catch {
+            client = nil
+            throw error
+        }
+    }
+
+    package func snapshot() async throws -> ClusterSnapshot {
         try await ClusterSnapshot(
             time: Deadline.now(), workspace: workspace, status: workspace.status(topology()),
             faults: supervisor.faults(), allowsFaults: workspace.state().allowFaults)
     }
 
-    func clearing() throws -> ClearingSnapshot { try regulator.run { try windows.snapshot($0) } }
+    package func clearing() async throws -> ClearingSnapshot { try await query { try await windows.snapshot($0) } }
 
     // MARK: - Faults
 
-    func preview(_ fault: Fault) async throws -> [String] {
+    package func preview(_ fault: Fault) async throws -> [String] {
         let (planned, status) = try await (supervisor.preview(fault), workspace.status(topology()))
         return [status.handOver(during: planned), status.warning(of: planned)].compactMap { $0 }
     }
 
     /// The fault outlives the console: whoever types 'suanpan cluster heal' ends it too.
-    func inject(_ fault: Fault) async throws -> ActiveFault { try await supervisor.inject(fault) }
+    package func inject(_ fault: Fault) async throws -> ActiveFault { try await supervisor.inject(fault) }
 
-    func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }
+    package func heal(_ numbers: [Int]) async throws -> [ActiveFault] { try await supervisor.heal(numbers) }
 }

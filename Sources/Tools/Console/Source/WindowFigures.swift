@@ -1,14 +1,12 @@
 import ClearingModel
-import Console
 import LocalCluster
 import Settlement
 import SuanpanClient
-import Synchronization
 import Wire
 
 /// The settlement windows for the console. The totals of a closed window never change, so the shards are queried for
 /// them only once.
-final class WindowFigures: Sendable {
+actor WindowFigures {
     private static let shownWindows: UInt32 = 6
     private static let shownParticipants = 5
 
@@ -35,63 +33,54 @@ final class WindowFigures: Sendable {
         }
     }
 
-    /// Of one cluster. The workspace may have another one later.
-    private let closed = Mutex<[ClusterID: [WindowID: Closed]]>([:])
+    private var closed: [WindowID: Closed] = [:]
     /// An empty name = the participant has none.
-    private let cachedNames = Mutex<(expiry: Deadline, names: [UInt32: String])>((Deadline(seconds: 0), [:]))
+    private var cachedNames: (expiry: Deadline, names: [UInt32: String]) = (Deadline(seconds: 0), [:])
 
-    func snapshot(_ client: SuanpanClient) throws -> ClearingSnapshot {
-        let status = try blocking { try await WindowStatusPoll(client) }
+    func snapshot(_ client: SuanpanClient) async throws -> ClearingSnapshot {
+        let status = try await WindowStatusPoll(client)
         let open = status.directory.windows.open.rawValue
         let first = open - min(open, Self.shownWindows) + 1
         let windows = (first...open).reversed().map { WindowID($0) }
         let done = windows.filter { [.closed, .settled].contains(status.state(of: $0)) }
-        let known = figures(of: done, client)
+        closed = closed.filter { done.contains($0.key) }
+        // Each poll queries one more window, the newest first. So no poll takes long.
+        if let next = done.first(where: { closed[$0] == nil }), let settlement = try? await client.settlement(of: next)
+        {
+            closed[next] = Closed(settlement)
+        }
         var snapshot = ClearingSnapshot()
         snapshot.windows = windows.map { id in
-            ClearingSnapshot.Window(number: id.rawValue, state: status.text(of: id), totals: known[id]?.totals)
+            ClearingSnapshot.Window(number: id.rawValue, state: status.text(of: id), totals: closed[id]?.totals)
         }
-        let last = done.compactMap { known[$0] }.first
+        let last = done.compactMap { closed[$0] }.first
         snapshot.nets = last?.nets ?? []
         // Before the first window closes, the pinned participants are known to be large.
         let pinned = client.topology.slots.pins.prefix(Self.shownParticipants).map(\.participant)
-        snapshot.liquidity = Self.liquidity(of: last?.payers ?? pinned, client)
-        snapshot.names = names(of: snapshot.nets.map(\.participant) + snapshot.liquidity.map(\.participant), client)
+        snapshot.liquidity = await Self.liquidity(of: last?.payers ?? pinned, client)
+        let shown = snapshot.nets.map(\.participant) + snapshot.liquidity.map(\.participant)
+        snapshot.names = await names(of: shown, client)
         return snapshot
     }
 
-    /// Queries one more window at each poll, the newest first. So no poll takes long.
-    private func figures(of windows: [WindowID], _ client: SuanpanClient) -> [WindowID: Closed] {
-        let cluster = client.topology.cluster
-        var known = (closed.withLock { $0[cluster] } ?? [:]).filter { windows.contains($0.key) }
-        if let next = windows.first(where: { known[$0] == nil }),
-            let settlement = try? blocking({ try await client.settlement(of: next) })
-        {
-            known[next] = Closed(settlement)
-        }
-        let new = known
-        closed.withLock { $0 = [cluster: new] }
-        return new
-    }
-
     /// A name can change, so the cache lasts only a minute. Without a reply from the directory, the ids have to do.
-    private func names(of participants: [UInt32], _ client: SuanpanClient) -> [UInt32: String] {
-        var cache = cachedNames.withLock { $0 }
+    private func names(of participants: [UInt32], _ client: SuanpanClient) async -> [UInt32: String] {
+        var cache = cachedNames
         if cache.expiry.hasPassed { cache = (Deadline(seconds: 60), [:]) }
         for id in participants where cache.names[id] == nil {
-            do { cache.names[id] = try client.profile(of: ParticipantID(id))?.name ?? "" } catch { break }
+            do { cache.names[id] = try await client.profile(of: ParticipantID(id))?.name ?? "" } catch { break }
         }
-        cachedNames.withLock { [cache] in $0 = cache }
+        cachedNames = cache
         return cache.names.filter { !$0.value.isEmpty }
     }
 
     private static func liquidity(
         of participants: [ParticipantID], _ client: SuanpanClient
-    ) -> [ClearingSnapshot.Liquidity] {
+    ) async -> [ClearingSnapshot.Liquidity] {
         var all: [ClearingSnapshot.Liquidity] = []
         for participant in participants {
             // If one shard does not reply, the others may not either.
-            guard let reply = try? client.position(of: participant) else { break }
+            guard let reply = try? await client.position(of: participant) else { break }
             guard reply.status != nil else { continue }
             all.append(
                 ClearingSnapshot.Liquidity(

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// Finds what the log of a node says about one payment. Meanwhile the node may write.
+/// Finds the credit of one payment in the log of a node. Meanwhile the node may write.
 ///
 /// It begins with the newest segment, and goes back only as far as it must. Of most entries it reads only the header of
 /// their record. Use the leader of a shard: other replicas may have entries that nobody has committed.
@@ -29,7 +29,7 @@ package final class RecentLog {
 
     /// - Parameters:
     ///   - directory: the data directory of the node.
-    ///   - isOver: whether the deadline has passed. Then all results are `nil`.
+    ///   - isOver: whether the deadline has passed. Then nothing is found.
     package init?(node: NodeID, directory: String, cluster: ClusterID, isOver: @escaping () -> Bool) {
         let reader = NodeReader(
             node: node, directory: directory, cluster: cluster, shardCount: 0, findings: Findings())
@@ -38,18 +38,6 @@ package final class RecentLog {
         self.replica = replica
         self.cluster = cluster
         self.isOver = isOver
-    }
-
-    /// The payment that a shard has decided at this position. `nil` = it was not found in time.
-    package func payment(_ id: TransactionID, of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
-        let entries = entries(of: shard) { $0.record.index <= index }
-        let place = entries.partitionPoint { $0.record.index < index }
-        guard place < entries.count, entries[place].record.index == index else { return nil }
-        return read(entries[place]) { head, bytes in
-            guard slot < head.records, let start = bytes.baseAddress else { return nil }
-            let found = RecordBytes(start + EntryHead.size + slot * EntryHead.recordSize).instruction
-            return found.id == id ? found : nil
-        }
     }
 
     /// Where the creditor's shard has booked a payment from another shard. `nil` = it was not found in time.
