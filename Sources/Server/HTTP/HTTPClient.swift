@@ -11,10 +11,6 @@ package enum HTTPClient {
     ///
     /// - Throws: if nobody listens there, or if no whole response arrives within `timeout`.
     package static func get(_ path: String, port: UInt16, timeout: Duration) async throws -> HTTPResponse {
-        try await response(to: path, port: port, timeout: timeout).get()
-    }
-
-    package static func response(to path: String, port: UInt16, timeout: Duration) -> EventLoopFuture<HTTPResponse> {
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let response = loop.makePromise(of: HTTPResponse.self)
         let timeout = TimeAmount(timeout)
@@ -38,7 +34,7 @@ package enum HTTPClient {
             channel.write(HTTPClientRequestPart.head(head), promise: nil)
             channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
         }
-        return response.futureResult
+        return try await response.futureResult.get()
     }
 }
 

@@ -12,9 +12,15 @@ package enum PortProbe {
         var yes: Int32 = 1
         // The nodes set this option too. With it, a port is free although its last connection is still in TIME_WAIT.
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
+        var target = sockaddr_in()
+        (target.sin_family, target.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
+        inet_pton(AF_INET, address, &target.sin_addr)
         // `bind` fails if another socket listens there. Do not call `listen`: a node that starts at the same moment
         // would find its port in use, and end.
-        return withSocketAddress(address, port) { bind(descriptor, $0, $1) } == 0 ? 0 : errno
+        return withUnsafeBytes(of: target) { bytes in
+            let generic = bytes.assumingMemoryBound(to: sockaddr.self).baseAddress!
+            return bind(descriptor, generic, socklen_t(bytes.count)) == 0 ? 0 : errno
+        }
     }
 }
 

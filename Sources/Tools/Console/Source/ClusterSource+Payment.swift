@@ -10,10 +10,10 @@ import Wire
 
 /// The trace of one payment: what 'suanpan payment' says, and what the nodes and their logs know besides.
 extension ClusterSource {
-    package func payment(_ id: TransactionID) async throws -> PaymentTrace {
+    package nonisolated func payment(_ id: TransactionID) async throws -> PaymentTrace {
         var reply: FetchReply?
         let result = try await RecordResult {
-            let fetched = try await query { try await $0.send(FetchRequest(id)) }
+            let fetched = try await fetch(id)
             reply = fetched
             return fetched.decision
         }
@@ -24,6 +24,10 @@ extension ClusterSource {
         if report.exitStatus != ExitStatus.unknown { trace.mark = report.exitStatus == ExitStatus.ok ? .good : .bad }
         trace.facts = await facts(decision, reply?.payment)
         return trace
+    }
+
+    private func fetch(_ id: TransactionID) async throws -> FetchReply {
+        try await query { try await $0.send(FetchRequest(id)) }
     }
 
     /// The outcome is known. So no error may hide it: a fact that cannot be found is left out.
