@@ -21,7 +21,6 @@ struct CPUCgroupsTests {
         let groups = try #require(CPUCgroups(memberships: memberships, mounts: mounts))
         #expect(groups.version == .one)
         #expect(groups.top == "/sys/fs/cgroup/cpu")
-        #expect(groups.own == "/sys/fs/cgroup/cpu")
     }
 
     @Test func versionTwo() throws {
@@ -33,7 +32,6 @@ struct CPUCgroupsTests {
             CPUCgroups(memberships: "0::/user.slice/user-0.slice/session-1.scope\n", mounts: mounts))
         #expect(groups.version == .two)
         #expect(groups.top == "/sys/fs/cgroup")
-        #expect(groups.own == "/sys/fs/cgroup/user.slice/user-0.slice/session-1.scope")
     }
 
     /// systemd in its hybrid mode mounts both versions. Version 2 has no controllers then.
@@ -45,7 +43,6 @@ struct CPUCgroupsTests {
         let memberships = "4:cpu,cpuacct:/user.slice\n1:name=systemd:/user.slice/a:b\n0::/user.slice/a:b\n"
         let groups = try #require(CPUCgroups(memberships: memberships, mounts: mounts))
         #expect(groups.version == .one)
-        #expect(groups.own == "/sys/fs/cgroup/cpu,cpuacct/user.slice")
     }
 
     /// A container sees only its own group, but knows the whole path.
@@ -53,7 +50,6 @@ struct CPUCgroupsTests {
         let mounts = "690 689 0:30 /docker/12ab /sys/fs/cgroup/cpu ro master:16 - cgroup cgroup rw,cpu\n"
         let groups = try #require(CPUCgroups(memberships: "4:cpu:/docker/12ab/sub\n", mounts: mounts))
         #expect(groups.top == "/sys/fs/cgroup/cpu")
-        #expect(groups.own == "/sys/fs/cgroup/cpu/sub")
         #expect(CPUCgroups(memberships: "4:cpu:/docker/12abc\n", mounts: mounts) == nil)
     }
 

@@ -132,21 +132,15 @@ import Testing
     func aNodeIsInItsControlGroup() async throws {
         let machine = try #require(CPUCgroups.ofThisMachine)
         let folder = "\(machine.top)/suanpan-\(getpid())"
-        try await cluster.run { supervisor in
+        try await cluster.run(cpus: 0.5) { supervisor in
             func isLimited() throws -> Bool {
                 let groups = FileStore.read("/proc/\(try cluster.process(1)?.pid ?? 0)/cgroup") ?? ""
                 return groups.contains("/suanpan-\(getpid())/node-1\n")
             }
-            #expect(try !isLimited())
-            try await supervisor.limitCPU(0.5)
-            #expect(try isLimited(), "a running node moves")
+            #expect(try isLimited())
             #expect(try await supervisor.status().cpuLimit?.cpus == 0.5)
             try await supervisor.end(supervisor.inject(.kill(.node(NodeID(1)))))
             #expect(try isLimited())
-            try await supervisor.limitCPU(nil)
-            #expect(try !isLimited())
-            #expect(!FileManager.default.fileExists(atPath: folder))
-            try await supervisor.limitCPU(0.2)
             #expect(FileManager.default.fileExists(atPath: folder))
         }
         #expect(!FileManager.default.fileExists(atPath: folder))

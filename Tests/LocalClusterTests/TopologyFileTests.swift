@@ -109,7 +109,7 @@ struct TopologyFileTests {
         }
         #expect(try warning(3, 3, "1x1")?.hasPrefix("3 nodes in one data centre: ") == true)
         #expect(try warning(4, 3, "2x1")?.hasPrefix("4 of 4 shards have a quorum of their replicas in one") == true)
-        // The launcher's own plans are quiet.
+        // The usual plans are quiet.
         for nodes in 3...9 { #expect(try warning(nodes, 3) == nil, "\(nodes) nodes") }
         #expect(try warning(5, 5) == nil)
         for nodes in 1...2 { #expect(try warning(nodes, 1) == nil, "\(nodes) nodes") }
@@ -231,7 +231,7 @@ struct TopologyFileTests {
         #expect(complaint(example) == nil, "\(error)")
     }
 
-    /// Also if one of the ports comes from the launcher, as the port 7402 of node 2.
+    /// Also if one of the ports comes from `cluster create`, as the port 7402 of node 2.
     @Test(arguments: [
         ("address: 127.0.0.1, port: 7401", "address: 127.0.0.1, port: 7401", "port of node 1 and also the port"),
         ("address: pay.example, port: 7402", "address: Pay.example", "pay.example:7402 is the port of node 1"),

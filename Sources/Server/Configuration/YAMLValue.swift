@@ -1,3 +1,4 @@
+import Text
 import Yams
 
 /// One value of a YAML file. The value knows its line and column, for error messages.
@@ -64,7 +65,7 @@ package struct YAMLValue {
         for (key, value) in mapping {
             let name = key.scalar?.string ?? ""
             guard known.contains(name) else {
-                let near = known.first { Self.isNear($0, name) }
+                let near = Spelling(name.lowercased()).closest(of: known) { $0.lowercased() }
                 throw YAMLValue(file: file, node: key).error(
                     "unknown key '\(name)' in \(what)",
                     near.map { "did you mean '\($0)'?" } ?? "known keys: \(known.joined(separator: ", "))")
@@ -92,7 +93,8 @@ package struct YAMLValue {
         return scalar.string
     }
 
-    package func number<T: FixedWidthInteger>(_ what: String, in range: ClosedRange<T>) throws(ConfigurationError) -> T {
+    package func number<T: FixedWidthInteger>(_ what: String, in range: ClosedRange<T>) throws(ConfigurationError) -> T
+    {
         guard case .scalar(let scalar) = node, let value = T(scalar.string), range.contains(value) else {
             let found = node.scalar.map { "'\($0.string)'" } ?? "something else"
             throw error("\(what) is \(found)", "give a whole number from \(range.lowerBound) to \(range.upperBound)")
@@ -106,17 +108,6 @@ package struct YAMLValue {
         case "false": return false
         default: throw error("\(what) is neither true nor false", "write true or false")
         }
-    }
-
-    /// Whether two keys are so similar that one is probably a typing error. Ignores upper and lower case. One letter
-    /// may be changed, missing or too many.
-    private static func isNear(_ a: String, _ b: String) -> Bool {
-        let a = Array(a.lowercased().utf8)
-        let b = Array(b.lowercased().utf8)
-        guard abs(a.count - b.count) <= 1 else { return false }
-        let head = zip(a, b).prefix { $0 == $1 }.count
-        let tail = zip(a.dropFirst(head).reversed(), b.dropFirst(head).reversed()).prefix { $0 == $1 }.count
-        return max(a.count, b.count) - head - tail <= 1
     }
 }
 

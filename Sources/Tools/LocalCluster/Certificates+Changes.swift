@@ -120,21 +120,16 @@ extension Certificates {
     func keepFormer(_ name: String) throws(LaunchError) {
         guard FileStore.exists(certificate(name)) else { return }
         let all = try former(name) + FileStore.bytes(certificate(name))
-        try FileStore.replace(formerFile(name), with: String(decoding: all, as: UTF8.self))
+        try FileStore.replace(formerFile(name), with: all)
     }
 
     /// Forgets the former certificates of other authorities. Nobody accepts them any more.
     private func forgetFormer(_ name: String, except issuer: CertificateAuthority) throws(LaunchError) {
         let before = try former(name)
         guard !before.isEmpty else { return }
-        let left: [UInt8]
-        do {
-            left = try issuer.issued(in: before)
-        } catch {
-            throw .failed("\(formerFile(name)): \(error)")
-        }
+        let left = try Self.attempt("\(formerFile(name))") { try issuer.issued(in: before) }
         if left.isEmpty { return try FileStore.removeAll(formerFile(name)) }
-        try FileStore.replace(formerFile(name), with: String(decoding: left, as: UTF8.self))
+        try FileStore.replace(formerFile(name), with: left)
     }
 }
 
@@ -172,8 +167,8 @@ extension Certificates {
             let new = try Self.newAuthority(of: cluster)
             let text = try FileStore.bytes(authority) + new.certificatePEM
             try FileStore.replace(
-                key(Self.newKey), with: String(decoding: new.stored.keyPEM, as: UTF8.self), mode: 0o600)
-            try FileStore.replace(authority, with: String(decoding: text, as: UTF8.self))
+                key(Self.newKey), with: new.stored.keyPEM, mode: 0o600)
+            try FileStore.replace(authority, with: text)
         case .issue:
             if FileStore.exists(key(Self.newKey)), rename(key(Self.newKey), key("ca")) != 0 {
                 throw .file(path: key("ca"), action: "replace", code: errno)
@@ -183,7 +178,7 @@ extension Certificates {
             let issuer = try issuer()
             // In this order, each revocation list has its authority in `ca.pem` at every moment.
             try writeLists(of: issuer, keepsOthers: false)
-            try FileStore.replace(authority, with: String(decoding: issuer.certificatePEM, as: UTF8.self))
+            try FileStore.replace(authority, with: issuer.certificatePEM)
             for name in names { try forgetFormer(name, except: issuer) }
         }
     }

@@ -76,10 +76,8 @@ package struct Certificates: Hashable, Sendable {
 
 extension Certificates {
     static func newAuthority(of cluster: ClusterID) throws(LaunchError) -> CertificateAuthority {
-        do {
-            return try CertificateAuthority(name: "Suanpan \(cluster)", validity: validity)
-        } catch {
-            throw .failed("a certificate authority cannot be made: \(error)")
+        try attempt("a certificate authority cannot be made") {
+            try CertificateAuthority(name: "Suanpan \(cluster)", validity: validity)
         }
     }
 
@@ -98,11 +96,7 @@ extension Certificates {
     func issuer(key name: String) throws(LaunchError) -> CertificateAuthority {
         let stored = IssuedCertificate(
             certificatePEM: try FileStore.bytes(authority), keyPEM: try FileStore.bytes(key(name)))
-        do {
-            return try CertificateAuthority(stored)
-        } catch {
-            throw .failed("\(authority) and \(key(name)): \(error)")
-        }
+        return try Self.attempt("\(authority) and \(key(name))") { try CertificateAuthority(stored) }
     }
 
     /// The command that replaces the authority.
@@ -122,15 +116,12 @@ extension Certificates {
                 "the certificate authority expired on \(issuer.end.date), so nobody accepts its certificates: "
                     + "'\(replacement)' makes another one")
         }
-        do {
-            return try issuer.issue(roles, cluster: cluster, validity: Self.validity)
-        } catch {
-            let names = roles.map(\.description).joined(separator: ", ")
-            throw .failed("a certificate of \(names) cannot be made: \(error)")
+        return try Self.attempt("a certificate of \(roles.map(\.description).joined(separator: ", ")) cannot be made") {
+            try issuer.issue(roles, cluster: cluster, validity: Self.validity)
         }
     }
 
-    /// The revocation lists; `nil` if the cluster was made by an older program, which had none.
+    /// The revocation lists; `nil` if there is no such file.
     func lists() throws(LaunchError) -> [UInt8]? { try FileStore.exists(revoked) ? FileStore.bytes(revoked) : nil }
 
     /// Writes the revocation lists, with a new one of `issuer`.
@@ -142,19 +133,23 @@ extension Certificates {
         of issuer: CertificateAuthority, revoking certificates: [[UInt8]] = [], keepsOthers: Bool = true
     ) throws(LaunchError) {
         let before = try lists()
-        let after: [UInt8]
-        do {
-            after = try issuer.revoke(certificates, after: before, keepsOthers: keepsOthers, at: Self.now)
-        } catch {
-            throw .failed("\(revoked) cannot be made: \(error)")
+        let after = try Self.attempt("\(revoked) cannot be made") {
+            try issuer.revoke(certificates, after: before, keepsOthers: keepsOthers, at: Self.now)
         }
-        try FileStore.replace(revoked, with: String(decoding: after, as: UTF8.self))
+        try FileStore.replace(revoked, with: after)
     }
 
     func write(_ name: String, _ issued: IssuedCertificate) throws(LaunchError) {
         try keepFormer(name)
-        try FileStore.replace(key(name), with: String(decoding: issued.keyPEM, as: UTF8.self), mode: 0o600)
-        try FileStore.replace(certificate(name), with: String(decoding: issued.certificatePEM, as: UTF8.self))
+        try FileStore.replace(key(name), with: issued.keyPEM, mode: 0o600)
+        try FileStore.replace(certificate(name), with: issued.certificatePEM)
+    }
+
+    /// Turns an error of OpenSSL into one that says what has failed.
+    static func attempt<Value>(_ subject: @autoclosure () -> String, _ work: () throws -> Value) throws(LaunchError)
+        -> Value
+    {
+        do { return try work() } catch { throw error as? LaunchError ?? .failed("\(subject()): \(error)") }
     }
 
     private static var now: WallTime { WallTime(suanpan_wall_microseconds()) }

@@ -11,7 +11,7 @@ package struct ClusterScreen {
 
     package init() {}
 
-    /// - Parameter time: when the status was taken, in nanoseconds of `Deadline.now`.
+    /// - Parameter time: when the status was taken, in nanoseconds of the monotonic clock.
     package mutating func text(_ status: ClusterStatus, at time: UInt64, in workspace: Workspace) -> String {
         let nodes = Self.nodes(status, rates: rates.take(status, at: time))
         let shards = Self.lines(status.states(in: workspace))

@@ -1,5 +1,5 @@
 import ClearingModel
-import Foundation
+import Text
 
 /// The content of `DIR/cluster.json`: what must be known about a cluster also while it does not run. Mode 0600.
 package struct ClusterState: Codable, Hashable, Sendable {
@@ -81,26 +81,15 @@ package struct ClusterState: Codable, Hashable, Sendable {
         change(&nodes[index])
     }
 
-    func encoded() -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys]
-        guard let data = try? encoder.encode(self) else { preconditionFailure("numbers and texts always encode") }
-        return String(decoding: data, as: UTF8.self) + "\n"
-    }
-
     static func decode(_ text: String, file: String) throws(LaunchError) -> ClusterState {
         struct Head: Decodable { var version: Int }
-        let data = Data(text.utf8)
+        if let version = try? JSON.decode(Head.self, from: text.utf8).version, version != currentVersion {
+            throw .configuration(
+                "\(file) has version \(version), and this program reads version \(currentVersion): use the program "
+                    + "that made it")
+        }
         do {
-            let version = try JSONDecoder().decode(Head.self, from: data).version
-            guard version == currentVersion else {
-                throw LaunchError.configuration(
-                    "\(file) has version \(version), and this program reads version \(currentVersion): use the program "
-                        + "that made it")
-            }
-            return try JSONDecoder().decode(ClusterState.self, from: data)
-        } catch let error as LaunchError {
-            throw error
+            return try JSON.decode(from: text.utf8)
         } catch {
             throw .configuration(
                 "\(file) is damaged (\(error)): restore it, or remove the workspace once none of its nodes run")

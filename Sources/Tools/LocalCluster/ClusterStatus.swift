@@ -1,5 +1,5 @@
 import ClearingModel
-import Text
+import SuanpanClient
 import Wire
 
 /// The state of the whole cluster at one moment, from the reports of its nodes. Scripts may rely on its JSON.
@@ -134,7 +134,7 @@ package struct ClusterStatus: Codable, Hashable, Sendable {
                 } else if supervision?.restarting == node.nodeID || report != nil {
                     .starting
                 } else if let process {
-                    Deadline.now() - process.started < timeout ? .starting : .unresponsive
+                    Clocks.monotonic().rawValue - process.started < timeout ? .starting : .unresponsive
                 } else {
                     .stopped
                 }

@@ -1,4 +1,5 @@
 import CPlatform
+import FoundationEssentials
 import Glibc
 
 /// Reads and writes small files of the cluster's directory as a whole.
@@ -43,11 +44,14 @@ package enum FileStore {
     /// Replaces a file in one step. Readers see either the whole old text or the whole new text. The new text stays,
     /// also if the machine loses its power.
     package static func replace(_ path: String, with text: String, mode: mode_t = 0o644) throws(LaunchError) {
+        try replace(path, with: Array(text.utf8), mode: mode)
+    }
+
+    static func replace(_ path: String, with content: [UInt8], mode: mode_t = 0o644) throws(LaunchError) {
         let temporary = "\(path).\(getpid()).tmp"
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
         guard descriptor >= 0 else { throw .file(path: temporary, action: "create", code: errno) }
-        var text = text
-        let written = text.withUTF8 { bytes -> Bool in
+        let written = content.withUnsafeBytes { bytes -> Bool in
             var offset = 0
             while offset < bytes.count {
                 let count = write(descriptor, bytes.baseAddress! + offset, bytes.count - offset)
@@ -82,16 +86,7 @@ package enum FileStore {
 
     /// The names in a directory, sorted; `nil` if the directory cannot be read.
     package static func names(_ path: String) -> [String]? {
-        guard let directory = opendir(path) else { return nil }
-        defer { closedir(directory) }
-        var names: [String] = []
-        while let entry = readdir(directory) {
-            let name = withUnsafePointer(to: &entry.pointee.d_name) { pointer in
-                pointer.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-            }
-            if name != "." && name != ".." { names.append(name) }
-        }
-        return names.sorted()
+        try? FileManager.default.contentsOfDirectory(atPath: path).sorted()
     }
 
     /// Removes a file, or a directory with everything in it. Removes a link itself, never the file behind the link.

@@ -7,7 +7,7 @@ package struct NodeThroughput: Sendable {
 
     /// TPS since the last poll, for the nodes that responded both times.
     ///
-    /// - Parameter time: when the status was taken, in nanoseconds of `Deadline.now`.
+    /// - Parameter time: when the status was taken, in nanoseconds of the monotonic clock.
     package mutating func take(_ status: ClusterStatus, at time: UInt64) -> [UInt32: UInt64] {
         let seconds = max(Double(time - last.time) / 1e9, 1e-3)
         var accepted: [UInt32: UInt64] = [:]

@@ -2,7 +2,7 @@ import ClearingModel
 import Configuration
 import Text
 
-/// Reads the placement of replicas and participants, which the launcher usually writes. Writes topology files.
+/// Reads the placement of replicas and participants, which `cluster create` usually writes. Writes topology files.
 extension TopologyFile {
     static func placements(_ value: YAMLValue, plan: TopologyPlan) throws(ConfigurationError) -> [Placement] {
         let list = try value.list("placements")

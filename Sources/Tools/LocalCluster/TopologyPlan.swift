@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The content of a topology file that may be incomplete. The launcher adds what is missing: cluster id, addresses,
+/// The content of a topology file that may be incomplete. `complete` adds what is missing: cluster id, addresses,
 /// ports, placements, pins and slots.
 package struct TopologyPlan: Hashable, Sendable {
     package var cluster: ClusterID?
@@ -12,9 +12,9 @@ package struct TopologyPlan: Hashable, Sendable {
     package var distances: [CityDistance] = []
     /// In ascending order of their ids.
     package var nodes: [PlannedNode]
-    /// First the directory, then the shards in order. With `nil`, the launcher spreads the replicas over the sites.
+    /// First the directory, then the shards in order. With `nil`, the replicas are spread over the sites.
     package var placements: [Placement]?
-    /// The shard of each slot. With `nil`, the launcher spreads the slots evenly.
+    /// The shard of each slot. With `nil`, the slots are spread evenly.
     package var slots: [ShardID]?
     /// Participants that belong to a chosen shard.
     package var pins: [SlotMap.Pin]?
@@ -60,7 +60,7 @@ package struct TopologyPlan: Hashable, Sendable {
     package var sites: [Site] { Site.distinct(nodes.map(\.site)) }
 }
 
-/// One node of a plan. The launcher adds every value that is `nil`.
+/// One node of a plan. `complete` adds every value that is `nil`.
 package struct PlannedNode: Hashable, Sendable {
     package var id: NodeID
     package var city: String

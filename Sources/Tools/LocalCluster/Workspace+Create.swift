@@ -1,5 +1,6 @@
 import ClearingModel
 import Glibc
+import Text
 
 /// Creates and removes the files of a cluster.
 extension Workspace {
@@ -66,7 +67,7 @@ extension Workspace {
             cluster: topology.cluster.description, nodes: nodes, allowFaults: new.allowFaults,
             participants: new.population?.participants.count ?? 0)
         state.hasBanks = new.banksAuthorise
-        try FileStore.replace(unfinishedFile, with: state.encoded(), mode: 0o600)
+        try FileStore.replace(unfinishedFile, with: JSON.text(state), mode: 0o600)
         let participants = new.population?.certified ?? []
         progress("issuing certificates for every node and \(participants.count) participants")
         try certificates.make(

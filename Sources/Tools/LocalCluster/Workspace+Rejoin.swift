@@ -1,5 +1,6 @@
 import ClearingModel
 import Glibc
+import SuanpanClient
 import Wire
 
 /// Brings a node back with an empty disk.
@@ -22,11 +23,11 @@ extension Workspace {
                 + "\(maximumWait.components.seconds) s")
         let topology = try topology()
         let shards = topology.shards(on: node)
-        var since: [ShardID: (term: UInt64, at: UInt64)] = [:]
+        var since: [ShardID: (term: UInt64, at: MonotonicTime)] = [:]
         var waiting: [ShardID] = []
         try await waitUntil(for: maximumWait) {
             let status = try await survey(topology)
-            let now = Deadline.now()
+            let now = Clocks.monotonic()
             waiting = []
             for group in status.groups where shards.contains(ShardID(group.id)) {
                 let shard = ShardID(group.id)
@@ -36,7 +37,7 @@ extension Workspace {
                     continue
                 }
                 if since[shard]?.term != group.term { since[shard] = (group.term, now) }
-                if now - since[shard]!.at <= Limits.electionTimeoutMaximum.nanoseconds * 2 { waiting.append(shard) }
+                if now <= since[shard]!.at + Limits.electionTimeoutMaximum * 2 { waiting.append(shard) }
             }
             return waiting.isEmpty
         }

@@ -111,7 +111,7 @@ package struct Workspace: Hashable, Sendable {
         var state = try state()
         let before = state
         try change(&state)
-        if state != before { try write(state) }
+        if state != before { try FileStore.replace(stateFile, with: JSON.text(state), mode: 0o600) }
     }
 
     /// Waits until no other process holds this lock. It is held until the caller closes the descriptor.
@@ -125,10 +125,6 @@ package struct Workspace: Hashable, Sendable {
             throw .file(path: path, action: "lock", code: code)
         }
         return descriptor
-    }
-
-    func write(_ state: ClusterState) throws(LaunchError) {
-        try FileStore.replace(stateFile, with: state.encoded(), mode: 0o600)
     }
 
     static func absolute(_ path: String) -> String {

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
+import SuanpanClient
 import Text
 
 struct ClusterStatusCommand: AsyncParsableCommand {
@@ -64,7 +65,8 @@ struct ClusterStatusCommand: AsyncParsableCommand {
                 if output.json {
                     Terminal.out(JSON.text(status))
                 } else {
-                    Terminal.redraw(Self.coloured(screen.text(status, at: Deadline.now(), in: location.workspace)))
+                    Terminal.redraw(
+                        Self.coloured(screen.text(status, at: Clocks.monotonic().rawValue, in: location.workspace)))
                 }
                 try await Task.sleep(for: .seconds(1))
             }

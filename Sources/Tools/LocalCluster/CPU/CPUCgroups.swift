@@ -17,8 +17,6 @@ package struct CPUCgroups: Hashable, Sendable {
     package let version: Version
     /// The highest group that this process sees, as a path.
     package let top: String
-    /// The group of this process.
-    package let own: String
 
     /// Returns `nil` if no such groups are mounted.
     ///
@@ -44,7 +42,6 @@ package struct CPUCgroups: Hashable, Sendable {
         guard let mount else { return nil }
         self.version = version
         top = String(mount.place)
-        own = "\(mount.place)\(group.dropFirst(mount.root.count))"
     }
 
     /// A line of `/proc/self/mountinfo` with groups that limit CPU time.
@@ -131,21 +128,6 @@ package struct CPUCgroups: Hashable, Sendable {
     /// Moves a process with all its threads into a group. Does nothing if the process has ended.
     func move(_ pid: Int32, to group: String) throws(LaunchError) {
         try write("\(pid)", to: "\(group)/cgroup.procs", ignoring: ESRCH)
-    }
-
-    /// Removes all groups of a cluster. Processes that are still in them move to the group of this process.
-    func remove(of supervisor: Int32) async {
-        let folder = folder(of: supervisor)
-        for name in FileStore.names(folder) ?? [] where name.hasPrefix("node-") {
-            let group = "\(folder)/\(name)"
-            // A process that has just ended may keep its group busy for a moment.
-            _ = try? await waitUntil(every: .milliseconds(1), for: .seconds(1)) {
-                let processes = (FileStore.read("\(group)/cgroup.procs") ?? "").split(separator: "\n")
-                for pid in processes.compactMap({ Int32($0) }) { try? move(pid, to: own) }
-                return rmdir(group) == 0 || errno != EBUSY
-            }
-        }
-        rmdir(folder)
     }
 
     /// The kernel takes a setting only if it arrives in one write.

@@ -5,8 +5,9 @@ import Subprocess
 /// The CPU limits of a supervisor's nodes. Each node has a fixed share, so the others do not profit when one is dead.
 package struct CPULimits: Sendable {
     private let machine: CPUCgroups
-    /// Removes the groups if this process is killed. They are the only thing that the kernel does not clear away.
+    /// A shell that removes the groups, also if this process is killed. The kernel does not clear them away.
     private let janitor: Task<Void, Never>
+    private let ends = AsyncStream.makeStream(of: Never.self)
 
     /// Throws an error if nodes on this machine cannot have such a limit. The error says why, and what to do.
     package static func check(cpus: Double) throws(LaunchError) {
@@ -20,8 +21,8 @@ package struct CPULimits: Sendable {
         machine = try CPUCgroups.usable()
         let folder = machine.folder(of: getpid())
         let (began, sink) = AsyncStream.makeStream(of: Never.self)
-        janitor = Task {
-            // The shell reads a pipe that ends together with this process. A group is busy until its node has ended.
+        janitor = Task { [ends] in
+            // The shell reads a pipe that ends with this process at the latest. A group is busy until its node has ended.
             let script = #"read _; for _ in $(seq 100); do rmdir "$0"/*/ "$0"; [ -d "$0" ] || break; sleep 0.1; done"#
             var options = PlatformOptions()
             options.createSession = true
@@ -30,7 +31,7 @@ package struct CPULimits: Sendable {
                 output: .discarded, error: .discarded
             ) { _ in
                 sink.finish()
-                while true { try await Task.sleep(for: .seconds(3_600)) }
+                for await _ in ends.stream {}
             }
             sink.finish()
         }
@@ -52,10 +53,9 @@ package struct CPULimits: Sendable {
         try machine.move(pid, to: machine.group(of: node, supervisor: getpid()))
     }
 
-    /// Nodes that run continue without limits.
+    /// Call this when all nodes have ended.
     func remove() async {
-        await machine.remove(of: getpid())
-        janitor.cancel()
+        ends.continuation.finish()
         await janitor.value
     }
 

@@ -1,6 +1,7 @@
 import CPlatform
 import ClearingModel
 import Glibc
+import SuanpanClient
 import Subprocess
 import Synchronization
 import SystemPackage
@@ -51,7 +52,8 @@ extension Supervisor {
                 error: .fileDescriptor(FileDescriptor(rawValue: log), closeAfterSpawningProcess: true)
             ) { process in
                 let pid = process.processIdentifier.value
-                try await begin(ChildStatus(child: child, pid: pid, started: Deadline.now(), logOffset: logOffset))
+                try await begin(
+                    ChildStatus(child: child, pid: pid, started: Clocks.monotonic().rawValue, logOffset: logOffset))
                 for try await line in process.standardOutput.strings() {
                     await note(try? JSON.decode(ChildReport.self, from: line.utf8), of: child)
                     start.finish()
@@ -159,22 +161,6 @@ extension Supervisor {
                 waitingFor: child.title, Self.startTimeout, state: "see \(child.log(in: workspace))")
         }
         return ready
-    }
-
-    /// Limits all nodes, those that run and those that start later.
-    func limitCPU(_ cpus: Double?, progress: @Sendable (String) -> Void) async throws {
-        await removeCPULimits()
-        guard let cpus else { return }
-        let limits = try await CPULimits(cpus: cpus, progress: progress, nodes: workspace.state().nodes.map(\.nodeID))
-        cpuLimits = limits
-        now.cpus = cpus
-        for child in now.children where child.isRunning { try child.node.map { try limits.add(child.pid, as: $0) } }
-    }
-
-    func removeCPULimits() async {
-        let limits = cpuLimits
-        (cpuLimits, now.cpus) = (nil, nil)
-        await limits?.remove()
     }
 }
 

@@ -58,7 +58,6 @@ extension Supervisor {
         case .rejoin(let node, let wipe, let overridesFaults, let timeout):
             return try await rejoin(node, wipe: wipe, overridesFaults: overridesFaults, timeout, progress: progress)
         case .reloadCertificates(let node): signal([Child.node(node).name], SIGHUP)
-        case .limitCPU(let cpus): try await change { try await $0.limitCPU(cpus, progress: progress) }
         case .inject(let fault, let duration, let endsWithCaller):
             return try await inject(fault, for: duration, keeper: endsWithCaller ? caller : nil)
         case .heal(let numbers):

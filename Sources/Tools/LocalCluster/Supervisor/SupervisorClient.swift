@@ -55,9 +55,6 @@ package struct SupervisorClient: Sendable {
 
     func reloadCertificates(on node: NodeID) async throws { try await send(.reloadCertificates(node)) }
 
-    /// Gives each node so many cores, as if it had a small machine of its own. `nil` removes the limit.
-    package func limitCPU(_ cpus: Double?) async throws { try await send(.limitCPU(cpus)) }
-
     /// The newest process of each child, also of those that have ended.
     package func children() async throws -> [ChildStatus] { try workspace.supervision()?.children ?? [] }
 

@@ -14,7 +14,6 @@ enum SupervisorRequest: Codable, Sendable {
     case unpause([NodeID])
     case rejoin(NodeID, wipe: Bool, overridesFaults: Bool, timeout: Duration)
     case reloadCertificates(NodeID)
-    case limitCPU(Double?)
     case inject(Fault, duration: Duration?, endsWithCaller: Bool)
     case heal([Int])
     case end(number: Int)
