@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import LocalCluster
 import Testing
 import Text

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// The cities of a cluster that the launcher makes, and the data centres in each city. `3x2` = three cities with two
+/// The cities of a new local cluster, and the data centres in each city. `3x2` = three cities with two
 /// data centres each.
 package struct SiteGrid: Hashable, Sendable, CustomStringConvertible {
     /// For error messages.

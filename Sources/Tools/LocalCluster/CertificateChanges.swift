@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Glibc
 import TLS
 import Wire

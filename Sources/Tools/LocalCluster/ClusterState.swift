@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Text
 
 /// The content of `DIR/cluster.json`: what must be known about a cluster also while it does not run. Mode 0600.
@@ -43,14 +44,6 @@ package struct ClusterState: Codable, Hashable, Sendable {
         var listeners: [Listener] {
             [Listener(address: address, port: port), Listener(address: "127.0.0.1", port: admin)]
         }
-    }
-
-    package struct Listener: Hashable, Sendable, CustomStringConvertible {
-        package let address: String
-        package let port: UInt16
-
-        package var description: String { "\(address):\(port)" }
-        var isTaken: Bool { PortProbe.blocker(address, port) == EADDRINUSE }
     }
 
     package var version = currentVersion

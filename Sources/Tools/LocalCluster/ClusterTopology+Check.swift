@@ -34,7 +34,7 @@ extension ClusterTopology {
     }
 
     /// Says which port of a machine has two uses. `nil` = there is none.
-    var portConflict: String? {
+    package var portConflict: String? {
         var uses: [String: String] = [:]
         for node in nodes {
             let address = node.address.lowercased()

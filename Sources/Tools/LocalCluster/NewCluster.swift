@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Text
 
 /// The settings for a new cluster.

@@ -1,5 +1,5 @@
 import ClearingModel
-import Configuration
+import Glibc
 import Text
 
 /// The content of `node.yaml`, which has the settings of one node. Relative paths start at the directory of this file.
@@ -19,10 +19,10 @@ package struct NodeFile: Hashable, Sendable {
     package var logLevel: String
     package var logFormat = LogFormat.text
     /// The address that serves the node's metrics without authentication; `nil` = none.
-    package var metrics: ClusterState.Listener?
+    package var metrics: Listener?
 
     package init(path: String) throws(ConfigurationError) {
-        let path = Workspace.absolute(path)
+        let path = absolutePath(path)
         let text = try TopologyFile.readText(path, what: "node file")
         let block = try YAMLValue.top(
             text, file: path, "the node file",
@@ -56,7 +56,7 @@ package struct NodeFile: Hashable, Sendable {
         if let value = block["metrics"] { metrics = try Self.listener(value) }
     }
 
-    private static func listener(_ value: YAMLValue) throws(ConfigurationError) -> ClusterState.Listener {
+    private static func listener(_ value: YAMLValue) throws(ConfigurationError) -> Listener {
         let text = try value.text("metrics")
         // An IPv6 address is usually written in brackets.
         guard let parts = text.wholeMatch(of: #/\[?([0-9A-Fa-f.:]+)\]?:([0-9]+)/#),
@@ -65,7 +65,7 @@ package struct NodeFile: Hashable, Sendable {
             throw value.error(
                 "metrics is '\(text)'", "give an IP address of this machine and a port, as in 0.0.0.0:7421")
         }
-        return ClusterState.Listener(address: String(parts.1), port: port)
+        return Listener(address: String(parts.1), port: port)
     }
 
     /// The text of `node.yaml` for a node whose directory is next to `topology.yaml` and `certificates`.
@@ -101,4 +101,30 @@ package struct NodeFile: Hashable, Sendable {
         }
         return "/" + parts.joined(separator: "/")
     }
+}
+
+/// An address and a port on which a node listens.
+package struct Listener: Hashable, Sendable, CustomStringConvertible {
+    package let address: String
+    package let port: UInt16
+
+    package init(address: String, port: UInt16) {
+        self.address = address
+        self.port = port
+    }
+
+    package var description: String { "\(address):\(port)" }
+}
+
+/// The path from the root, without a slash at the end.
+package func absolutePath(_ path: String) -> String {
+    var path = path
+    while path.count > 1, path.hasSuffix("/") { path.removeLast() }
+    if path.hasPrefix("/") { return path }
+    while path.hasPrefix("./") { path.removeFirst(2) }
+    guard let buffer = getcwd(nil, 0) else { return path }
+    defer { free(buffer) }
+    let current = String(cString: buffer)
+    if path == "." || path.isEmpty { return current }
+    return current == "/" ? "/\(path)" : "\(current)/\(path)"
 }

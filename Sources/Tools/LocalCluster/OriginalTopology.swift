@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Wire
 
 /// The topology with which a data directory was formatted. The log in the directory is right only under this topology.

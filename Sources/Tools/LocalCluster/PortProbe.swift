@@ -1,3 +1,4 @@
+import Configuration
 import Glibc
 import Synchronization
 
@@ -22,6 +23,10 @@ package enum PortProbe {
             return bind(descriptor, generic, socklen_t(bytes.count)) == 0 ? 0 : errno
         }
     }
+}
+
+extension Listener {
+    var isTaken: Bool { PortProbe.blocker(address, port) == EADDRINUSE }
 }
 
 /// Keeps two new clusters from choosing the same ports. It holds a name in the abstract namespace of Unix sockets for

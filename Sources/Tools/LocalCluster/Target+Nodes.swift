@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Faults
 
 extension Target {

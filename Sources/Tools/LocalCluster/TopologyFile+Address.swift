@@ -1,4 +1,3 @@
-import Configuration
 import Glibc
 
 /// Reads a node's address.
@@ -14,7 +13,7 @@ extension TopologyFile {
         return text
     }
 
-    static func isNumericAddress(_ text: String) -> Bool {
+    package static func isNumericAddress(_ text: String) -> Bool {
         var four = in_addr()
         var six = in6_addr()
         return inet_pton(AF_INET, text, &four) == 1 || inet_pton(AF_INET6, text, &six) == 1

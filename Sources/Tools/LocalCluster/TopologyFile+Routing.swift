@@ -1,5 +1,4 @@
 import ClearingModel
-import Configuration
 import Text
 
 /// Reads the placement of replicas and participants, which `cluster create` usually writes. Writes topology files.

@@ -1,5 +1,5 @@
 import ClearingModel
-import Configuration
+import FoundationEssentials
 import Glibc
 import Text
 
@@ -165,13 +165,16 @@ package enum TopologyFile {
     }
 
     /// - Parameter elseSave: what to do if the file is not text.
-    static func readText(
+    package static func readText(
         _ path: String, what: String, elseSave: String = "save it as text in UTF-8"
     ) throws(ConfigurationError) -> String {
-        guard let text = FileStore.read(path) else {
+        let text: String
+        do {
+            text = String(decoding: try Data(contentsOf: URL(filePath: path)), as: UTF8.self)
+        } catch {
+            let reason = access(path, R_OK) == 0 ? "it is no file" : String(cString: strerror(errno))
             throw ConfigurationError(
-                file: path, problem: "the \(what) cannot be read: \(String(cString: strerror(errno)))",
-                remedy: "check the path")
+                file: path, problem: "the \(what) cannot be read: \(reason)", remedy: "check the path")
         }
         // U+FFFD stands for bytes that are not UTF-8.
         if text.unicodeScalars.contains(where: { $0 == "\u{FFFD}" || $0 == "\0" }) {

@@ -19,6 +19,10 @@ package struct TopologyPlan: Hashable, Sendable {
     /// Participants that belong to a chosen shard.
     package var pins: [SlotMap.Pin]?
 
+    package init(shards: Int, replicas: Int, nodes: [PlannedNode]) {
+        (self.shards, self.replicas, self.nodes) = (shards, replicas, nodes)
+    }
+
     /// Makes the complete topology, which nodes and clients read.
     ///
     /// - Parameters:
@@ -69,6 +73,10 @@ package struct PlannedNode: Hashable, Sendable {
     package var port: UInt16?
     package var adminPort: UInt16?
 
+    package init(id: NodeID, city: String, dataCentre: String) {
+        (self.id, self.city, self.dataCentre) = (id, city, dataCentre)
+    }
+
     var site: Site { Site(city: city, dataCentre: dataCentre) }
 }
 
@@ -76,22 +84,26 @@ package struct Site: Hashable, Sendable {
     package var city: String
     package var dataCentre: String
 
+    package init(city: String, dataCentre: String) { (self.city, self.dataCentre) = (city, dataCentre) }
+
     /// Each site once, in the order in which they come first.
-    static func distinct(_ sites: [Site]) -> [Site] {
+    package static func distinct(_ sites: [Site]) -> [Site] {
         sites.reduce(into: []) { found, site in if !found.contains(site) { found.append(site) } }
     }
 }
 
 /// The ports of a local cluster. Nodes listen on `base + 1`, `base + 2` and so on. The admin ports follow in the same
 /// way, from the next multiple of ten. For example, node 3 has the ports 7403 and 7413.
-struct PortBlock {
-    static let firstBase: UInt16 = 7400
+package struct PortBlock {
+    package static let firstBase: UInt16 = 7400
     let base: UInt16
     let nodes: Int
 
+    package init(base: UInt16, nodes: Int) { (self.base, self.nodes) = (base, nodes) }
+
     private var width: Int { (nodes + 10) / 10 * 10 }
     /// The number of ports in the block.
-    var length: Int { 2 * width }
-    func port(_ index: Int) -> UInt16 { base + UInt16(index + 1) }
-    func adminPort(_ index: Int) -> UInt16 { base + UInt16(width + index + 1) }
+    package var length: Int { 2 * width }
+    package func port(_ index: Int) -> UInt16 { base + UInt16(index + 1) }
+    package func adminPort(_ index: Int) -> UInt16 { base + UInt16(width + index + 1) }
 }

@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Glibc
 
 /// What is checked before the first process starts, so that the user does not wait for nodes that cannot work.
@@ -36,7 +37,7 @@ extension Workspace {
     /// An address on which a node should listen, and on which another process does.
     private struct TakenPort {
         var node: UInt32
-        var listener: ClusterState.Listener
+        var listener: Listener
     }
 
     /// Says who uses these ports, and what to type.

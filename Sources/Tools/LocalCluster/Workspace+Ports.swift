@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Text
 
 /// The ports of a cluster that exists already. Its nodes and clients read them from `topology.yaml`.

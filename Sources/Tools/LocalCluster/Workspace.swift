@@ -1,4 +1,5 @@
 import ClearingModel
+import Configuration
 import Glibc
 import Text
 
@@ -23,7 +24,7 @@ package struct Workspace: Hashable, Sendable {
     /// - Parameter path: the value of `--dir`. The default is `$SUANPAN_DIR`, and then `./.suanpan`.
     package init(path: String? = nil) {
         let named = path ?? getenv("SUANPAN_DIR").map { String(cString: $0) } ?? ".suanpan"
-        root = Self.absolute(named.isEmpty ? ".suanpan" : named)
+        root = absolutePath(named.isEmpty ? ".suanpan" : named)
     }
 
     package var stateFile: String { "\(root)/cluster.json" }
@@ -125,17 +126,5 @@ package struct Workspace: Hashable, Sendable {
             throw .file(path: path, action: "lock", code: code)
         }
         return descriptor
-    }
-
-    static func absolute(_ path: String) -> String {
-        var path = path
-        while path.count > 1, path.hasSuffix("/") { path.removeLast() }
-        if path.hasPrefix("/") { return path }
-        while path.hasPrefix("./") { path.removeFirst(2) }
-        guard let buffer = getcwd(nil, 0) else { return path }
-        defer { free(buffer) }
-        let current = String(cString: buffer)
-        if path == "." || path.isEmpty { return current }
-        return current == "/" ? "/\(path)" : "\(current)/\(path)"
     }
 }

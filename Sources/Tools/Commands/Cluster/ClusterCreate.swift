@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import Configuration
 import LocalCluster
 import Text
 

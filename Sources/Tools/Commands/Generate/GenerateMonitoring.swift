@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClearingModel
+import Configuration
 import LocalCluster
 
 // The files for monitoring belong together, so they have one folder.

@@ -1,6 +1,7 @@
 import ArgumentParser
 import ClearingModel
 import CommandSupport
+import Configuration
 import Embedded
 import Glibc
 import LocalCluster

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClearingModel
+import Configuration
 import Embedded
 import LocalCluster
 
