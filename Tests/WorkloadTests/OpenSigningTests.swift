@@ -18,8 +18,7 @@ struct OpenSigningTests {
         let cluster = try LoopbackCluster(
             nodes: 1, shards: 1, behaviour: .init(bankTime: .milliseconds(500), firstAnswer: refusal))
         defer { try? cluster.stop() }
-        let client = try SuanpanClient(
-            topology: cluster.topology, credentials: try cluster.credentials([.participant(ParticipantID(1))]))
+        let client = try cluster.client()
         defer { client.close() }
         let signing = Instruction.sign(
             payment(17, 1, 0, sequence: 42, instructing: 1).id, paying: 0, currency: 156, to: ParticipantID(1),

@@ -174,7 +174,7 @@ struct SuanpanClientTests {
 
 extension LoopbackCluster {
     /// A client of participant 1.
-    fileprivate func client(timeout: Duration = .seconds(10)) throws -> SuanpanClient {
+    func client(timeout: Duration = .seconds(10)) throws -> SuanpanClient {
         let identity = ClientIdentity(credentials: try credentials([.participant(ParticipantID(1))]))
         return try SuanpanClient(topology: topology, identities: [identity], timeout: timeout)
     }

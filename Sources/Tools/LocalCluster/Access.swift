@@ -52,8 +52,7 @@ package enum Access {
         return agents.first { workspace.certificates.participants.contains($0) } ?? first
     }
 
-    /// The certificates of these participants, as far as they are in the workspace and valid. For a
-    /// load.
+    /// The certificates of these participants, as far as they are in the workspace and valid. For a load.
     package static func identities(_ participants: [ParticipantID], _ workspace: Workspace) -> [ClientIdentity] {
         var identities: [ClientIdentity] = []
         for participant in workspace.certificates.participants where participants.contains(participant) {
@@ -106,16 +105,10 @@ package enum Access {
         return ClientIdentity(credentials: credentials, participants: participants, renew: load)
     }
 
-    private static func client(
-        _ workspace: Workspace, _ name: String, _ timeout: Duration
-    ) throws -> SuanpanClient {
-        guard timeout > .zero, timeout <= .seconds(86_400) else {
-            throw FlagError("--timeout is out of range: give 1ms to 24h")
-        }
+    private static func client(_ workspace: Workspace, _ name: String, _ timeout: Duration) throws -> SuanpanClient {
         let topology = try workspace.topology()
         try workspace.requireRunning()
-        return try SuanpanClient(
-            topology: topology, identities: [identity(name, workspace)], timeout: timeout)
+        return try SuanpanClient(topology: topology, identities: [identity(name, workspace)], timeout: timeout)
     }
 }
 

@@ -74,7 +74,7 @@ struct PaymentShow: AsyncParsableCommand {
 }
 
 /// What `suanpan payment` shows besides the outcome. A voided id has no body, and a creditor may not see every one.
-package struct PaymentDetails: Encodable {
+private struct PaymentDetails: Encodable {
     let debtor, instructing: ParticipantID
     var creditor, authoriser: ParticipantID?
     /// In minor units.
@@ -90,7 +90,7 @@ package struct PaymentDetails: Encodable {
     /// The payment that has paid for the purchase after this one had failed.
     var paidBy: String?
 
-    package init(_ id: TransactionID, _ record: Instruction?, _ outcome: Outcome?) {
+    init(_ id: TransactionID, _ record: Instruction?, _ outcome: Outcome?) {
         (debtor, instructing) = (id.debtor, id.instructing)
         guard let record, record.kind != .queryOrVoid else { return }
         func given(_ number: UInt64) -> UInt64? { number == 0 ? nil : number }
@@ -116,7 +116,7 @@ package struct PaymentDetails: Encodable {
 
     var parties: [ParticipantID] { [debtor, instructing] + [creditor].compactMap { $0 } }
 
-    package func text(_ names: ParticipantNames) -> String {
+    func text(_ names: ParticipantNames) -> String {
         let response = authoriser.map { "\(authorisation ?? ""); authoriser \(names.label($0))" }
         let rows: [(String, String?)] = [
             ("amount", amount.map { "\(Money($0, currency: currency ?? 0))" }), ("debtor", names.label(debtor)),
