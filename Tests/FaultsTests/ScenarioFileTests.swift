@@ -202,15 +202,9 @@ struct ScenarioFileTests {
         ("name: a\ncluster: ▸{nodes: 5, sites: 3x2}\nfaults: []", "6 data centres", "add nodes"),
         ("name: a\ncluster: ▸{nodes: 3, replicas: 5}\nfaults: []", "5 replicas on 3 nodes", "odd number"),
         ("name: a\nload: {mix: ▸all}\nfaults: []", "mix is 'all'", "clearing"),
-        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: ▸[bank]}", "cannot be drawn", "'faults'"),
         ("name: a\nwindows: ▸500ms\nfaults: []", "whole seconds", "1s"),
         ("name: a\nload: {steady: ▸0s}\nfaults: []", "steady is '0s'", "above zero"),
         ("name: a\nexpect: {▸kil: {outage: 1s}}\nfaults: []", "unknown key 'kil'", "'kill'"),
-        ("name: a\nfaults: []\nrandom: ▸{every: 5s}", "cannot go with 'faults'", "keep one"),
-        ("name: a\nrandom: ▸{every: 5s}", "has no 'cluster'", "cluster: {nodes: 3, shards: 6}"),
-        ("name: a\ncluster: {nodes: 3}\nrandom: {profile: ▸most}", "profile is 'most'", "minority, site, disk, all"),
-        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: [kill, ▸partiton]}", "no fault 'partiton'", "'partition'"),
-        ("name: a\ncluster: {nodes: 3}\nrandom: {kinds: ▸[wipe], profile: all}", "payments would be lost", "minority"),
     ]
 
     @Test(arguments: wrongTops)
@@ -224,18 +218,5 @@ struct ScenarioFileTests {
             let example = error.remedy.split(separator: "\n").dropFirst().joined(separator: "\n")
             #expect(try read(example).steps.count == 2, "\(error)")
         }
-    }
-
-    @Test func faultsThatAreDrawnFromTheText() throws {
-        let text = "version: 1\nname: a\ncluster: {nodes: 3, shards: 6}\n"
-        let random = text + "random: {kinds: [kill, partition], every: 4s, atOnce: 1, profile: minority, for: 40s}\n"
-        let scenario = try read(random)
-        #expect(scenario.steps.count > 3 && scenario.plannedEnd < 46)
-        #expect(scenario.steps.allSatisfy { [.kill, .partition].contains($0.fault.kind) })
-        #expect(try read(random) == scenario)
-        #expect(try read(random.replacing("40s", with: "41s")).steps != scenario.steps)
-        let seeded = try read(text + "random: {seed: 7}\n")
-        #expect(try read("# Another text.\n" + text + "random: {seed: 7}\n").steps == seeded.steps)
-        #expect(try read(scenario.yaml) == scenario)
     }
 }

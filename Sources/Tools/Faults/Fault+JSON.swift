@@ -1,4 +1,5 @@
 import Configuration
+import Text
 
 extension Fault {
     private static let example = #"{"kill": "3"}"#
@@ -36,7 +37,14 @@ extension Fault.Kind {
             if UInt32(name) != nil {
                 throw key.error("'\(name)' has no key", "write several nodes in brackets, as in [3, 4]")
             }
-            kinds.append(try Self(key, or: others))
+            guard let kind = Self(rawValue: name) else {
+                let known = Self.allCases.map(\.rawValue)
+                let near = Spelling(name).closest(of: known + others, name: { $0 })
+                throw key.error(
+                    "there is no fault '\(name)'",
+                    near.map { "did you mean '\($0)'?" } ?? "known faults: \(known.joined(separator: ", "))")
+            }
+            kinds.append(kind)
             if kinds.count > 1 { throw key.error("'\(name)' is a second fault", "write it in a line of its own") }
         }
         guard let kind = kinds.first else { throw block.error("no fault is given", "write one, as in \(example)") }

@@ -26,8 +26,7 @@ extension Scenario {
         scenario.cluster = cluster
         scenario.load.rate = rate
         var draw = FaultDraw(seed: seed, profile: profile, cluster: cluster)
-        draw.length = seconds - scenario.load.steady
-        scenario.steps = draw.steps(from: scenario.load.steady)
+        scenario.steps = draw.steps(from: scenario.load.steady, to: seconds)
         return scenario
     }
 }
@@ -39,7 +38,7 @@ extension Scenario {
 ///                      └─ kill of node 3 ─┘
 ///
 /// With the profile `all`, each fault has a victim of its own, which may be any nodes.
-struct FaultDraw {
+private struct FaultDraw {
     /// How long faults last, in milliseconds. After an election timeout of 150 to 600 ms other nodes elect a leader. So
     /// some faults end before that, some meanwhile, and some later.
     private static let lengths = [100...149, 150...600, 601...1_500, 1_501...3_000]
@@ -48,18 +47,14 @@ struct FaultDraw {
     private static let longestRound = 6_000
 
     /// The kinds that can be drawn. Every seed would give other faults if this list changed.
-    static let known: [Fault.Kind] = [
+    private static let known: [Fault.Kind] = [
         .kill, .pause, .powerOff, .partition, .slow, .reset, .disk, .clock, .restart, .wipe,
     ]
 
-    var kinds: [Fault.Kind]
-    /// About how many seconds pass from one round to the next.
-    var every = 5.0
-    /// The most faults of one round.
-    var atOnce = 2
-    /// From the baseline to the end of the last fault, in seconds.
-    var length = 30.0
+    /// About how many milliseconds pass from one round to the next, and the most faults of one round.
+    private static let (every, atOnce) = (5_000, 2)
 
+    private var kinds: [Fault.Kind]
     private let profile: Scenario.Profile
     private let cluster: Scenario.Cluster
     private let nodes: [NodeID]
@@ -76,18 +71,16 @@ struct FaultDraw {
             case .site: [.kill, .pause, .powerOff, .partition, .slow, .reset]
             case .disk: [.disk, .wipe]
             }
-        if !mayWipe { kinds.removeAll { $0 == .wipe } }
+        // Enough replicas of all payments must be left if a victim loses its disks.
+        if profile == .all || cluster.replicas == 1 { kinds.removeAll { $0 == .wipe } }
         // A single node has no links.
         if nodes.count == 1 { kinds.removeAll { $0.part == .links } }
     }
 
-    /// Whether enough replicas of all payments are left if a victim loses its disks.
-    var mayWipe: Bool { (profile == .minority || profile == .disk) && cluster.replicas > 1 }
-
-    mutating func steps(from steady: Double) -> [Scenario.Step] {
+    mutating func steps(from steady: Double, to end: Double) -> [Scenario.Step] {
         var steps: [Scenario.Step] = []
         var begin = Int((steady * 1_000).rounded(.up)) + number(in: 0...1_000)
-        let lastBegin = Int((steady + length) * 1_000) - Self.longestRound
+        let lastBegin = Int(end * 1_000) - Self.longestRound
         // The step of the last round that ends last.
         var awaited: (number: Int, end: Int)?
         repeat {
@@ -105,7 +98,7 @@ struct FaultDraw {
                 if start + hit.length > last.end { last = (step.number, start + hit.length) }
             }
             awaited = last
-            begin = max(last.end, begin + Int(every * 10) * number(in: 50...150))
+            begin = max(last.end, begin + Self.every / 100 * number(in: 50...150))
         } while begin <= lastBegin
         return steps
     }
@@ -128,7 +121,7 @@ extension FaultDraw {
     }
 
     private mutating func round() -> [Hit] {
-        let count = number(in: 1...atOnce)
+        let count = number(in: 1...Self.atOnce)
         var victim = victim(isAlone: count == 1)
         var hits: [Hit] = []
         while hits.count < count {

@@ -16,7 +16,7 @@ package enum ScenarioFile {
     package static func read(_ text: String, file: String) throws(ConfigurationError) -> Scenario {
         let top = try YAMLValue.top(
             text, file: file, "the scenario", required: ["name"],
-            optional: ["cluster", "load", "banks", "subscribers", "windows", "faults", "random", "expect", "mayStop"],
+            optional: ["cluster", "load", "banks", "subscribers", "windows", "faults", "expect", "mayStop"],
             example: example)
         var scenario = Scenario(name: try name(try top.required("name")), about: about(text))
         if let value = top["cluster"] { scenario.cluster = try cluster(value) }
@@ -33,13 +33,7 @@ package enum ScenarioFile {
         if let value = top["expect"] { scenario.limits = try limits(value) }
         if let value = top["mayStop"] { scenario.mayStop = try value.flag("mayStop") }
         if let faults = top["faults"] {
-            if let random = top["random"] {
-                throw random.error("'random' cannot go with 'faults'", "keep one of the two")
-            }
             scenario.steps = try StepReader.read(faults, of: scenario)
-        } else if let random = top["random"] {
-            var draw = try draw(random, text: text, cluster: scenario.cluster)
-            scenario.steps = draw.steps(from: scenario.load.steady)
         } else if load.seconds == nil, load.payments == nil {
             throw top.whole.error(
                 "the scenario has no 'faults', and its load has no end",
@@ -139,41 +133,6 @@ package enum ScenarioFile {
         }
         return limits
     }
-
-    /// `random: {kinds: [kill, partition], every: 5s, atOnce: 2, profile: minority, for: 30s, seed: 7}`. Each key may
-    /// be left out. Without a seed, the same text always gives the same faults.
-    private static func draw(
-        _ value: YAMLValue, text: String, cluster: Scenario.Cluster?
-    ) throws(ConfigurationError) -> FaultDraw {
-        let block = try value.block("'random'", keys: ["kinds", "every", "atOnce", "profile", "for", "seed"])
-        guard let cluster else {
-            throw value.error(
-                "'random' chooses among nodes and cities, but the file has no 'cluster'",
-                "add for example 'cluster: {nodes: 3, shards: 6}'")
-        }
-        let profile: Scenario.Profile = try block["profile"]?.choice("profile") ?? .minority
-        // FNV-1a, of 64 bits.
-        var seed: UInt64 = text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-        if let value = block["seed"] { seed = try value.number("seed", in: 0...UInt64.max) }
-        var draw = FaultDraw(seed: seed, profile: profile, cluster: cluster)
-        if let value = block["kinds"] {
-            draw.kinds = []
-            for item in try value.list("kinds") { draw.kinds.append(try Fault.Kind(item)) }
-            guard !draw.kinds.isEmpty else { throw value.error("'kinds' is empty", "name some, or leave 'kinds' out") }
-            if let other = draw.kinds.first(where: { !FaultDraw.known.contains($0) }) {
-                throw value.error("'\(other.rawValue)' cannot be drawn", "list such faults under 'faults'")
-            }
-            guard !draw.kinds.contains(.wipe) || draw.mayWipe else {
-                throw value.error(
-                    "payments would be lost if several disks were wiped at one time",
-                    "leave 'wipe' out, or choose the profile minority and 3 replicas")
-            }
-        }
-        if let value = block["every"] { draw.every = try value.seconds("every") }
-        if let value = block["atOnce"] { draw.atOnce = try value.number("atOnce", in: 1...4) }
-        if let value = block["for"] { draw.length = try value.seconds("for") }
-        return draw
-    }
 }
 
 extension YAMLValue {
@@ -196,22 +155,5 @@ extension YAMLValue {
             throw error("\(what) is '\(text)'", "give a time above zero with its unit, as in 800ms, 5s or 2m")
         }
         return seconds
-    }
-}
-
-extension Fault.Kind {
-    /// Reads the name of a fault.
-    ///
-    /// - Parameter others: names that the user may have meant, too.
-    init(_ value: YAMLValue, or others: [String] = []) throws(ConfigurationError) {
-        let name = try value.text("a fault")
-        guard let kind = Self(rawValue: name) else {
-            let known = Self.allCases.map(\.rawValue)
-            let near = Spelling(name).closest(of: known + others, name: { $0 })
-            throw value.error(
-                "there is no fault '\(name)'",
-                near.map { "did you mean '\($0)'?" } ?? "known faults: \(known.joined(separator: ", "))")
-        }
-        self = kind
     }
 }

@@ -1,3 +1,4 @@
+import Audit
 import Experiments
 import TestKit
 import Testing
@@ -20,7 +21,7 @@ struct ResultTests {
             run.processes.append(ProcessFigures(name: "node-\(node)", use: use))
         }
         (run.host.user, run.host.system, run.host.idle) = (5_000_000_000, 4_000_000_000, 30_000_000_000)
-        run.audit = .init(verdict: "valid", acknowledged: 1, lost: 0, duplicated: 0, balances: true, problems: [])
+        run.audit = AuditReport()
         return run
     }
 

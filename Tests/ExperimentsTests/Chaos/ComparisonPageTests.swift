@@ -12,7 +12,7 @@ struct ComparisonPageTests {
     @Test func betterAndWorse() {
         let quick = EvaluationSample.run([EvaluationSample.fault(outages: [50])])
         var slow = EvaluationSample.run([EvaluationSample.fault(outages: [900])])
-        slow.audit?.lost = 2
+        slow.audit?.missing = 2
         slow.conditions["machine"] = "another"
         let html = page(quick, slow)
         #expect(PageTags.problems(ofReport: html) == [])

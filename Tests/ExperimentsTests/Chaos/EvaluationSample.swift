@@ -1,3 +1,4 @@
+import Audit
 import Experiments
 import Faults
 import Workload
@@ -9,7 +10,7 @@ enum EvaluationSample {
         var run = RunRecord(
             Scenario(name: "leader-lost"),
             nodes: [UInt32](1...6).map { id in
-                RunRecord.Node(id: id, city: ["Beijing", "Shanghai", "Shenzhen"][Int(id) % 3], dataCentre: "1")
+                RunRecord.Node(id: id, city: ["Beijing", "Shanghai", "Shenzhen"][Int(id) % 3])
             },
             shards: 12)
         run.command = "suanpan chaos run leader-lost.yaml"
@@ -20,8 +21,8 @@ enum EvaluationSample {
             return tenth
         }
         (run.load.sent, run.accepted, run.faults) = (300_000, 300_000, faults)
-        run.audit = RunRecord.Audit(
-            verdict: "valid", acknowledged: 300_000, lost: 0, duplicated: 0, balances: true, problems: [])
+        run.audit = AuditReport()
+        run.audit?.acknowledged = 300_000
         return run
     }
 

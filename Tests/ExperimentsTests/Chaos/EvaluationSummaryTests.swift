@@ -57,7 +57,7 @@ struct EvaluationSummaryTests {
         // A run that was not evaluated to its end proves nothing, and a failed one the contrary.
         ten.add(EvaluationSample.evaluated { $0.audit = nil }, in: "runs/11")
         #expect(words(ten).contains(claim))
-        ten.add(EvaluationSample.evaluated { $0.audit?.lost = 1 }, in: "runs/12")
+        ten.add(EvaluationSample.evaluated { $0.audit?.missing = 1 }, in: "runs/12")
         #expect(!words(ten).contains("without a failure"))
     }
 
@@ -70,7 +70,7 @@ struct EvaluationSummaryTests {
         #expect(runs.verdict == .inconclusive)
         let lost = EvaluationSample.evaluated {
             $0.seed = 42
-            $0.audit?.lost = 1
+            $0.audit?.missing = 1
         }
         runs.add(lost, in: "runs/3")
         #expect(runs.verdict == .failed && runs.text.hasPrefix("3 runs: 1 valid, 1 inconclusive, 1 failed\n"))

@@ -94,7 +94,7 @@ struct EvaluationTextTests {
     @Test func junit() {
         var run = Self.run
         run.scenario.name = "a<b & \"c\""
-        run.audit?.lost = 3
+        run.audit?.missing = 3
         run.faults[0].text = "kill"
         run.faults[1].text = "a\u{1}b"
         run.scenario.limits[.kill] = Scenario.Limit(outage: 0.05)

@@ -1,3 +1,4 @@
+import Audit
 import Experiments
 import Faults
 import Testing
@@ -6,8 +7,11 @@ import Testing
 struct EvaluationVerdictTests {
     private func evaluated(_ change: (inout RunRecord) -> Void) -> Evaluation { EvaluationSample.evaluated(change) }
 
-    private func audit(_ verdict: String, _ problems: [String]) -> RunRecord.Audit {
-        RunRecord.Audit(verdict: verdict, acknowledged: 0, lost: 0, duplicated: 0, balances: true, problems: problems)
+    private func audit(_ verdict: AuditVerdict, _ problems: [String]) -> AuditReport {
+        var report = AuditReport()
+        report.verdict = verdict
+        if verdict == .unknown { report.unchecked = problems } else { report.problems = problems }
+        return report
     }
 
     @Test func everythingWentWell() {
@@ -17,11 +21,11 @@ struct EvaluationVerdictTests {
     }
 
     @Test func wrongBooksFail() {
-        let lost = evaluated { $0.audit?.lost = 1_200 }
+        let lost = evaluated { $0.audit?.missing = 1_200 }
         #expect(lost.verdict == .failed && lost.verdict.exitCode == 1 && lost.reasons == ["payments lost: 1,200"])
         #expect(evaluated { $0.audit?.duplicated = 1 }.reasons == ["payments duplicated: 1"])
-        #expect(evaluated { $0.audit?.balances = false }.reasons == ["the ledger does not balance"])
-        let other = evaluated { $0.audit = audit("invalid", ["shard 3\nis wrong", "more"]) }
+        #expect(evaluated { $0.audit?.imbalance = 1 }.reasons == ["the ledger does not balance"])
+        let other = evaluated { $0.audit = audit(.invalid, ["shard 3\nis wrong", "more"]) }
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])
     }
 
@@ -87,7 +91,7 @@ struct EvaluationVerdictTests {
         #expect(evaluated(stopped).verdict == .valid)
         let wrong = evaluated {
             stopped(&$0)
-            $0.audit?.lost = 1
+            $0.audit?.missing = 1
         }
         #expect(wrong.verdict == .failed)
     }
@@ -96,7 +100,7 @@ struct EvaluationVerdictTests {
         let unchecked = evaluated { $0.audit = nil }
         #expect(unchecked.verdict == .unknown && unchecked.verdict.exitCode == 2)
         #expect(unchecked.reasons == ["the ledger was not audited"])
-        let incomplete = evaluated { $0.audit = audit("unknown", ["node 2 has no log"]) }
+        let incomplete = evaluated { $0.audit = audit(.unknown, ["node 2 has no log"]) }
         #expect(incomplete.reasons == ["the audit could not check everything: node 2 has no log"])
         #expect(evaluated { $0.unknown = 3 }.reasons == ["payments without an outcome, even after a query: 3"])
         #expect(evaluated { $0.interrupted = true }.verdict == .unknown)
@@ -134,7 +138,7 @@ struct EvaluationVerdictTests {
         func evaluated(lost: UInt64, unknown: UInt64) -> Evaluation {
             self.evaluated {
                 $0.load.generatorLimited = true
-                $0.audit?.lost = lost
+                $0.audit?.missing = lost
                 $0.unknown = unknown
             }
         }

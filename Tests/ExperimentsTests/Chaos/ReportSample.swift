@@ -1,3 +1,4 @@
+import Audit
 import Experiments
 import Faults
 import Workload
@@ -27,7 +28,7 @@ struct ReportSample {
             Scenario(name: "city-lost-at-peak\(outside)", about: "A city loses its power at the peak.\(outside)"),
             nodes: (0..<nodes).map { node in
                 let city = ["Beijing", "Shanghai", "Shenzhen"][node % 3]
-                return RunRecord.Node(id: UInt32(node + 1), city: city + outside, dataCentre: "\(city)-A\(outside)")
+                return RunRecord.Node(id: UInt32(node + 1), city: city + outside)
             },
             shards: shards)
         (record.seed, record.started, record.scenario.load.rate) = (7, 1_797_624_311_177, rate)
@@ -127,8 +128,8 @@ struct ReportSample {
             record.tenths.append(tenth)
         }
         record.accepted = record.load.sent
-        record.audit = RunRecord.Audit(
-            verdict: "valid", acknowledged: record.accepted, lost: 0, duplicated: 0, balances: true,
-            problems: outside.isEmpty ? [] : [outside])
+        var audit = AuditReport()
+        (audit.acknowledged, audit.problems) = (record.accepted, outside.isEmpty ? [] : [outside])
+        record.audit = audit
     }
 }

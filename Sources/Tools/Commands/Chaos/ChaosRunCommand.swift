@@ -38,8 +38,8 @@ struct ChaosRunCommand: AsyncParsableCommand {
     @OptionGroup var output: EvaluationOutput
 
     func run() async throws {
-        if let count, output.hasFiles || (out != nil && count > 1) {
-            throw FlagError("--out, --report and --junit are for one run: leave out --count")
+        if let count, output.junit != nil || (out != nil && count > 1) {
+            throw FlagError("--out and --junit are for one run: leave out --count")
         }
         try output.check()
         let seed = draw.firstSeed

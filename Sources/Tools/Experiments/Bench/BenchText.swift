@@ -50,7 +50,7 @@ package enum BenchText {
     }
 
     private static func verdict(_ run: RunRecord) -> [String] {
-        ["\(Int(run.load.generatorBusy * 100))%", run.audit?.verdict ?? "-", Evaluation(run).verdict.rawValue]
+        ["\(Int(run.load.generatorBusy * 100))%", run.audit?.verdict.rawValue ?? "-", Evaluation(run).verdict.rawValue]
     }
 
     /// What helps to interpret the figures.

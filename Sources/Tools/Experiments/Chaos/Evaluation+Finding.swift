@@ -42,10 +42,10 @@ extension Evaluation {
         private static func ledgerErrors(_ run: RunRecord) -> [Finding] {
             guard let audit = run.audit else { return [] }
             var texts: [String] = []
-            if audit.lost > 0 { texts.append("payments lost: \(audit.lost.grouped)") }
+            if audit.missing > 0 { texts.append("payments lost: \(audit.missing.grouped)") }
             if audit.duplicated > 0 { texts.append("payments duplicated: \(audit.duplicated.grouped)") }
-            if !audit.balances { texts.append("the ledger does not balance") }
-            if audit.verdict == "invalid" {
+            if audit.imbalance != 0 { texts.append("the ledger does not balance") }
+            if audit.verdict == .invalid {
                 texts.append("the audit found errors\(audit.problems.first.map { ", first: \($0)" } ?? "")")
             }
             return texts.map { Finding(.failed, $0) }
@@ -101,8 +101,8 @@ extension Evaluation {
             var findings: [Finding] = []
             if run.interrupted { findings.append(Finding(.unknown, "the run was interrupted")) }
             if let audit = run.audit {
-                if audit.verdict != "valid", audit.verdict != "invalid" {
-                    let why = audit.problems.first.map { ": \($0)" } ?? ""
+                if audit.verdict == .unknown {
+                    let why = audit.unchecked.first.map { ": \($0)" } ?? ""
                     findings.append(Finding(.unknown, "the audit could not check everything\(why)"))
                 }
             } else {

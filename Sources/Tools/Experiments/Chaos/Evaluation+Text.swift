@@ -26,7 +26,8 @@ extension Evaluation {
         return parts.joined(separator: "\n").wrapped(columns: 80)
     }
 
-    private var title: String {
+    /// What was tested.
+    var title: String {
         let cities = Set(run.nodes.map(\.city)).count
         let spread = cities > 1 ? " in \(cities) cities" : ""
         let seconds = Int((run.tenths.last?.end ?? 0).rounded())
@@ -49,8 +50,8 @@ extension Evaluation {
     var checked: String {
         guard let audit = run.audit else { return "nothing" }
         return
-            "\(audit.acknowledged.grouped) acknowledged: \(audit.lost.grouped) lost, "
-            + "\(audit.duplicated.grouped) duplicated, ledger \(audit.balances ? "balanced" : "not balanced")"
+            "\(audit.acknowledged.grouped) acknowledged: \(audit.missing.grouped) lost, "
+            + "\(audit.duplicated.grouped) duplicated, ledger \(audit.imbalance == 0 ? "balanced" : "not balanced")"
     }
 
     /// Says for which faults the same late payments count. `nil` = for none.

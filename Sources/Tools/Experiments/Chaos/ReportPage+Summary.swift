@@ -9,10 +9,11 @@ extension ReportPage {
         let lead: [Markup] = conclusions.map { "<p class='lead'>\($0)</p>\n" }
         let about: Markup = run.scenario.about.isEmpty ? "" : "<p class='soft'>\(run.scenario.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
+        let setting = [evaluation.title, WallTime(milliseconds: run.started).minute, run.conditions["machine"]]
         return """
             <h1>\(Mark.verdict(evaluation.verdict.rawValue)) \(run.name)</h1>
             \(lead)\(about)<code class='command'>\(run.command)</code>
-            <p class='soft'>\(setting(run))</p>
+            <p class='soft'>\(setting.compactMap { $0 }.joined(separator: " · "))</p>
             <div class='figures'>
             \(numbers)</div>
 
@@ -28,21 +29,8 @@ extension ReportPage {
         "\(reason.prefix(1).uppercased())\(reason.dropFirst())."
     }
 
-    /// What was tested, where and when.
-    private static func setting(_ run: RunRecord) -> String {
-        let cities = Set(run.nodes.map(\.city)).count
-        let place = cities == 1 ? "in one city" : "in \(cities) cities"
-        var facts = [
-            "\(run.nodes.count.counted("node")) \(place)", run.shards.counted("shard"),
-            "\(run.rate.grouped) TPS (\(run.scenario.load.mix)) for \(Readable.seconds(length(of: run)))",
-        ]
-        if let seed = run.seed { facts.append("seed \(seed)") }
-        facts += [WallTime(milliseconds: run.started).minute, run.conditions["machine"]].compactMap { $0 }
-        return facts.joined(separator: " · ")
-    }
-
     private static func figures(_ run: RunRecord, _ evaluation: Evaluation) -> [(value: String, name: String)] {
-        let lost = run.audit?.lost.grouped ?? "?"
+        let lost = run.audit?.missing.grouped ?? "?"
         let duplicated = run.audit?.duplicated.grouped ?? "?"
         let late = run.tenths.reduce(0) { $0 + $1.overdue }
         let longest = evaluation.rows.compactMap(\.figures.longest).max()

@@ -81,7 +81,7 @@ package struct Experiment: Sendable {
         for node in try await testbed.stop() where record.lastingOutage == nil && !record.interrupted {
             record.failures.append("node \(node) did not shut down cleanly and had to be killed")
         }
-        if let journal { record.audit = RunRecord.Audit(try await testbed.workspace.audit(journal: journal)) }
+        if let journal { record.audit = try await testbed.workspace.audit(journal: journal) }
         return record
     }
 

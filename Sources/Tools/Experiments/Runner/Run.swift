@@ -51,7 +51,7 @@ final class Run {
         timeline = RunTimeline(scenario.steps)
         let nodes = testbed.topology.nodes
         record = RunRecord(
-            scenario, nodes: nodes.map { .init(id: $0.id.rawValue, city: $0.city, dataCentre: $0.dataCentre) },
+            scenario, nodes: nodes.map { .init(id: $0.id.rawValue, city: $0.city) },
             shards: testbed.topology.shardCount)
         logs = (scenario.steps.isEmpty ? [] : nodes).map { node in
             var lines = NodeLogs([node.id], in: testbed.workspace, lines: 0)

@@ -1,3 +1,4 @@
+import Audit
 import Faults
 import Workload
 
@@ -9,11 +10,9 @@ package struct RunRecord: Codable, Sendable {
     package struct Node: Codable, Hashable, Sendable {
         package var id: UInt32
         package var city: String
-        package var dataCentre: String
-        package init(id: UInt32, city: String, dataCentre: String) {
+        package init(id: UInt32, city: String) {
             self.id = id
             self.city = city
-            self.dataCentre = dataCentre
         }
     }
 
@@ -103,27 +102,6 @@ package struct RunRecord: Codable, Sendable {
         }
     }
 
-    package struct Audit: Codable, Hashable, Sendable {
-        /// `valid`, `invalid` or `unknown`.
-        package var verdict: String
-        /// Decisions that were acknowledged to the load. All of them were looked up in the logs.
-        package var acknowledged: UInt64
-        package var lost: UInt64
-        package var duplicated: UInt64
-        package var balances: Bool
-        package var problems: [String]
-        package init(
-            verdict: String, acknowledged: UInt64, lost: UInt64, duplicated: UInt64, balances: Bool, problems: [String]
-        ) {
-            self.verdict = verdict
-            self.acknowledged = acknowledged
-            self.lost = lost
-            self.duplicated = duplicated
-            self.balances = balances
-            self.problems = problems
-        }
-    }
-
     /// The memory of all nodes together, when so many payments were accepted.
     package struct Memory: Codable, Hashable, Sendable {
         package var time: Double
@@ -205,7 +183,7 @@ package struct RunRecord: Codable, Sendable {
     package var lastingOutage: String?
     /// What else has gone wrong. Each of them fails the run.
     package var failures: [String] = []
-    package var audit: Audit?
+    package var audit: AuditReport?
     package var interrupted = false
 
     package init(_ scenario: Scenario, nodes: [Node], shards: Int) {

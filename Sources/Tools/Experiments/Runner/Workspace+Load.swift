@@ -68,12 +68,3 @@ extension Workspace {
         }
     }
 }
-
-extension RunRecord.Audit {
-    package init(_ report: AuditReport) {
-        self.init(
-            verdict: report.verdict.rawValue, acknowledged: report.acknowledged, lost: report.missing,
-            duplicated: report.duplicated, balances: report.imbalance == 0, problems: report.problems + report.unchecked
-        )
-    }
-}
