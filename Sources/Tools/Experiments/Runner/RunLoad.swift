@@ -48,7 +48,10 @@ struct RunLoad {
         configuration.intervalSeconds = 0.1
         configuration.slowMs = { shared.state.withLock { $0.lateLimitMs } }
         configuration.endsWarmUp = { shared.state.withLock { $0.isWarm } }
-        configuration.stops = { shared.isStopped.load(ordering: .relaxed) ? 1 : 0 }
+        // After the plan has ended by itself, a stop would end the wait for the last outcomes.
+        configuration.stops = {
+            shared.isStopped.load(ordering: .relaxed) && shared.state.withLock { $0.isSending } ? 1 : 0
+        }
         configuration.phase = { phase in
             shared.state.withLock { if phase == .measuring { $0.clock = RunClock() } else { $0.isSending = false } }
         }

@@ -34,7 +34,8 @@ extension RunRecord {
     }
 
     var faultFigures: [RunFigure?] {
-        guard !faults.isEmpty else { return [] }
+        // A bank that fails stops no shard.
+        guard faults.contains(where: { $0.kind != .bank }) else { return [] }
         let rows = Evaluation(self).rows.filter(\.isEffective)
         let outages = Evaluation.Outages(rows.map(\.figures.values))
         let recovery = rows.map { $0.recoveryTime ?? .infinity }.max()
