@@ -49,6 +49,15 @@ extension TimedProcesses {
         #expect(try bench.leftovers.isEmpty)
     }
 
+    /// The payments of the dead bank end only seconds after the load, and the run must wait for them.
+    @Test func aBankFailsUntilTheEnd() throws {
+        let bench = try DiskPlace()
+        defer { bench.end() }
+        let outcome = try bench.start("--case", "authorised-dead-bank", "--duration", "2s", "--json").wait(seconds: 120)
+        let load = try #require((outcome.json["runs"] as? [[String: Any]])?.first?["load"] as? [String: Any])
+        #expect(load["unknown"] as? Int == 0 && (load["apart"] as? [String: Any])?["debtorTimeout"] != nil, "\(load)")
+    }
+
     @Test func anInterruptedBenchmark() throws {
         let bench = try DiskPlace()
         defer { bench.end() }

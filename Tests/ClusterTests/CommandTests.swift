@@ -179,7 +179,6 @@ struct CommandTests {
         (["--from", "/no/such.json"], "there is no run in /no/such.json"),
         (["--from", "/dev/null"], "/dev/null has no runs"),
         (["--from", "/dev/null", "--budget", "3m"], "leave out --budget"),
-        (["--compare", "/dev/null"], "--compare takes two files"),
     ])
     func aPlanThatCannotBe(arguments: [String], says: String) throws {
         let outcome = try run(["plan"] + arguments)

@@ -17,7 +17,7 @@ struct AuthorisationTests {
             var generator = try #require(
                 PaymentGenerator(
                     population: GeneratorTests.population, identities: GeneratorTests.everybody, mix: mix,
-                    authorisations: authorisations, responseTimeout: 7, seed: 1, day: BusinessDay(20_000), sequence: 5))
+                    authorisations: authorisations, seed: 1, day: BusinessDay(20_000), sequence: 5))
             var withAuthorisation = 0
             for _ in 0..<2_000 {
                 _ = generator.next()
@@ -29,7 +29,7 @@ struct AuthorisationTests {
                     case .none: false
                     }
                 #expect(payment.authoriser == (isAuthorised ? payment.id.debtor : nil))
-                #expect(payment.timeoutOrReason == (isAuthorised ? 7 : 0) && payment.error == nil)
+                #expect(payment.timeoutOrReason == (isAuthorised ? 30 : 0) && payment.error == nil)
                 if isAuthorised { withAuthorisation += 1 }
             }
             #expect(generator.banksAuthorise == (withAuthorisation > 0))

@@ -39,11 +39,11 @@ struct LoadRunnerTests {
         let live = Mutex<[String]>([])
         configuration.live = { line in live.withLock { $0.append(line) } }
         configuration.journalPath = "/tmp/suanpan-load-\(getpid())-\(batch).journal"
-        configuration.seriesPath = "/tmp/suanpan-load-\(getpid())-\(batch).csv"
+        let intervals = Mutex<[LoadInterval]>([])
+        configuration.interval = { interval in intervals.withLock { $0.append(interval) } }
         configuration.processes = [getpid()]
         defer {
             unlink(configuration.journalPath!)
-            unlink(configuration.seriesPath!)
         }
         let result = try await LoadRunner.run(configuration)
         #expect(result.sent == 2_400 && result.accepted == 2_400 && result.unknown == 0 && result.notSent == 0)
@@ -54,7 +54,7 @@ struct LoadRunnerTests {
         #expect(journal.count == 2_400)
         #expect(Set(journal).count == 2_400)
         #expect(journal.allSatisfy { $0.hasPrefix("{\"id\":\"") && $0.contains("\"outcome\":\"accepted\"") })
-        let series = Self.lines(configuration.seriesPath!)
+        let series = intervals.withLock { $0.csv }.split(separator: "\n")
         #expect(series.count >= 2 && series[0].hasPrefix("second,offered,"))
         #expect(!live.withLock { $0 }.isEmpty)
     }

@@ -1,37 +1,5 @@
 /// Values that belong to another value, such as the latency at each rate. `TimeChart` is for values over time.
 package struct CurveChart {
-    package struct Point: Sendable {
-        package var x: Double
-        /// Infinite values stand at the top.
-        package var y: Double
-
-        package init(_ x: Double, _ y: Double) {
-            self.x = x
-            self.y = y
-        }
-    }
-
-    package struct Series: Sendable {
-        package enum Look: String, Sendable {
-            case dots = "dot"
-            case orangeDots = "dot orange"
-            case blackDots = "dot thin"
-            case blue
-            /// The field inside a closed line.
-            case area
-        }
-
-        package var name: String
-        package var look: Look
-        package var points: [Point]
-
-        package init(_ name: String, _ look: Look, _ points: [Point]) {
-            self.name = name
-            self.look = look
-            self.points = points
-        }
-    }
-
     /// An axis, and how people read its values.
     package struct Axis {
         fileprivate var scale: Scale
@@ -50,28 +18,15 @@ package struct CurveChart {
     private let series: [Series]
     private let x: Axis
     private let y: Axis
-    private var limits: [(value: Double, name: String)] = []
-    private var marks: [(value: Double, name: String)] = []
+    /// A line across, and lines from the top to the bottom.
+    package var limit: (value: Double, name: String)?
+    package var marks: [(value: Double, name: String)] = []
 
     package init(_ title: String, _ series: [Series], x: Axis, y: Axis) {
         self.title = title
         self.series = series
         self.x = x
         self.y = y
-    }
-
-    /// The same chart with a line across.
-    package func with(limit: Double, name: String) -> CurveChart {
-        var chart = self
-        chart.limits.append((limit, name))
-        return chart
-    }
-
-    /// The same chart with a line from the top to the bottom.
-    package func with(mark: Double, name: String) -> CurveChart {
-        var chart = self
-        chart.marks.append((mark, name))
-        return chart
     }
 
     package var markup: Markup {
@@ -88,7 +43,7 @@ package struct CurveChart {
             canvas.draw(beside: y.text(tick), y: pixel(tick) + 4)
         }
         for one in series { canvas.draw(path: path(one), look: one.look.rawValue) }
-        for (value, name) in limits {
+        if let (value, name) = limit {
             canvas.draw("<line class='limit' x2='100%' y1='\(pixel(value))' y2='\(pixel(value))'/>")
             canvas.draw("<text class='above' x='4' y='\(pixel(value) - 4)'>\(name)</text>")
         }
@@ -106,14 +61,13 @@ package struct CurveChart {
 
     private func path(_ series: Series) -> String {
         let places = series.points.map { point in
-            "\(Canvas.column(x.scale.place(point.x))) \(Canvas.row(pixel(point.y)))"
+            "\(Canvas.column(x.scale.place(point.x))) \(Canvas.row(pixel(point.y ?? 0)))"
         }
         guard !places.isEmpty else { return "" }
         return switch series.look {
         // A line of no length with round ends is a dot.
         case .dots, .orangeDots, .blackDots: places.map { "M\($0)h0" }.joined()
-        case .blue: "M\(places.joined(separator: " "))"
-        case .area: "M\(places.joined(separator: " "))z"
+        default: "M\(places.joined(separator: " "))\(series.look == .area ? "z" : "")"
         }
     }
 }

@@ -1,38 +1,5 @@
 /// Values over time, as lines and areas.
 package struct TimeChart {
-    package struct Point: Sendable {
-        package var time: Double
-        /// `nil` = there was none. The line has a gap here.
-        package var value: Double?
-
-        package init(_ time: Double, _ value: Double?) {
-            self.time = time
-            self.value = value
-        }
-    }
-
-    package struct Series: Sendable {
-        package enum Look: String, Sendable {
-            /// Filled down to the axis.
-            case area
-            case thin
-            case blue
-            case orange
-            /// A line up from the axis for each value. The value stands above it, if there is room.
-            case spikes
-        }
-
-        package var name: String
-        package var look: Look
-        package var points: [Point]
-
-        package init(_ name: String, _ look: Look, _ points: [Point]) {
-            self.name = name
-            self.look = look
-            self.points = points
-        }
-    }
-
     /// In pixels.
     private static let height = 120
 
@@ -88,30 +55,30 @@ package struct TimeChart {
         var path = ""
         var isOpen = false
         for point in series.thinnedPoints {
-            let x = Canvas.column(axis.place(point.time))
+            let x = Canvas.column(axis.place(point.x))
             if series.look == .area {
                 // Begins and ends at the bottom.
                 if path.isEmpty { path = "M\(x) \(Canvas.row(pixel(0)))L" }
-                path += "\(x) \(Canvas.row(pixel(point.value ?? 0))) "
-            } else if series.look == .spikes, let value = point.value {
+                path += "\(x) \(Canvas.row(pixel(point.y ?? 0))) "
+            } else if series.look == .spikes, let value = point.y {
                 path += "M\(x) \(Canvas.row(pixel(0)))V\(Canvas.row(pixel(value)))"
-            } else if let value = point.value {
+            } else if let value = point.y {
                 let y = Canvas.row(pixel(value))
                 // The line of no length shows a point that has no neighbours.
                 path += isOpen ? " \(x) \(y)" : "M\(x) \(y)h0L\(x) \(y)"
             }
-            isOpen = point.value != nil
+            isOpen = point.y != nil
         }
         guard series.look == .area, let last = series.points.last else { return path }
-        return "\(path)\(Canvas.column(axis.place(last.time))) \(Canvas.row(pixel(0)))z"
+        return "\(path)\(Canvas.column(axis.place(last.x))) \(Canvas.row(pixel(0)))z"
     }
 
     /// The values above the spikes. Of spikes that stand close together, only the highest has one.
     private func peaks(_ series: Series) -> [Markup] {
         var taken: [Double] = []
-        return series.points.sorted { ($0.value ?? 0) > ($1.value ?? 0) }.compactMap { point -> Markup? in
-            let place = axis.place(point.time)
-            guard let value = point.value, taken.allSatisfy({ abs($0 - place) > 0.06 }) else { return nil }
+        return series.points.sorted { ($0.y ?? 0) > ($1.y ?? 0) }.compactMap { point -> Markup? in
+            let place = axis.place(point.x)
+            guard let value = point.y, taken.allSatisfy({ abs($0 - place) > 0.06 }) else { return nil }
             taken.append(place)
             return "<text class='middle' x='\(Canvas.across(place))' y='\(pixel(value) - 5)'>\(text(value))</text>"
         }
@@ -144,8 +111,8 @@ package struct TimeChart {
     private func ranges(_ series: Series, parts: Double, count: Int) -> [ClosedRange<Double>?] {
         var ranges = [ClosedRange<Double>?](repeating: nil, count: count)
         for point in series.points {
-            guard let value = point.value, value.isFinite else { continue }
-            let place = min(Int(axis.place(point.time) * parts), count - 1)
+            guard let value = point.y, value.isFinite else { continue }
+            let place = min(Int(axis.place(point.x) * parts), count - 1)
             let known = ranges[place] ?? value...value
             ranges[place] = min(known.lowerBound, value)...max(known.upperBound, value)
         }
@@ -153,20 +120,20 @@ package struct TimeChart {
     }
 }
 
-extension TimeChart.Series {
+extension Series {
     /// More points than this are narrower than a screen.
     private static let mostPoints = 1_000
 
     /// The points that are drawn. Of points that would stand in the same position, the lowest and the highest remain.
-    var thinnedPoints: [TimeChart.Point] {
+    var thinnedPoints: [Series.Point] {
         guard points.count > Self.mostPoints else { return points }
         let size = (2 * points.count + Self.mostPoints - 1) / Self.mostPoints
-        return stride(from: 0, to: points.count, by: size).flatMap { first -> [TimeChart.Point] in
+        return stride(from: 0, to: points.count, by: size).flatMap { first -> [Series.Point] in
             let group = points[first..<min(first + size, points.count)]
-            let values = group.filter { $0.value != nil }.sorted { ($0.value ?? 0) < ($1.value ?? 0) }
+            let values = group.filter { $0.y != nil }.sorted { ($0.y ?? 0) < ($1.y ?? 0) }
             guard let low = values.first, let high = values.last else { return [points[first]] }
-            if low.value == high.value { return [low] }
-            return low.time < high.time ? [low, high] : [high, low]
+            if low.y == high.y { return [low] }
+            return low.x < high.x ? [low, high] : [high, low]
         }
     }
 }

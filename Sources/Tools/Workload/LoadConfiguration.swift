@@ -11,16 +11,12 @@ package struct LoadConfiguration: Sendable {
     package var mix = LoadMix.transfers
     package var credits = LoadCredits.mixed
     package var authorisations = LoadAuthorisations.mixed
-    /// How long a bank may take to respond, in units of 100 ms.
-    package var responseTimeout = LoadAuthorisations.usualTimeout
     /// What payers do after a failure, if the load requests authorisations. Their next payments are a part of the
     /// plan's rate. With `nil`, all payers give up.
     package var payers: PayerBehaviour?
     package var seed: UInt64 = 1
     /// The most payments in one request. With 1, each payment has its own request.
     package var batch = 1
-    /// The longest time that a payment waits until its request is full, if `batch` is above 1.
-    package var lingerMilliseconds = 5
     /// The number of connections of each identity, spread over the nodes. With `nil`, one connection to each node.
     package var connections: Int?
     /// The most requests in flight on one connection, and of one shard. With `nil`, a connection has as many as a node
@@ -42,8 +38,6 @@ package struct LoadConfiguration: Sendable {
     package var maximumPending = 1 << 20
     /// New ids have this business day or a later one, because today may have been closed early.
     package var firstDay = BusinessDay.none
-    /// The first sequence number of new ids. With `nil`, the time of day decides, so that two loads use different ids.
-    package var sequence: UInt64?
     /// The payments of this debtor have outcomes and latencies of their own, in `LoadResult.apart`. All other outcomes
     /// and latencies, also those of the intervals, are then without them. Rates and CPU time still count every payment.
     package var apart: ParticipantID?
@@ -53,7 +47,6 @@ package struct LoadConfiguration: Sendable {
     /// If set, the journal stays in memory during the load (56 bytes for each payment), and does not disturb the
     /// measurement. Memory for this number of payments is reserved before the load begins.
     package var journalKept: Int?
-    package var seriesPath: String?
     /// Called once a second with a line of progress, and when the load has to wait.
     package var live: @Sendable (String) -> Void = { _ in }
     /// Called at the end of every interval with its figures. `intervalSeconds` is the length of an interval.
@@ -82,6 +75,8 @@ package struct LoadConfiguration: Sendable {
 
     /// A payment is late if it is sent this much after its intended time.
     static let lateNanoseconds: UInt64 = 10_000_000
+    /// The longest time that a payment waits until its request is full, if `batch` is above 1.
+    static let lingerNanoseconds: UInt64 = 5_000_000
     /// If the generator's thread was busier, it was the bottleneck, not the cluster. Late payments alone do not show
     /// that: on a busy machine the thread waits for a core.
     static let busyLimit = 0.95

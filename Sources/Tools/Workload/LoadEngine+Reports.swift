@@ -27,10 +27,6 @@ extension LoadEngine {
         bankResponses = 0
         interval.reason = reasons.joined(separator: ", ")
         configuration.interval(interval)
-        if let series {
-            series.buffer.append(contentsOf: interval.csv.utf8)
-            series.lineEnded()
-        }
         // After a wait, the last interval has the replies that the user has waited for. It may be very short. Its rates
         // would then be much higher than its counts.
         if isWaitReported { interval.seconds = max(interval.seconds, configuration.intervalSeconds) }

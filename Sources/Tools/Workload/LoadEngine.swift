@@ -19,7 +19,6 @@ final class LoadEngine: ClientDriverOwner {
 
     let configuration: LoadConfiguration
     let journal: LineFile?
-    let series: LineFile?
     var driver: ClientDriver!
     var phase = Phase.connecting(since: MonotonicTime(0))
     var generator: PaymentGenerator
@@ -63,7 +62,7 @@ final class LoadEngine: ClientDriverOwner {
     private static let paymentsPerIteration = 4_096
 
     init(
-        configuration: LoadConfiguration, loop: any EventLoop, journal: LineFile?, series: LineFile?,
+        configuration: LoadConfiguration, loop: any EventLoop, journal: LineFile?,
         kept: KeptJournal?, finished: EventLoopPromise<LoadResult>
     ) throws {
         let wall = Clocks.wall()
@@ -72,12 +71,12 @@ final class LoadEngine: ClientDriverOwner {
         // The first sequence is the current millisecond of the day, times 2^20. So each millisecond has a million
         // sequences of its own. Loads that start at different times never use the same ids. The highest bit stays 0.
         let midnight = calendar.start(of: today)
-        let first = configuration.sequence ?? (wall.milliseconds - midnight.milliseconds) << 20
+        let first = (wall.milliseconds - midnight.milliseconds) << 20
         guard
             let generator = PaymentGenerator(
                 population: configuration.population, identities: configuration.identities.map(\.participants),
                 mix: configuration.mix, credits: configuration.credits, slots: configuration.topology.slots,
-                authorisations: configuration.authorisations, responseTimeout: configuration.responseTimeout,
+                authorisations: configuration.authorisations,
                 seed: configuration.seed, day: configuration.day(at: wall), sequence: first)
         else { throw LoadError.noIdentity }
         guard generator.canCredit else {
@@ -87,7 +86,6 @@ final class LoadEngine: ClientDriverOwner {
         self.configuration = configuration
         paymentsInFlight = configuration.paymentsInFlight
         self.journal = journal
-        self.series = series
         self.kept = kept
         self.generator = generator
         banksAuthorise = generator.banksAuthorise
@@ -274,7 +272,7 @@ final class LoadEngine: ClientDriverOwner {
     func sendLanes(_ now: MonotonicTime, all: Bool) {
         guard configuration.batch > 1 else { return }
         let elapsed = (now - start).nanoseconds
-        let linger = schedule.isUnlimited ? 1_000_000_000 : UInt64(configuration.lingerMilliseconds) * 1_000_000
+        let linger = schedule.isUnlimited ? 1_000_000_000 : LoadConfiguration.lingerNanoseconds
         while let lane = lanes.oldest(openedBefore: all ? .max : elapsed - min(elapsed, linger)) { send(lane, now) }
     }
 

@@ -13,21 +13,10 @@ extension [LoadInterval] {
     package var growthPerSecond: Double {
         // Tenths are like their neighbours, so they would make chance look like growth. Whole seconds are not.
         let points = stride(from: 9, to: count, by: 10).map { last in
-            (time: self[last].end, open: Double(self[last - 9...last].map(\.inFlight).sorted()[5]))
+            (x: self[last].end, y: Double(self[last - 9...last].map(\.inFlight).sorted()[5]))
         }
-        guard points.count > 2 else { return 0 }
-        // The line with the least squares.
-        let time = points.reduce(0.0) { $0 + $1.time } / Double(points.count)
-        let open = points.reduce(0.0) { $0 + $1.open } / Double(points.count)
-        let spread = points.reduce(0.0) { $0 + ($1.time - time) * ($1.time - time) }
-        guard spread > 0 else { return 0 }
-        let slope = points.reduce(0.0) { $0 + ($1.time - time) * ($1.open - open) } / spread
-        let rest = points.reduce(0.0) { sum, point in
-            let distance = point.open - open - slope * (point.time - time)
-            return sum + distance * distance
-        }
-        // The slope must be more than twice its standard error.
-        return slope > 0 && slope * slope > 4 * rest / Double(points.count - 2) / spread ? slope : 0
+        guard let line = FittedLine(points), line.slope > 2 * line.error else { return 0 }
+        return line.slope
     }
 
     /// The first whole second after a moment in which the cluster decided the payments that were due, and few of them

@@ -56,9 +56,6 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         generatorBusy /= Double(max(parts.count, 1))
     }
 
-    static let header =
-        "second,offered,sent,accepted,rejected,refused,unknown,late,notSent,p50Ms,p99Ms,maxMs,inFlight,generatorBusy\n"
-
     /// False for a very short last interval. It has only the replies of the last moment.
     func isLong(for wanted: Double) -> Bool { seconds > wanted / 10 }
 
@@ -91,10 +88,17 @@ package struct LoadInterval: Codable, Hashable, Sendable {
         parts[0] = indent + parts[0]
         return ([figures] + parts.wrapped(indent: indent)).joined(separator: "\n")
     }
+}
 
-    var csv: String {
-        let counts = [UInt64(number), offered, sent, accepted, rejected, refused, unknown, late, notSent]
-        return counts.map { "\($0)" }.joined(separator: ",")
-            + ",\(Fixed(p50Ms)),\(Fixed(p99Ms)),\(Fixed(maxMs)),\(inFlight),\(Fixed(generatorBusy))\n"
+extension [LoadInterval] {
+    /// A line for each interval, below a line with the names of the columns.
+    package var csv: String {
+        let header = "second,offered,sent,accepted,rejected,refused,unknown,late,notSent,p50Ms,p99Ms,maxMs,inFlight,"
+        let lines = map { one in
+            "\(one.number),\(one.offered),\(one.sent),\(one.accepted),\(one.rejected),\(one.refused),\(one.unknown),"
+                + "\(one.late),\(one.notSent),\(Fixed(one.p50Ms)),\(Fixed(one.p99Ms)),\(Fixed(one.maxMs)),"
+                + "\(one.inFlight),\(Fixed(one.generatorBusy))\n"
+        }
+        return header + "generatorBusy\n" + lines.joined()
     }
 }

@@ -36,9 +36,6 @@ package struct LoadResult: Codable, Hashable, Sendable {
     /// Payments that the ledger decided, and accepted, in the measured time. Some of them may have been sent earlier.
     package var decidedInTime: UInt64 = 0
     package var acceptedInTime: UInt64 = 0
-    /// CPU seconds in the measured time, of this process and of each given process.
-    package var ownCPUSeconds = 0.0
-    package var processCPUSeconds: [Double] = []
     /// The largest share of time in which the generator's thread was busy, measured over half a second or more.
     package var generatorBusy = 0.0
     package var interrupted = false
@@ -55,7 +52,7 @@ package struct LoadResult: Codable, Hashable, Sendable {
     private enum CodingKeys: CodingKey {
         case offeredRate, sent, withAuthorisation, notSent, late, accepted, acceptedPerSecond, rejected, refused
         case unknown, p50Ms, p90Ms, p99Ms, p999Ms, p9999Ms, maxMs, longestGapMs, generatorLimited
-        case cpuMicrosPerTransaction, payers, seconds, decidedInTime, acceptedInTime, ownCPUSeconds, processCPUSeconds
+        case cpuMicrosPerTransaction, payers, seconds, decidedInTime, acceptedInTime
         case generatorBusy, interrupted, apart, errors, refusal
     }
 

@@ -24,20 +24,14 @@ package enum LoadRunner {
 
     private static func run(_ configuration: LoadConfiguration, on loop: any EventLoop) async throws -> LoadResult {
         let journal = try configuration.journalPath.map { try LineFile(path: $0) }
-        let series: LineFile?
-        do { series = try configuration.seriesPath.map { try LineFile(path: $0) } } catch {
-            try? journal?.finish()
-            throw error
-        }
-        series?.buffer.append(contentsOf: LoadInterval.header.utf8)
         let finished = loop.makePromise(of: LoadResult.self)
         let kept = journal == nil ? nil : configuration.journalKept.map { KeptJournal(payments: $0) }
         // Only the event loop uses these until the load is over.
-        nonisolated(unsafe) let files = (journal, series, kept)
+        nonisolated(unsafe) let files = (journal, kept)
         loop.execute {
             do {
                 let engine = try LoadEngine(
-                    configuration: configuration, loop: loop, journal: files.0, series: files.1, kept: files.2,
+                    configuration: configuration, loop: loop, journal: files.0, kept: files.1,
                     finished: finished)
                 // The driver refers to the engine only weakly. This reference keeps it alive until the load is over.
                 let keep = NIOLoopBound(engine, eventLoop: loop)
@@ -52,12 +46,10 @@ package enum LoadRunner {
             result = try await finished.futureResult.get()
         } catch {
             try? journal?.finish()
-            try? series?.finish()
             throw error
         }
         if let journal { kept?.write(to: journal, slots: configuration.topology.slots) }
         try journal?.finish()
-        try series?.finish()
         return result
     }
 
@@ -73,9 +65,6 @@ package enum LoadRunner {
         guard configuration.paymentsInFlight >= 1, configuration.maximumPending >= 1, configuration.timeoutSeconds > 0,
             configuration.requestsPerConnection ?? 1 >= 1, configuration.requestsPerShard ?? 1 >= 1
         else { throw .invalid("window, pending, requests in flight and timeout must be positive") }
-        guard (1...Limits.longestTimeout).contains(configuration.responseTimeout) else {
-            throw .invalid("the response timeout is 1 to \(Limits.longestTimeout) tenths of a second")
-        }
         guard configuration.warmUpSeconds >= 0, configuration.warmUpSeconds < configuration.plan.totalSeconds,
             configuration.intervalSeconds > 0
         else { throw .invalid("the warm-up must be shorter than the load") }

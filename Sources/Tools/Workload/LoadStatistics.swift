@@ -223,10 +223,8 @@ struct LoadStatistics {
         result.longestGapMs = Double(max(longestGap, gaps.max() ?? 0)) / 1e6
         result.generatorBusy = mostBusy
         result.generatorLimited = mostBusy > LoadConfiguration.busyLimit
-        result.ownCPUSeconds = Double(ownCPU) / 1e9
-        result.processCPUSeconds = processCPU.map { Double($0) / 1e9 }
-        let cpu = result.ownCPUSeconds + result.processCPUSeconds.reduce(0, +)
-        result.cpuMicrosPerTransaction = inTime.allDecided == 0 ? 0 : cpu * 1e6 / Double(inTime.allDecided)
+        let cpu = Double(processCPU.reduce(ownCPU, +))
+        result.cpuMicrosPerTransaction = inTime.allDecided == 0 ? 0 : cpu / 1_000 / Double(inTime.allDecided)
         result.interrupted = interrupted
         result.unanswered = unanswered
         result.apart = apart.outcomes

@@ -48,7 +48,6 @@ package struct PaymentGenerator {
     /// Whether institutions authorise their own payouts and refunds.
     private let authorisesPayouts: Bool
     private let authorisesOthers: Bool
-    private let responseTimeout: UInt16
     private var random: SeededRandom
     private var normal = NormalSource()
     private var sequence: UInt64
@@ -81,13 +80,12 @@ package struct PaymentGenerator {
     /// - Parameters:
     ///   - identities: for each certificate, the participants that it names. Only these participants send payments.
     ///   - slots: the shard of each participant. `LoadCredits.mixed` does not need it.
-    ///   - responseTimeout: how long a bank may take to respond, in units of 100 ms.
     ///   - sequence: the first sequence number. Two loads must not use the same ids.
     /// - Returns: `nil` if no certificate names an institution of the population.
     package init?(
         population: Population, identities: [[ParticipantID]], mix: LoadMix, credits: LoadCredits = .mixed,
         slots: SlotMap = SlotMap(shardCount: 1), authorisations: LoadAuthorisations = .mixed,
-        responseTimeout: UInt16 = LoadAuthorisations.usualTimeout, seed: UInt64, day: BusinessDay, sequence: UInt64
+        seed: UInt64, day: BusinessDay, sequence: UInt64
     ) {
         let played = population.instructing.compactMap { one in
             identities.firstIndex { $0.contains(one.participant) }.map { (one, $0) }
@@ -96,7 +94,6 @@ package struct PaymentGenerator {
         self.mix = mix
         authorisesPayouts = authorisations == .always
         authorisesOthers = authorisations == .always || (authorisations == .mixed && mix == .clearing)
-        self.responseTimeout = responseTimeout
         self.day = day
         self.sequence = sequence
         random = SeededRandom(seed: seed)
@@ -168,7 +165,7 @@ package struct PaymentGenerator {
         instruction.kindCode = kind.rawValue
         let needsAuthorisation = kind == .payout ? authorisesPayouts : authorisesOthers
         instruction.authorisedBy = needsAuthorisation ? .debtor : .nobody
-        instruction.timeoutOrReason = needsAuthorisation ? responseTimeout : 0
+        instruction.timeoutOrReason = needsAuthorisation ? LoadAuthorisations.usualTimeout : 0
         instruction.purpose = UInt16(truncatingIfNeeded: 5_000 + bits % 1_000)
         instruction.debtorAccount = bits | 1
         instruction.creditorAccount = bits &* 0x9E37_79B9_7F4A_7C15 | 1
@@ -204,7 +201,7 @@ package struct PaymentGenerator {
         if payment.kind == .agreementDebit, payment.agreement == 0 {
             payment.agreement = EarlierAgreement.number(account: payment.debtorAccount)
         }
-        if payment.needsAuthorisation { payment.timeoutOrReason = responseTimeout }
+        if payment.needsAuthorisation { payment.timeoutOrReason = LoadAuthorisations.usualTimeout }
         return payment
     }
 
@@ -269,7 +266,7 @@ package struct PaymentGenerator {
         instruction = .refund(original.amount, of: original, id: id)
         if authorisesPayouts {
             instruction.authorisedBy = .debtor
-            instruction.timeoutOrReason = responseTimeout
+            instruction.timeoutOrReason = LoadAuthorisations.usualTimeout
         }
         return identity
     }

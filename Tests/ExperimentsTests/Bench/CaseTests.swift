@@ -63,7 +63,7 @@ struct CaseTests {
         let type = { (path: String) in FileSystem.find(path, mounts: mounts)?.type }
         #expect(type("/home/x") == "ext4" && type("/tmpx") == "ext4" && type("/tmp/x") == "tmpfs")
         #expect(type("/tmp/a disk/b") == "xfs")
-        #expect(FileSystem.find("/data/b", mounts: mounts)?.device == "/dev/vdc", "the later mount hides the earlier")
+        #expect(type("/data/b") == "ext4", "the later mount hides the earlier")
         try #require(FileSystem.find("/home/x", mounts: mounts)).check("/x")
         for type in ["tmpfs", "ramfs"] {
             let memory = try #require(FileSystem.find("/x", mounts: "none / \(type) rw"))

@@ -17,7 +17,7 @@ struct ResultTests {
         for node in 1...3 {
             var use = ProcessUse()
             use.cpu = ProcessCPU(user: 1_000_000_000 * factor, system: 1_000_000_000)
-            (use.writtenBytes, use.logBytes, use.syncs, use.residentBytes) = (200_000_000, 150_000_000, 1_000, 1 << 28)
+            (use.writtenBytes, use.syncs, use.residentBytes) = (200_000_000, 1_000, 1 << 28)
             run.processes.append(ProcessFigures(name: "node-\(node)", use: use))
         }
         (run.host.user, run.host.system, run.host.idle) = (5_000_000_000, 4_000_000_000, 30_000_000_000)

@@ -126,7 +126,7 @@ struct ForecastTests {
     /// The measured nodes had so many cores each.
     @Test(arguments: [(0.25, "0.5"), (0.8, "1"), (2, "2")])
     func coresThatNobodyHasMeasured(measured: Double, counted: String) {
-        let text = Self.answer({ $0.machine.coresPerNode = measured }, { $0.machine.cores = 8 }).text
+        let text = Self.answer({ $0.share = measured }, { $0.machine.cores = 8 }).text
         #expect(text.contains("only \(counted) of 8 cores count"), "\(text)")
         // On a faster machine, the shard of the largest debtor is faster too.
         #expect(Self.joined(text).contains("its shard takes 150,000") == (measured == 2), "\(text)")
@@ -167,7 +167,7 @@ struct ForecastTests {
             let text = Self.answer(
                 { record in
                     record.cluster.nodes = nodes
-                    record.machine.coresPerNode = nil
+                    record.share = nil
                     record.searches = [PlanSample.search(.nothing, nodes, 9_000_000, verdict)]
                 },
                 { requirements in

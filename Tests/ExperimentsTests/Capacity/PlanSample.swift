@@ -20,9 +20,9 @@ enum PlanSample {
 
     static func record(_ change: (inout PlanRecord) -> Void = { _ in }) -> PlanRecord {
         var record = PlanRecord(
-            command: "suanpan plan --peak 90000", commit: "1a2b3c", started: requirements.date, load: "single payments",
-            machine: .init(name: "A processor", cores: 12, memoryBytes: 64_000_000_000, coresPerNode: 2),
+            command: "suanpan plan --peak 90000",
             cluster: .init(nodes: 6, cities: 3, shards: 12, replicas: 3), requirements: requirements)
+        record.share = 2
         record.references = [1_000_000, 1_050_000, 1_020_000]
         record.searches = [search(.nothing, 6, 600_000), search(.node, 5, 500_000), search(.city, 4, 400_000)]
         record.outages = [

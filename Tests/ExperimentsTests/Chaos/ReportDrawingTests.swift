@@ -46,8 +46,8 @@ struct ReportScaleTests {
 
 struct ReportChartTests {
     @Test func aLongSeriesKeepsItsPeaks() throws {
-        var points = (0..<100_000).map { TimeChart.Point(Double($0), 50) }
-        points[77_777].value = 100
+        var points = (0..<100_000).map { Series.Point(Double($0), 50) }
+        points[77_777].y = 100
         let chart = TimeChart(
             "Load", [.init("accepted", .blue, points)], on: TimeAxis(to: 100_000), scale: .linear(to: 100),
             text: Readable.whole)
@@ -58,7 +58,7 @@ struct ReportChartTests {
     }
 
     @Test func aGapInALineStaysOpen() throws {
-        let points = [TimeChart.Point(0, 1), TimeChart.Point(1, nil), TimeChart.Point(2, 1)]
+        let points = [Series.Point(0, 1), Series.Point(1, nil), Series.Point(2, 1)]
         let chart = TimeChart(
             "Latency", [.init("p99", .blue, points)], on: TimeAxis(to: 2), scale: .linear(to: 1), text: Readable.whole)
         #expect(chart.markup.html.contains("d='M0 0h0L0 0M4000 0h0L4000 0'"))
@@ -86,7 +86,7 @@ struct ReportChartTests {
     }
 
     @Test func ofCloseSpikesOnlyTheHighestHasItsValue() throws {
-        let points = [TimeChart.Point(-30, 40), TimeChart.Point(-29, 74), TimeChart.Point(-5, 23)]
+        let points = [Series.Point(-30, 40), Series.Point(-29, 74), Series.Point(-5, 23)]
         let chart = TimeChart(
             "Pauses", [.init("pauses", .spikes, points)], on: TimeAxis(from: -60, to: 0),
             scale: .logarithmic(for: [1, 1_000]), text: Readable.milliseconds)

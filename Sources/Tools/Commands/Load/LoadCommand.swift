@@ -67,7 +67,7 @@ struct LoadCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        let result = try await Self.run(try await load())
+        let result = try await run(try await load())
         for error in result.errors.suffix(5) { Terminal.note("connection: \(error)") }
         output.render(result)
         if let undecided = result.undecided {
@@ -84,18 +84,22 @@ struct LoadCommand: AsyncParsableCommand {
     }
 
     /// The first Ctrl-C ends the plan, and the second one the wait for outcomes. The journal is whole in both cases.
-    private static func run(_ load: LoadConfiguration) async throws -> LoadResult {
+    private func run(_ load: LoadConfiguration) async throws -> LoadResult {
         let stops = Atomic(0)
         let stop: @Sendable () -> Void = { stops.add(1, ordering: .relaxed) }
         var load = load
         load.stops = { stops.load(ordering: .relaxed) }
+        let intervals = Mutex<[LoadInterval]>([])
+        load.interval = { interval in intervals.withLock { $0.append(interval) } }
         load.live = { Terminal.note($0) }
-        return try await interruptible(
+        let result = try await interruptible(
             { [load] in
                 Terminal.note(LoadInterval.heading)
                 return try await withGracefulShutdownHandler(
                     operation: { try await LoadRunner.run(load) }, onGracefulShutdown: stop)
             }, again: stop)
+        if let series { try LoadSetup.write(intervals.withLock { $0.csv }, to: series) }
+        return result
     }
 
     private func load() async throws -> LoadConfiguration {
@@ -119,7 +123,6 @@ struct LoadCommand: AsyncParsableCommand {
         load.window = inFlight
         load.warmUpSeconds = warmUp?.seconds ?? 0
         load.journalPath = journal
-        load.seriesPath = series
         return load
     }
 

@@ -15,8 +15,8 @@ struct PlanCommand: AsyncParsableCommand {
             (SLO), powers off a node and a city, and removes everything again. By default it takes half an hour, and \
             the machine should do nothing else. Ctrl-C prints what is known so far.
 
-            The result stays in a file. --from evaluates it for other requirements, without a new measurement. \
-            docs/operating/capacity-planning.md explains the options and the forecast.
+            The result stays in a file. --from evaluates it for other requirements, without a new measurement, \
+            and 'suanpan report' compares two. docs/operating/capacity-planning.md explains the forecast.
 
             Exit codes: 0 enough for --peak, 1 not enough, 2 the results are too noisy or the run ended early, \
             3 inconclusive (the capacity is a lower bound), 130 interrupted.
@@ -39,20 +39,15 @@ struct PlanCommand: AsyncParsableCommand {
     var out: String?
     @Option(help: "Forecast from this earlier result, and measure nothing.", completion: .file(extensions: ["json"]))
     var from: String?
-    @Option(
-        parsing: .upToNextOption, help: "Compare two earlier results: first the old one, then the new one.",
-        completion: .file(extensions: ["json"]))
-    var compare: [String] = []
     @Option(help: "Also write the report, a page of HTML, to this file.", completion: .file(extensions: ["html"]))
     var report: String?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         try LoadSetup.requireWritable(report, flag: "report")
-        guard compare.isEmpty && from == nil || budget == nil && dir == nil && out == nil else {
-            throw FlagError("--from and --compare measure nothing: leave out --budget, --dir and --out")
+        guard from == nil || budget == nil && dir == nil && out == nil else {
+            throw FlagError("--from measures nothing: leave out --budget, --dir and --out")
         }
-        if !compare.isEmpty { return try compareRuns() }
         let earlier = try from.map { try Self.plan(at: $0) }
         let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
         let code = if let earlier { try forecast(earlier, requirements) } else { try await measure(requirements) }
@@ -62,16 +57,6 @@ struct PlanCommand: AsyncParsableCommand {
     private static func plan(at path: String) throws(LaunchError) -> PlanRecord {
         if let plan = try RunFile(path: path).plan { return plan }
         throw .configuration("\(path) has no plan: name a file that 'suanpan plan' has made")
-    }
-
-    private func compareRuns() throws {
-        guard compare.count == 2, from == nil, !output.json else {
-            throw FlagError("--compare takes two files, first the old one, and goes without --from and --json")
-        }
-        let files = try compare.map { RunFile(plan: try Self.plan(at: $0)) }
-        let comparison = RunComparison(old: files[0], new: files[1])
-        if let report { try LoadSetup.write(comparison.html, to: report) }
-        Terminal.out(comparison.text)
     }
 
     /// Returns the exit code.
@@ -107,14 +92,11 @@ struct PlanCommand: AsyncParsableCommand {
 
     /// The record of a run that has measured nothing yet.
     private func record(_ requirements: PlanRequirements, _ existing: Workspace?) async throws -> PlanRecord {
-        let machine = PlanRecord.Machine(
-            name: Host.processorName, cores: Host.processors, memoryBytes: UInt64(Host.memoryBytes), coresPerNode: nil)
-        let words = ["suanpan"] + CommandLine.arguments.dropFirst()
-        return PlanRecord(
-            command: words.map(\.shellWord).joined(separator: " "), commit: await BenchCommand.commit(),
-            started: requirements.date, load: "", machine: machine,
-            cluster: try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape),
-            requirements: requirements)
+        let cluster = try existing.map { PlanRecord.Cluster(try $0.topology()) } ?? PlanRecord.Cluster(PlanRun.shape)
+        let command = (["suanpan"] + CommandLine.arguments.dropFirst()).map(\.shellWord).joined(separator: " ")
+        var record = PlanRecord(command: command, cluster: cluster, requirements: requirements)
+        record.conditions["commit"] = await BenchCommand.commit()
+        return record
     }
 }
 

@@ -32,10 +32,10 @@ extension ConsoleHistory {
     }
 
     private func paymentChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
-        let points = slots.map { TimeChart.Point($0.time - now, $0.acceptedPerSecond) }
+        let points = slots.map { Series.Point($0.time - now, $0.acceptedPerSecond) }
         // The top of the page has the same number.
         let name = "accepted: \(acceptedPerSecond.map(Readable.whole) ?? "none")"
-        let line = TimeChart.Series(name, .area, points)
+        let line = Series(name, .area, points)
         return TimeChart("Throughput (TPS)", [line], on: axis, scale: .steady(to: line.highest), text: Readable.whole)
     }
 
@@ -51,7 +51,7 @@ extension ConsoleHistory {
     }
 
     private func failoverChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
-        let points = failovers.map { TimeChart.Point($0.time - now, $0.milliseconds) }
+        let points = failovers.map { Series.Point($0.time - now, $0.milliseconds) }
         let longest = failovers.map(\.milliseconds).max()
         let name = "longest: \(longest.map(Readable.milliseconds) ?? "none")"
         return TimeChart(
@@ -68,15 +68,15 @@ extension ConsoleHistory {
 
     /// A value of each slot. The name shows the latest one.
     private func series(
-        _ name: String, _ look: TimeChart.Series.Look, _ now: Double, _ text: (Double) -> String,
+        _ name: String, _ look: Series.Look, _ now: Double, _ text: (Double) -> String,
         _ value: (Slot) -> Double?
-    ) -> TimeChart.Series {
-        let points = slots.map { TimeChart.Point($0.time - now, value($0)) }
+    ) -> Series {
+        let points = slots.map { Series.Point($0.time - now, value($0)) }
         let latest = points.last?.value.map(text) ?? "none"
-        return TimeChart.Series("\(name): \(latest)", look, points)
+        return Series("\(name): \(latest)", look, points)
     }
 }
 
-extension TimeChart.Series {
-    fileprivate var highest: Double { points.compactMap(\.value).max() ?? 0 }
+extension Series {
+    fileprivate var highest: Double { points.compactMap(\.y).max() ?? 0 }
 }

@@ -2,10 +2,8 @@ import Glibc
 import LocalCluster
 
 /// The file system that contains a directory.
-package struct FileSystem: Codable, Hashable, Sendable {
+package struct FileSystem: Sendable {
     package var type: String
-    package var device: String
-    package var options: String
 
     /// The file system of an existing directory. `nil` if it cannot be found out.
     package static func of(_ path: String) -> FileSystem? {
@@ -24,7 +22,7 @@ package struct FileSystem: Codable, Hashable, Sendable {
             let point = unescaped(fields[1])
             let isAbove = point == "/" || path == point || path.hasPrefix(point + "/")
             guard isAbove, point.utf8.count >= best?.length ?? 0 else { continue }
-            best = (point.utf8.count, FileSystem(type: fields[2], device: fields[0], options: fields[3]))
+            best = (point.utf8.count, FileSystem(type: fields[2]))
         }
         return best?.found
     }

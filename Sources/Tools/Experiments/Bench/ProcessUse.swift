@@ -9,41 +9,30 @@ package struct ProcessUse: Codable, Hashable, Sendable {
     package var cpu = ProcessCPU()
     /// Bytes that the kernel wrote to disk for this process: log, checkpoints, prepared log files.
     package var writtenBytes: UInt64 = 0
-    /// Bytes and syncs of the data directory, from the node's own metrics.
-    package var logBytes: UInt64 = 0
+    /// Syncs of the log, from the node's own metrics.
     package var syncs: UInt64 = 0
     /// Memory at the time of the last reading.
     package var residentBytes: UInt64 = 0
 
     package init() {}
 
-    package static var own: ProcessUse {
-        var use = ProcessUse()
-        use.cpu = .own
-        use.readFiles("self")
-        return use
-    }
+    package static var own: ProcessUse { of(getpid()) ?? ProcessUse() }
 
-    /// Takes the counters that only a node's metrics have. They stay as they are if the node does not respond.
+    /// Takes the syncs from a node's metrics. They stay as they are if the node does not respond.
     mutating func readMetrics(admin: UInt16) async {
         guard let reply = try? await HTTPClient.get("/metrics", port: admin, timeout: .seconds(2)), reply.status == .ok
         else { return }
-        logBytes = Self.number(after: "suanpan_log_written_bytes_total ", in: reply.text)
         syncs = Self.number(after: "suanpan_log_syncs_total ", in: reply.text)
     }
 
-    /// What another process has used. `nil` if the process has ended.
+    /// What a process has used. `nil` if the process has ended.
     package static func of(_ process: Int32) -> ProcessUse? {
         guard let cpu = ProcessCPU.of(process) else { return nil }
         var use = ProcessUse()
         use.cpu = cpu
-        use.readFiles("\(process)")
+        use.writtenBytes = number(after: "write_bytes:", in: FileStore.read("/proc/\(process)/io") ?? "")
+        use.residentBytes = number(after: "VmRSS:", in: FileStore.read("/proc/\(process)/status") ?? "") << 10
         return use
-    }
-
-    private mutating func readFiles(_ process: String) {
-        writtenBytes = Self.number(after: "write_bytes:", in: FileStore.read("/proc/\(process)/io") ?? "")
-        residentBytes = Self.number(after: "VmRSS:", in: FileStore.read("/proc/\(process)/status") ?? "") << 10
     }
 
     /// The number in the line that begins with `label`; 0 if there is none. Reads the files of /proc, and metrics
@@ -56,7 +45,7 @@ package struct ProcessUse: Codable, Hashable, Sendable {
 
     /// What adds up while a process runs.
     private static var sums: [WritableKeyPath<ProcessUse, UInt64>] {
-        [\.cpu.user, \.cpu.system, \.writtenBytes, \.logBytes, \.syncs]
+        [\.cpu.user, \.cpu.system, \.writtenBytes, \.syncs]
     }
 
     /// What a process has used between two readings.

@@ -1,5 +1,6 @@
 import ClearingModel
 import Text
+import Workload
 
 extension Forecast {
     /// A table of the forecast, for the terminal and for the report. Its title says where the figures come from.
@@ -61,8 +62,8 @@ extension Forecast {
         let downtime = times.reduce(0, +)
         var rows =
             times.isEmpty || !downtime.isFinite ? [] : [["downtime of a shard", "\(Fixed(downtime, 2)) s a year"]]
-        if let curve = CostCurve(record) {
-            rows.append(["CPU", "\(Fixed(curve.idle, 2)) cores, and \(Fixed(curve.microsPerPayment, 2)) µs a payment"])
+        if let cost = record.cost {
+            rows.append(["CPU", "\(Fixed(cost.intercept, 2)) cores, and \(Fixed(cost.slope * 1e6, 2)) µs a payment"])
         }
         return Section(title: "Derived", rows: rows)
     }

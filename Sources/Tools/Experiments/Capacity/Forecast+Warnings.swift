@@ -9,7 +9,7 @@ extension Forecast {
         if survival == .city, !both.isPossible(replicas: cluster.replicas, cities: cluster.cities) {
             texts.append("to survive a city and one more machine takes \(both.remedy)")
         }
-        if record.searches.contains(where: { $0.loss != .nothing }), record.machine.coresPerNode == nil {
+        if record.searches.contains(where: { $0.loss != .nothing }), record.share == nil {
             texts.append("the nodes shared the CPU, so the rates after a loss are too high")
         }
         if let rate = record.safeRate, let whole = record.search(.nothing)?.found.rate, rate < whole {

@@ -11,12 +11,13 @@ extension PlanPage {
         let charts = Trial.Loss.allCases.compactMap { loss -> Markup? in
             let trials = record.trials.filter { $0.loss == loss }
             guard !trials.isEmpty else { return nil }
-            let chart = CurveChart(
+            var chart = CurveChart(
                 loss.name.sentence, dots(trials, slo),
                 x: .init(rates, text: Readable.whole), y: .init(latencies, text: Readable.milliseconds)
-            ).with(limit: slo.milliseconds, name: "SLO: \(slo.name)")
-            guard let rate = record.search(loss)?.found.rate, rate > 0 else { return chart.markup }
-            return chart.with(mark: rate, name: "\(rate.rate) TPS").markup
+            )
+            chart.limit = (slo.milliseconds, "SLO: \(slo.name)")
+            if let rate = record.search(loss)?.found.rate, rate > 0 { chart.marks = [(rate, "\(rate.rate) TPS")] }
+            return chart.markup
         }
         return """
             <h2>Latency</h2>
@@ -28,17 +29,17 @@ extension PlanPage {
             """
     }
 
-    private static func dots(_ trials: [Trial], _ slo: ServiceLevelObjective) -> [CurveChart.Series] {
-        let looks: [(verdict: Verdict, look: CurveChart.Series.Look, name: String)] = [
+    private static func dots(_ trials: [Trial], _ slo: ServiceLevelObjective) -> [Series] {
+        let looks: [(verdict: Verdict, look: Series.Look, name: String)] = [
             (.valid, .dots, "passed"), (.failed, .orangeDots, "failed"),
             (.inconclusive, .blackDots, "inconclusive: the load generator was the bottleneck"),
         ]
-        return looks.map { verdict, look, name -> CurveChart.Series in
+        return looks.map { verdict, look, name -> Series in
             let points = trials.filter { $0.verdict(slo) == verdict }.map { trial in
                 // A trial without any reply has no latency.
-                CurveChart.Point(trial.rate, trial.latencyMs > 0 ? trial.latencyMs : .infinity)
+                Series.Point(trial.rate, trial.latencyMs > 0 ? trial.latencyMs : .infinity)
             }
-            return CurveChart.Series(name, look, points)
+            return Series(name, look, points)
         }.filter { !$0.points.isEmpty }
     }
 
@@ -50,10 +51,10 @@ extension PlanPage {
         let crossing = Fleet.years(until: first.growth, rate: growth.middle)
         // The chart shows the crossing if it is not far away.
         let end = max(planned, min(1.2 * crossing, 2 * planned))
-        func curve(_ rate: Double) -> [CurveChart.Point] {
+        func curve(_ rate: Double) -> [Series.Point] {
             (0...40).map { part in
                 let years = end * Double(part) / 40
-                return CurveChart.Point(years, fleet.peak(after: years, rate: rate))
+                return Series.Point(years, fleet.peak(after: years, rate: rate))
             }
         }
         let capacity = first.growth * fleet.peak
@@ -66,10 +67,11 @@ extension PlanPage {
             ],
             x: .init(.linear(to: end), text: { forecast.time(after: $0).month }),
             y: .init(.linear(to: max(highest, min(capacity, 2 * highest)) * 1.05), text: Readable.whole)
-        ).with(limit: capacity, name: "\(fleet.planned.counted("machine")): \(capacity.rate) TPS")
+        )
+        chart.limit = (capacity, "\(fleet.planned.counted("machine")): \(capacity.rate) TPS")
         for (name, rate) in [("high growth", growth.high), ("middle", growth.middle), ("low", growth.low)] {
             let years = Fleet.years(until: first.growth, rate: rate)
-            if years <= end { chart = chart.with(mark: years, name: "\(name): \(forecast.time(after: years).month)") }
+            if years <= end { chart.marks.append((years, "\(name): \(forecast.time(after: years).month)")) }
         }
         return """
             <h2>How long \(fleet.planned.counted("machine")) \(fleet.planned == 1 ? "is" : "are") enough</h2>

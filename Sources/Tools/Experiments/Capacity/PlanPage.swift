@@ -35,7 +35,7 @@ package enum PlanPage {
     }
 
     private static func conditions(_ record: PlanRecord) -> Markup {
-        let rows = record.conditions.sorted(by: <).map { [$0.key, $0.value] }
+        let rows = record.allConditions.sorted(by: <).map { [$0.key, $0.value] }
         let references = record.references.map(\.rate).joined(separator: ", ")
         let more = [
             ["begun", WallTime(milliseconds: record.started).minute],

@@ -1,5 +1,6 @@
 import Reports
 import Text
+import Workload
 
 /// What two plans are compared by.
 extension PlanRecord {
@@ -15,18 +16,16 @@ extension PlanRecord {
             RunFigure("capacity of one shard", debtor?.shardRate, .high) { $0.rate },
             RunFigure("memory per payment", memoryBytesPerPayment) { "\($0.short) bytes" },
             RunFigure("disk per payment", diskBytesPerPayment) { "\($0.short) bytes" },
-            RunFigure("CPU time per payment", CostCurve(self)?.microsPerPayment) { "\($0.short) µs" },
+            RunFigure("CPU time per payment", cost.map { $0.slope * 1e6 }) { "\($0.short) µs" },
         ]
         return (rates + others).compactMap { $0 }
     }
 
-    var conditions: [String: String] {
-        let share = machine.coresPerNode.map { "\($0.rounded(places: 2).plain) for each node" }
-        return [
-            "commit": commit, "CPU": machine.name, "cores": "\(machine.cores), \(share ?? "shared by all nodes")",
-            "memory": Double(machine.memoryBytes).bytes, "nodes": "\(cluster.nodes)",
-            "shards": "\(cluster.shards), with \(cluster.text)", "load": load,
-            "SLO": "\(slo.name), \(slo.errors.percent) errors",
+    var allConditions: [String: String] {
+        let own = [
+            "cores of a node": share?.plain ?? "shared", "nodes": "\(cluster.nodes)",
+            "shards": "\(cluster.shards), with \(cluster.text)", "SLO": "\(slo.name), \(slo.errors.percent) errors",
         ]
+        return conditions.merging(own) { $1 }
     }
 }

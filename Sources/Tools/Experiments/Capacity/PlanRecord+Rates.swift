@@ -1,3 +1,5 @@
+import Workload
+
 extension PlanRecord {
     func search(_ loss: Trial.Loss) -> Search? { searches.first { $0.loss == loss } }
     func outage(_ loss: Trial.Loss) -> Outage? { outages.first { $0.loss == loss } }
@@ -47,6 +49,14 @@ extension PlanRecord {
         "\((found.range.lowerBound / noise).rate) to \((found.range.upperBound * noise).rate)"
     }
 
+    /// The cores that all nodes use, over the rate. `nil` = fewer than four trials passed.
+    ///
+    /// It says what payments cost, but not how many more fit: payments become cheaper when there are more of them.
+    var cost: FittedLine? {
+        let passed = trials.filter { $0.loss == .nothing && $0.verdict(slo) == .valid }
+        return passed.count < 4 ? nil : FittedLine(passed.map { ($0.decidedPerSecond, $0.nodeSeconds / $0.seconds) })
+    }
+
     /// CPU time that each node could use, in cores.
-    var coresPerNode: Double { machine.coresPerNode ?? Double(machine.cores) / Double(max(cluster.nodes, 1)) }
+    var coresPerNode: Double { share ?? Double(cores) / Double(max(cluster.nodes, 1)) }
 }

@@ -1,24 +1,6 @@
 /// Everything that a run of `suanpan plan` has measured. Forecast and report are made from it alone, so
 /// `suanpan plan --from` can evaluate new requirements without a cluster.
 package struct PlanRecord: Codable, Hashable, Sendable {
-    /// The computer on which all nodes ran.
-    package struct Machine: Codable, Hashable, Sendable {
-        /// The name of the CPU.
-        package var name: String
-        package var cores: Int
-        package var memoryBytes: UInt64
-        /// The CPU time that each node had for itself, in cores. `nil` = the nodes shared all cores. Then the
-        /// others had more when one was gone, so the rates without it are too high.
-        package var coresPerNode: Double?
-
-        package init(name: String, cores: Int, memoryBytes: UInt64, coresPerNode: Double?) {
-            self.name = name
-            self.cores = cores
-            self.memoryBytes = memoryBytes
-            self.coresPerNode = coresPerNode
-        }
-    }
-
     package struct Cluster: Codable, Hashable, Sendable {
         package var nodes: Int
         package var cities: Int
@@ -98,13 +80,15 @@ package struct PlanRecord: Codable, Hashable, Sendable {
 
     /// The command that repeats the run.
     package var command: String
-    /// The version of the program.
-    package var commit: String
     /// Milliseconds since 1970.
     package var started: UInt64
-    /// For people: how many payments a request has, and of which kinds they are.
-    package var load: String
-    package var machine: Machine
+    /// For people: `commit`, `machine`.
+    package var conditions: [String: String] = [:]
+    /// Of the computer on which all nodes ran.
+    package var cores = Host.processors
+    /// The cores that each node had for itself. `nil` = the nodes shared all cores. Then the others had more when one
+    /// was gone, so the rates without it are too high.
+    package var share: Double?
     package var cluster: Cluster
     /// The requirements when the run began. `suanpan plan --from` changes parts of it.
     package var requirements: PlanRequirements
@@ -128,16 +112,10 @@ package struct PlanRecord: Codable, Hashable, Sendable {
     /// The payments of the fullest node, divided by the mean of all nodes.
     package var imbalance = 1.0
 
-    package init(
-        command: String, commit: String, started: UInt64, load: String, machine: Machine, cluster: Cluster,
-        requirements: PlanRequirements
-    ) {
+    package init(command: String, cluster: Cluster, requirements: PlanRequirements) {
         self.command = command
-        self.commit = commit
-        self.started = started
-        self.load = load
-        self.machine = machine
         self.cluster = cluster
         self.requirements = requirements
+        started = requirements.date
     }
 }

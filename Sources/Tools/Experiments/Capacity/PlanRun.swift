@@ -53,8 +53,8 @@ package final class PlanRun {
 
     private init(_ record: PlanRecord, _ stage: PlanStage, seconds: Double) {
         var record = record
-        record.machine.coresPerNode = stage.cpus
-        record.load = "one payment per request, no authorisation"
+        record.share = stage.cpus
+        record.conditions["machine"] = "\(Host.processorName), \(Host.description)"
         self.record = record
         self.stage = stage
         slo = record.slo

@@ -70,8 +70,8 @@ extension ReportPage {
     }
 
     /// One value for each tenth of a second, in the middle of it.
-    private static func points(_ run: RunRecord, _ value: (LoadInterval) -> Double?) -> [TimeChart.Point] {
-        run.tenths.map { TimeChart.Point($0.end - 0.05, value($0)) }
+    private static func points(_ run: RunRecord, _ value: (LoadInterval) -> Double?) -> [Series.Point] {
+        run.tenths.map { Series.Point($0.end - 0.05, value($0)) }
     }
 
     static func nodes(_ run: RunRecord, _ axis: TimeAxis) -> Lanes {

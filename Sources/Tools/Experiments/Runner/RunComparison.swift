@@ -20,7 +20,7 @@ package struct RunComparison: Sendable {
                 return [
                     Subject(
                         name: "plan", verdict: forecast.verdict, reasons: forecast.conclusion, figures: plan.figures,
-                        conditions: plan.conditions, run: nil)
+                        conditions: plan.allConditions, run: nil)
                 ]
             }
             return file.runs.map { run in

@@ -26,9 +26,7 @@ struct RunMeter {
             guard var use = ProcessUse.of(child.pid) else { continue }
             let earlier = readings.firstIndex { $0.pid == child.pid }
             // Without its metrics, a node keeps the counters that it had.
-            if let earlier {
-                (use.logBytes, use.syncs) = (readings[earlier].last.logBytes, readings[earlier].last.syncs)
-            }
+            if let earlier { use.syncs = readings[earlier].last.syncs }
             if !child.isPaused, let admin = child.node.flatMap(state.node)?.admin {
                 await use.readMetrics(admin: admin)
             }
