@@ -40,7 +40,7 @@ final class DiskPlace {
 
     func end() {
         for child in children { child.end() }
-        // Nodes die with the command that started them, or its watchdog ends them. It needs the files.
+        // Nodes die with the command that started them. It needs the files.
         try? eventually("the end of all processes") { try processes.isEmpty }
         try? FileManager.default.removeItem(atPath: root)
     }
