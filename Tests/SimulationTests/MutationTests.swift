@@ -41,6 +41,7 @@ struct MutationTests {
         KnownBug(mutation: "resumeReserved", seed: 19, foundBy: ["PaidOnce"]),
         KnownBug(mutation: "acceptBlocked", seed: 2, foundBy: ["RightsAtAcceptance"]),
         KnownBug(mutation: "leakOutcomes", seed: 1, foundBy: ["OnlyPartiesLearn"]),
+        KnownBug(mutation: "leakRecords", seed: 1, foundBy: ["OnlyPartiesLearn"]),
         KnownBug(mutation: "reserveWithoutCap", seed: 1, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "importEndsDefault", seed: 2, foundBy: ["LedgerModel"]),
         KnownBug(mutation: "stopTimeouts", seed: 8, foundBy: ["TimeoutsRun", "Liveness"]),

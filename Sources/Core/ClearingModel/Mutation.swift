@@ -48,6 +48,8 @@
         case acceptBlocked
         /// The reply to an authorisation response has the outcome of the stored record, whoever has sent the response.
         case leakOutcomes
+        /// A fetch shows the creditor the record of a payment that never reached it.
+        case leakRecords
         /// A permission does not bound what its holder keeps reserved.
         case reserveWithoutCap
         /// A change that replaces a participant ends its default.

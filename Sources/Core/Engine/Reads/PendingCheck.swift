@@ -95,10 +95,7 @@ final class PendingCheck {
             decision.ledgerTime = original.ledgerTime
             decision.window = original.window
             let line = FeedLine(decision, original.instruction)
-            // A payment that never reached the creditor must not show it the payer's account.
-            if kind == .fetch, sender?.maySee(line.payment.id) == true || line.isShownToCreditor {
-                fetched = line.payment
-            }
+            if kind == .fetch, sender?.mayRead(line) == true { fetched = line.payment }
         } else {
             RareEvent.thirdPartyResponse.happened()
             let outcome = late.contains(slot) ? Outcome.dayClosed : .notReserved
@@ -106,5 +103,16 @@ final class PendingCheck {
             (decision.outcomeCode, decision.index) = (outcome.rawValue, entry.rawValue)
         }
         decisions[slot] = decision
+    }
+}
+
+extension Authority {
+    /// Whether a party gets the record too. A payment that never reached the creditor must not show it the payer's
+    /// account.
+    fileprivate func mayRead(_ line: FeedLine) -> Bool {
+        #if SUANPAN_MUTATIONS
+            if Mutation.active == .leakRecords { return true }
+        #endif
+        return maySee(line.payment.id) || line.isShownToCreditor
     }
 }

@@ -5,6 +5,7 @@ import Client
 ///
 /// It reserves the money of banks in small debits to itself, and approves much later: by then the operators may have
 /// blocked it. And it responds to the payments of others, with itself as the creditor, to learn their outcomes.
+/// It also fetches them.
 struct HostileParticipant {
     static let id = ParticipantID(2)
     /// The banks that have permitted it to debit them.
@@ -18,9 +19,13 @@ struct HostileParticipant {
 
     init(seed: UInt64) { random = SeededRandom(seed: seed ^ 0xBAD) }
 
-    /// The next record that it sends; `nil` if there is none. Called at least a hundred times in a simulated second.
-    mutating func next(_ now: UInt64, day: BusinessDay, _ workload: inout SimulatedWorkload) -> Instruction? {
-        if let place = held.firstIndex(where: { $0.until <= now }) { return held.remove(at: place).debit.accepting }
+    /// The next request that it sends; `nil` if there is none. Called at least a hundred times in a simulated second.
+    mutating func next(_ now: UInt64, day: BusinessDay, _ workload: inout SimulatedWorkload) -> SimulatedWorkload
+        .PaymentRequest.Kind?
+    {
+        if let place = held.firstIndex(where: { $0.until <= now }) {
+            return .submit(held.remove(at: place).debit.accepting)
+        }
         switch random.below(40) {
         case 0:
             let id = workload.newID(debtor: ParticipantID(random.pick(Self.victims)), instructing: Self.id, day: day)
@@ -28,11 +33,12 @@ struct HostileParticipant {
             held.append((debit, now + random.below(4_000_000)))
             // Other clients repeat it, and cancel it for its debtor.
             workload.recent.sent.add(debit)
-            return debit
+            return .submit(debit)
         case 1:
             guard let foreign = workload.recall(), !foreign.id.isNote else { return nil }
             let guess = payment(foreign.id, of: 1)
-            return random.oneIn(2) ? guess.accepting : guess.rejecting(.debitDeclined)
+            return .submit(random.oneIn(2) ? guess.accepting : guess.rejecting(.debitDeclined))
+        case 2, 3: return workload.recall().map { .fetch($0.id) }
         default: return nil
         }
     }

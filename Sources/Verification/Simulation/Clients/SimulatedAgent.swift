@@ -229,7 +229,7 @@ extension SimulatedClient {
             let reply = read(PositionReply.self)
             agent!.inquiryEnded(intent.token, reply, on: world.day)
             advance(reply) { $0.received($1) }
-        case .submit, .query: break
+        case .submit, .query, .fetch: break
         }
     }
 

@@ -27,6 +27,7 @@ extension SimulatedClient {
                 precondition(taken, "the core said it has room")
             case .query(let id):
                 call(Query(id, in: world.topology.slots), token: intent.token, timeout: intent.timeout, in: world)
+            case .fetch(let id): call(FetchRequest(id), token: intent.token, timeout: intent.timeout, in: world)
             case .position(let participant):
                 readsAfter[intent.token] = world.checker.observed(of: world.topology.slots.home(of: participant))
                 call(PositionRequest(participant: participant), token: intent.token, timeout: intent.timeout, in: world)
@@ -44,9 +45,9 @@ extension SimulatedClient {
         if agent != nil { return agent!.next(world.now, day: world.day, time: world.wallNow) }
         if hostile != nil {
             guard world.simulatedOperator.isChanging, workload.pendingCount < HostileParticipant.maximumPending,
-                let record = hostile!.next(world.now, day: world.day, &workload)
+                let request = hostile!.next(world.now, day: world.day, &workload)
             else { return nil }
-            return workload.keep(.submit(record), world.now, 5_000_000)
+            return workload.keep(request, world.now, 5_000_000)
         }
         return workload.next(world.now, day: world.day, clock: world.clock)
     }
@@ -107,6 +108,11 @@ extension SimulatedClient {
         guard let intent = ended(call.token) else { return }
         switch (intent.kind, call.result) {
         case (.query(let id), .reply): observed(id, call.result.reply(as: QueryReply.self), intent, in: world)
+        case (.fetch(let id), .reply):
+            guard let reply = call.result.reply(as: FetchReply.self) else {
+                return world.fail("ReplyIsWellFormed", "a reply can be read", "fetch of \(id)")
+            }
+            world.checker.fetched(id, reply, by: authority, sentAt: MonotonicTime(rawValue: intent.at * 1_000))
         case (.position(let participant), .reply):
             guard let reply = call.result.reply(as: PositionReply.self), let after else {
                 return world.fail("ReplyIsWellFormed", "a reply can be read", "position of \(participant)")

@@ -42,6 +42,7 @@ struct SimulatedWorkload {
         enum Kind {
             case submit(Instruction)
             case query(TransactionID)
+            case fetch(TransactionID)
             case position(ParticipantID)
             case windows(WindowOperation?)
             case report(ReportRequest)
@@ -147,10 +148,10 @@ struct SimulatedWorkload {
                 altered.amount += 1
                 return intent(.submit(altered), now)
             }
-        case 6..<9: if let known = recall() { return intent(.query(known.id), now) }
+        case 6..<9: if let known = recall() { return intent(lookUp(known.id), now) }
         case 9..<10: return intent(.submit(.queryOrVoid(payment().id)), now)
         case 10..<11: if let known = recall() { return intent(.submit(Self.void(known)), now) }
-        case 11..<12: return intent(.query(payment().id), now)
+        case 11..<12: return intent(lookUp(payment().id), now)
         case 12..<14: if let others = recent.sent.newest { return intent(.submit(others), now) }
         case 14..<16:
             return intent(.position(ParticipantID(UInt32(1 + random.below(UInt64(parameters.participants))))), now)
@@ -162,6 +163,10 @@ struct SimulatedWorkload {
         default: break
         }
         return intent(.submit(payment()), now)
+    }
+
+    private mutating func lookUp(_ id: TransactionID) -> PaymentRequest.Kind {
+        random.oneIn(2) ? .query(id) : .fetch(id)
     }
 
     /// A request that makes the id of a record void. A note cannot be made void, so it is only sent again.

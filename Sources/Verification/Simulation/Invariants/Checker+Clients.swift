@@ -62,6 +62,14 @@ extension Checker {
         report(RealTimeOrder.self, realTimeOrder.observed(id, decision, shard, isOwn: false, at: now))
     }
 
+    /// A fetch was answered. For a party it is a query too.
+    package func fetched(_ id: TransactionID, _ reply: FetchReply, by client: Authority, sentAt: MonotonicTime) {
+        guard violation == nil else { return }
+        report(OnlyPartiesLearn.self, onlyPartiesLearn.fetched(id, reply, by: client, replay))
+        let isStranger = OnlyPartiesLearn.isStranger(client, to: id, topology.slots.route(id), replay)
+        if reply.decision.status != .notFound || !isStranger { queried(id, reply.decision, sentAt: sentAt) }
+    }
+
     /// A subscriber has received every event of its filter, from the ordinal `from` up to `next`.
     ///
     /// - Parameter isExpired: whether payments of forgotten days may be missing.

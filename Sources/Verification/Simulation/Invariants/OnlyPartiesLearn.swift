@@ -1,9 +1,12 @@
 import Audit
 import ClearingModel
+import Wire
 
 /// Compares each reply with the certificate of the client that gets it.
 struct OnlyPartiesLearn: Invariant {
-    static let rule = "only debtor, creditor and instructing participant learn an outcome from the reply to a record"
+    static let rule =
+        "only debtor, creditor and instructing participant learn an outcome, and a fetch returns the record in the log "
+        + "to exactly those who may read it"
     private(set) var tally = Tally()
 
     /// Whether the client is no party of the record that has decided this id last.
@@ -26,5 +29,26 @@ struct OnlyPartiesLearn: Invariant {
         if decision.status == .decided ? named == sent : Self.isCreditor(client, named) { return nil }
         return "\(client.participants) answered \(sent.id), and learned of entry \(decision.index), slot "
             + "\(decision.slot) of shard \(decision.shard)"
+    }
+
+    /// `AcknowledgedOutcomes` checks that the reply names the right position.
+    mutating func fetched(_ id: TransactionID, _ reply: FetchReply, by client: Authority, _ replay: LiveReplay)
+        -> String?
+    {
+        tally.checks += 1
+        let (decision, what) = (reply.decision, "\(client.participants.prefix(3)) fetched \(id)")
+        guard decision.status == .decided else {
+            let isBlank =
+                decision.outcome == .unsupported && decision.index == 0 && decision.slot == 0
+                && decision.ledgerTime == .zero
+            return isBlank && reply.payment == nil ? nil : "\(what), and got traces of a record that was not found"
+        }
+        let record = replay.instruction(of: decision.shard, at: LogIndex(decision.index), slot: Int(decision.slot))
+        guard client.maySee(id) || Self.isCreditor(client, record) else { return "\(what), and is no party" }
+        let wasRequested =
+            record?.authorisedBy == .creditor && (decision.outcome == .reserved || record?.act?.isEnd == true)
+        let mayRead = client.maySee(id) || decision.outcome == .accepted || wasRequested
+        if reply.payment == (mayRead ? record : nil) { return nil }
+        return what + (mayRead ? ", and did not get the record in the log" : ", and got a record that never reached it")
     }
 }
