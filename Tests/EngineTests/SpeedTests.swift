@@ -46,8 +46,7 @@ struct SpeedTests {
         // The last heartbeat came a little earlier.
         let failoverTime = try #require(reported())
         #expect(failoverTime >= silence && failoverTime <= silence + Limits.heartbeatInterval)
-        let failoverTimes = cluster.machines.flatMap { $0.engine?.takeFailoverTimes() ?? [] }
-        #expect(failoverTimes.contains(failoverTime))
-        #expect(cluster.machines.allSatisfy { $0.engine?.takeFailoverTimes().isEmpty ?? true })
+        let counted = cluster.machines.compactMap { $0.engine?.metrics.failoverTime }
+        #expect(counted.contains { $0.count > 0 && $0.sum >= failoverTime.nanoseconds })
     }
 }

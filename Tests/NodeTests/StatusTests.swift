@@ -1,4 +1,5 @@
 import ClearingModel
+import Engine
 import Node
 import Testing
 import Text

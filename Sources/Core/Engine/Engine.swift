@@ -67,10 +67,6 @@ package final class Engine {
     var persists = PendingPersists()
     /// Credit messages to shards that this node leads itself. They are delivered at the end of the loop iteration.
     var loopback = DoubleBuffer<CreditMessage>()
-    /// How long each entry of this node took from closing to applying, since the last `takeCommitTimes`.
-    var commitTimes: [MonotonicTime.Span] = []
-    /// The failover times of the shards that this node has taken over, since the last `takeFailoverTimes`.
-    var failoverTimes: [MonotonicTime.Span] = []
 
     // Other nodes and clients.
     var connections = ConnectionTable()
@@ -229,16 +225,6 @@ package final class Engine {
     /// By how many seconds the wall clock is ahead of the time that this node uses. 0 while the node follows the wall
     /// clock.
     package var clockJumpSeconds: Int { Int(clock.jumpMicros / 1_000_000) }
-
-    package func takeCommitTimes() -> [MonotonicTime.Span] {
-        defer { commitTimes.removeAll(keepingCapacity: true) }
-        return commitTimes
-    }
-
-    package func takeFailoverTimes() -> [MonotonicTime.Span] {
-        defer { failoverTimes.removeAll() }
-        return failoverTimes
-    }
 
     /// Returns the effects that were collected since the last call.
     package func takeEffects() -> EngineEffects {

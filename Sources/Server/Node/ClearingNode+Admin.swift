@@ -60,7 +60,8 @@ extension ClearingNode {
         status.accepted = engine.metrics.outcomes[Int(Outcome.accepted.rawValue)]
         status.freeBytes = engine.freeBytes
         status.speed = NodeStatus.Speed(
-            commits: .init(commitTime), syncs: .init(diskStatistics.syncTime), queued: engine.queuedRecords,
+            commits: .init(engine.metrics.commitTime), syncs: .init(diskStatistics.syncTime),
+            queued: engine.queuedRecords,
             links: engine.roundTrips.map { .init(peer: $0.node.rawValue, roundTripMs: $0.span.milliseconds) })
         status.certificates = certificateReloads
         status.faults = faultStatus

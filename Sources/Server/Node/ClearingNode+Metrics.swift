@@ -57,13 +57,6 @@ extension ClearingNode {
                 page.add(Double(node.memory.bytes) / Double(Limits.clientMemoryBytes), "client_memory")
                 page.add(node.pageServers.map(\.fill).max() ?? 0, "http_connections")
             },
-            .histogram(
-                "suanpan_commit_seconds", "Commit latency: from closing an entry to applying it, on its leader.",
-                \.commitTime),
-            .histogram(
-                "suanpan_failover_seconds",
-                "Failover time of a shard: from the old leader's last message until this node was ready to lead.",
-                \.failoverTime),
 
             // The disk
             Meter(
@@ -85,23 +78,4 @@ extension ClearingNode {
 extension Metric {
     /// Every metric that a node exports.
     package static var all: [Metric] { ClearingNode.meters.map(\.metric) + Engine.meters.map(\.metric) }
-}
-
-extension Meter {
-    /// A histogram in seconds.
-    package static func histogram(_ name: String, _ help: String, _ value: @escaping (Source) -> DurationHistogram)
-        -> Self
-    {
-        Meter(name, help, by: ["le"]) { source, page in
-            let histogram = value(source)
-            var below: UInt64 = 0
-            for (bound, count) in zip(histogram.bounds, histogram.counts) {
-                below += count
-                page.add(below, "\(Double(bound) / 1e9)", ending: "_bucket")
-            }
-            page.add(histogram.count, "+Inf", ending: "_bucket")
-            page.add(Double(histogram.sum) / 1e9, ending: "_sum")
-            page.add(histogram.count, ending: "_count")
-        }
-    }
 }

@@ -32,9 +32,6 @@ package final class ClearingNode {
     var refusedHandshakes: UInt64 = 0
     /// The durations of `endIteration`.
     var iterationTime = DurationHistogram()
-    var commitTime = DurationHistogram()
-    /// The failover times of the shards that this node has taken over.
-    var failoverTime = DurationHistogram()
     var longestIteration = LongestIteration()
     private var iterationEnded = MonotonicTime(0)
     /// True while the node itself works, and not the event loop.
@@ -127,7 +124,6 @@ package final class ClearingNode {
         let effects = engine.takeEffects()
         carryOut(effects)
         engine.reuse(effects)
-        for span in engine.takeCommitTimes() { commitTime.add(span) }
         let end = clock.monotonic
         iterationTime.add(end - start)
         longestIteration.ended(now: end)
@@ -154,7 +150,6 @@ package final class ClearingNode {
             engine.unsent((connections[id]?.queuedBytes ?? 0) + (gates[id]?.unsentBytes ?? 0), on: id)
         }
         engine.tick(now: clock.monotonic, wall: clock.wall, hasReadSockets: hasReadSockets)
-        for pause in engine.takeFailoverTimes() { failoverTime.add(pause) }
         scheduleIteration()
     }
 

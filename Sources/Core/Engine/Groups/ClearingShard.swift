@@ -187,7 +187,7 @@ final class ClearingShard {
                 preconditionFailure("proposal \(index) of \(shard) was replaced by another entry")
             }
             queuedRecords -= sealed.records
-            engine.commitTimes.append(engine.now - sealed.closedAt)
+            engine.metrics.commitTime.add(engine.now - sealed.closedAt)
             var offset = 0
             for request in sealed.requests {
                 dequeue(request)

@@ -149,7 +149,7 @@ final class Group {
         if isLeader, readyTerm != raft.term, entry.term == raft.term {
             readyTerm = raft.term
             failoverTime = raft.leaderHeardAt.map { engine.now - $0 }
-            if let failoverTime { engine.failoverTimes.append(failoverTime) }
+            if let failoverTime { engine.metrics.failoverTime.add(failoverTime) }
             switch machine {
             case .clearing(let shard): shard.becameReady(in: engine)
             case .directory(let directory): directory.becameReady(in: engine)

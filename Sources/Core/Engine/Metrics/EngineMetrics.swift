@@ -28,6 +28,8 @@ package struct EngineMetrics: Sendable {
     package internal(set) var creditBatchesSent: UInt64 = 0
     package internal(set) var notifications: UInt64 = 0
     package internal(set) var expiredFrames: UInt64 = 0
+    package internal(set) var commitTime = DurationHistogram()
+    package internal(set) var failoverTime = DurationHistogram()
     /// Decisions by outcome code, and by status code. Each decision is counted in both lists.
     package var outcomes = [UInt64](repeating: 0, count: 256)
     package var statuses = [UInt64](repeating: 0, count: 256)
@@ -143,6 +145,13 @@ extension Engine {
 
             // Shards
             Meter("suanpan_elections_won_total", "Times a replica of this node became leader.", \.metrics.elections),
+            .histogram(
+                "suanpan_commit_seconds", "Commit latency: from closing an entry to applying it, on its leader.",
+                \.metrics.commitTime),
+            .histogram(
+                "suanpan_failover_seconds",
+                "Failover time of a shard: from the old leader's last message until this node was ready to lead.",
+                \.metrics.failoverTime),
             .ofShard("suanpan_shard_leader", "1 where this node leads the shard.") { $1.isLeader ? 1 : 0 },
             .ofShard("suanpan_shard_term", "Raft term.") { $1.raft.term.rawValue },
             .ofShard("suanpan_shard_commit_index", "Commit index.") { $1.commit.rawValue },
