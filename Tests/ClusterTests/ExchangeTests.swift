@@ -25,7 +25,7 @@ extension RealProcesses {
         ).1
         let provider = try cluster.startProvider()
         let paid = try cluster.exchange("--response-timeout", "30s", "--id", String(id))
-        #expect(paid.code == 0 && paid.out.matches(of: /"outcome": "accepted"/).count == 2, "\(paid)")
+        #expect(paid.code == 0 && paid.out.matches(of: /"outcome":"accepted"/).count == 2, "\(paid)")
         #expect(paid.ids.first == String(id), "\(paid)")
         try eventually("everybody has got the right money") {
             try cluster.position(of: 33) == (0, 1_000) && cluster.position(of: 32) == (0, 7_750)
@@ -54,7 +54,7 @@ extension RealProcesses {
         #expect(try provider.wait().code == 130)
         try cluster.mustRun(["window", "cut-off"])
         let settled = try cluster.mustRun(["settle", "--json"])
-        let collected = #"[{"currency": 156, "due": 37750}, {"currency": 978, "due": 2000}]"#
+        let collected = #"[{"currency":156,"due":37750},{"currency":978,"due":2000}]"#
         #expect(settled.out.contains(collected), "\(settled)")
         try cluster.expectValidAudit()
     }
@@ -142,7 +142,7 @@ extension RealProcesses {
 
 extension Outcome {
     /// The ids in the output: that of the source leg, and then that of the destination leg.
-    fileprivate var ids: [String] { out.matches(of: /"id": "([-0-9]+)"/).map { String($0.1) } }
+    fileprivate var ids: [String] { out.matches(of: /"id":"([-0-9]+)"/).map { String($0.1) } }
 }
 
 extension LocalCluster {
@@ -181,7 +181,7 @@ extension LocalCluster {
     fileprivate func exchanges(code: Int32 = 0) throws -> [String] {
         let list = try run("exchange", "list", "--json")
         guard list.code == code else { throw Failure("\(list)") }
-        return list.out.matches(of: /"state": "([a-z]+)"/).map { String($0.1) }.sorted()
+        return list.out.matches(of: /"state":"([a-z]+)"/).map { String($0.1) }.sorted()
     }
 
     /// - Parameter debt: what the audit says of an exchange, as soon as it has read everything.
