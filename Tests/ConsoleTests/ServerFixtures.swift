@@ -7,6 +7,7 @@ import HTTP
 import LocalCluster
 import NIOCore
 import Reports
+import SuanpanClient
 import Synchronization
 
 /// A cluster that does what the test says. It has three nodes and two shards, and node 1 leads everything.
@@ -52,7 +53,7 @@ final class ScriptedCluster: ConsoleSource {
 
     /// Returns whether the condition came true within ten seconds.
     func wait(until done: (State) -> Bool) -> Bool {
-        Deadline(seconds: 10).await(every: 1) { state.withLock { done($0) } ? true : nil } ?? false
+        comesTrue { state.withLock { done($0) } }
     }
 
     /// Takes long enough for a second call to arrive in the meantime.
@@ -64,7 +65,7 @@ final class ScriptedCluster: ConsoleSource {
             state.running[name, default: 0] += 1
             state.atOnce[name] = max(state.atOnce[name] ?? 0, state.running[name] ?? 0)
         }
-        Deadline.pause(milliseconds: 2)
+        usleep(2_000)
         defer { state.withLock { $0.running[name, default: 0] -= 1 } }
         return try state.withLock { state in
             if let problem = state.problem { throw Problem(description: problem) }
@@ -84,7 +85,8 @@ final class ScriptedCluster: ConsoleSource {
                 let text = "snapshot \(state.calls["snapshot"] ?? 0) " + String(repeating: "x", count: 4_096)
                 faults.append(try Self.fault(99, text))
             }
-            return ClusterSnapshot(time: Deadline.now(), status: state.status, faults: faults, allowsFaults: true)
+            return ClusterSnapshot(
+                time: Clocks.monotonic().rawValue, status: state.status, faults: faults, allowsFaults: true)
         }
     }
 
@@ -214,4 +216,14 @@ final class Caller {
             received += buffer[..<count]
         }
     }
+}
+
+/// Returns whether the condition came true within ten seconds.
+func comesTrue(_ condition: () -> Bool) -> Bool {
+    let end = ContinuousClock.now + .seconds(10)
+    while !condition() {
+        if ContinuousClock.now >= end { return false }
+        usleep(1_000)
+    }
+    return true
 }

@@ -56,10 +56,10 @@ struct WatchTests {
         console.cluster.change { $0.isRestless = true }
         let reader = console.watch()
         let idler = console.watch()
-        let isDropped = Deadline(seconds: 10).await(every: 1) { () -> Bool? in
+        let isDropped = comesTrue {
             reader.skip()
             // The console ignores what comes after a request.
-            return idler.send("x") ? nil : true
+            return !idler.send("x")
         }
         #expect(isDropped == true)
         console.cluster.change { $0.isRestless = false }

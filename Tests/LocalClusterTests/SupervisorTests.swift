@@ -130,7 +130,7 @@ import Testing
 
     @Test(.enabled(if: (try? CPULimits.check(cpus: 0.5)) != nil, "only root can limit the CPU"))
     func aNodeIsInItsControlGroup() async throws {
-        let machine = try #require(CPUCgroups.ofThisMachine)
+        let machine = try #require(CPUCgroups())
         let folder = "\(machine.top)/suanpan-\(getpid())"
         try await cluster.run(cpus: 0.5) { supervisor in
             func isLimited() throws -> Bool {

@@ -1,6 +1,7 @@
 import HTTP
 import LocalCluster
 import Reports
+import SuanpanClient
 import Text
 
 /// Polls the cluster, and sends the readers of `/events` what has changed.
@@ -91,7 +92,7 @@ actor ConsoleWatch {
     ///
     /// - Parameter before: the last poll before the fault.
     func injected(_ fault: ActiveFault, before: ClusterStatus?) {
-        let end = Deadline.now() + UInt64(limits.elections / .nanoseconds(1))
+        let end = Clocks.monotonic().rawValue + UInt64(limits.elections / .nanoseconds(1))
         if let before { injections.append(FaultInjection(of: fault, before: before, end: end)) }
         polls.continuation.yield()
     }

@@ -11,7 +11,7 @@ struct FaultInjection {
 
     /// - Parameters:
     ///   - before: the last poll before the fault.
-    ///   - end: the time at which all shards have new leaders that can get any. In nanoseconds of `Deadline.now`.
+    ///   - end: the time at which all shards have new leaders that can get any. In nanoseconds of the monotonic clock.
     init(of fault: ActiveFault, before: ClusterStatus, end: UInt64) {
         self.fault = fault
         self.end = end

@@ -52,9 +52,9 @@ extension ClusterSource {
         // Only the log of the creditor's shard shows when the money has arrived.
         let credit = try? await onThread { [workspace] () -> RecentLog.Credit? in
             guard let leader = reports.leader(of: home)?.node else { return nil }
-            let deadline = Deadline(seconds: 1)
+            let deadline = ContinuousClock.now + .seconds(1)
             let log = RecentLog(node: leader, directory: workspace.dataDirectory(leader), cluster: topology.cluster) {
-                deadline.hasPassed
+                ContinuousClock.now >= deadline
             }
             return log?.credit(of: decision, to: payment.creditor, in: home)
         }

@@ -47,7 +47,7 @@ package actor ClusterSource: ConsoleSource {
 
     package func snapshot() async throws -> ClusterSnapshot {
         try await ClusterSnapshot(
-            time: Deadline.now(), workspace: workspace, status: workspace.status(topology()),
+            time: Clocks.monotonic().rawValue, workspace: workspace, status: workspace.status(topology()),
             faults: supervisor.faults(), allowsFaults: workspace.state().allowFaults)
     }
 

@@ -23,7 +23,7 @@ package protocol ConsoleSource: Sendable {
 
 /// The cluster at one moment.
 package struct ClusterSnapshot: Sendable {
-    /// In nanoseconds of `Deadline.now`.
+    /// In nanoseconds of the monotonic clock.
     package var time: UInt64
     package var workspace: Workspace
     package var status: ClusterStatus

@@ -35,7 +35,7 @@ actor WindowFigures {
 
     private var closed: [WindowID: Closed] = [:]
     /// An empty name = the participant has none.
-    private var cachedNames: (expiry: Deadline, names: [UInt32: String]) = (Deadline(seconds: 0), [:])
+    private var cachedNames: (expiry: ContinuousClock.Instant, names: [UInt32: String]) = (.now, [:])
 
     func snapshot(_ client: SuanpanClient) async throws -> ClearingSnapshot {
         let status = try await WindowStatusPoll(client)
@@ -66,7 +66,7 @@ actor WindowFigures {
     /// A name can change, so the cache lasts only a minute. Without a reply from the directory, the ids have to do.
     private func names(of participants: [UInt32], _ client: SuanpanClient) async -> [UInt32: String] {
         var cache = cachedNames
-        if cache.expiry.hasPassed { cache = (Deadline(seconds: 60), [:]) }
+        if cache.expiry <= .now { cache = (.now + .seconds(60), [:]) }
         for id in participants where cache.names[id] == nil {
             do { cache.names[id] = try await client.profile(of: ParticipantID(id))?.name ?? "" } catch { break }
         }

@@ -18,51 +18,15 @@ package struct CPUCgroups: Hashable, Sendable {
     /// The highest group that this process sees, as a path.
     package let top: String
 
-    /// Returns `nil` if no such groups are mounted.
-    ///
-    /// - Parameters:
-    ///   - memberships: the content of `/proc/self/cgroup`.
-    ///   - mounts: the content of `/proc/self/mountinfo`.
-    package init?(memberships: String, mounts: String) {
-        // A line of version 1 is `4:cpu,cpuacct:/path`. The only line of version 2 names no controllers: `0::/path`.
-        var paths: [Substring: Substring] = [:]
-        for line in memberships.split(separator: "\n") {
-            let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
-            guard fields.count == 3 else { continue }
-            for controller in fields[1].split(separator: ",", omittingEmptySubsequences: false) {
-                paths[controller] = fields[2]
-            }
-        }
-        guard let path = paths["cpu"] ?? paths[""] else { return nil }
-        let version: Version = paths["cpu"] == nil ? .two : .one
-        let group = path == "/" ? "" : path
-        let mount = mounts.split(separator: "\n").compactMap { Mount($0) }.first { mount in
-            mount.version == version && (group == mount.root || group.hasPrefix("\(mount.root)/"))
-        }
-        guard let mount else { return nil }
-        self.version = version
-        top = String(mount.place)
-    }
-
-    /// A line of `/proc/self/mountinfo` with groups that limit CPU time.
-    private struct Mount {
-        let version: Version
-        /// The group that is mounted. In a container it may be one far below the top. Empty for the top itself.
-        let root: Substring
-        let place: Substring
-
-        /// The fourth and fifth field are the root and the mount point. Type, source and options follow after a dash.
-        init?(_ line: Substring) {
-            let fields = line.split(separator: " ")
-            guard let dash = fields.firstIndex(of: "-"), dash > 5, dash + 1 < fields.count else { return nil }
-            let options = fields[fields.count - 1].split(separator: ",")
-            switch fields[dash + 1] {
-            case "cgroup2": version = .two
-            case "cgroup" where options.contains("cpu"): version = .one
-            default: return nil
-            }
-            root = fields[3] == "/" ? "" : fields[3]
-            place = fields[4]
+    /// Returns `nil` if no such groups are mounted in this folder.
+    package init?(root: String = "/sys/fs/cgroup") {
+        // If a machine has both versions, the first one has the controllers.
+        if FileStore.exists("\(root)/cpu/cpu.cfs_quota_us") {
+            (version, top) = (.one, "\(root)/cpu")
+        } else if FileStore.exists("\(root)/cgroup.controllers") {
+            (version, top) = (.two, root)
+        } else {
+            return nil
         }
     }
 
@@ -77,18 +41,12 @@ package struct CPUCgroups: Hashable, Sendable {
 
     // MARK: - This machine
 
-    /// `nil` if this machine has no such groups.
-    package static var ofThisMachine: CPUCgroups? {
-        let read = { (name: String) in FileStore.read("/proc/self/\(name)") ?? "" }
-        return CPUCgroups(memberships: read("cgroup"), mounts: read("mountinfo"))
-    }
-
     /// The groups of this machine, ready for limits. If this process cannot use them, the error says why.
     static func usable() throws(LaunchError) -> CPUCgroups {
         guard geteuid() == 0 else {
             throw .usage("only root can limit the CPU of a node: run the command as root, or leave --cpus out")
         }
-        guard let groups = ofThisMachine else {
+        guard let groups = CPUCgroups() else {
             throw .usage(
                 "no cgroup with the cpu controller is mounted: type 'mount -t cgroup2 none /sys/fs/cgroup' as root, "
                     + "or leave --cpus out")

@@ -61,7 +61,7 @@ package struct CPULimits: Sendable {
 
     /// How long the nodes of a supervisor were throttled: the sum over all nodes and cores since the limits were set.
     static func throttledSeconds(of nodes: [NodeID], supervisor: Int32) -> Double {
-        guard let machine = CPUCgroups.ofThisMachine else { return 0 }
+        guard let machine = CPUCgroups() else { return 0 }
         return nodes.compactMap { FileStore.read("\(machine.group(of: $0, supervisor: supervisor))/cpu.stat") }
             .map(throttledSeconds).reduce(0, +)
     }

@@ -3,20 +3,8 @@ import Configuration
 import Glibc
 import Text
 
-/// The workspace of one local cluster: its folder, with the names of its files.
-///
-/// ```
-/// DIR/cluster.json                 nodes, addresses, ports (ClusterState)
-/// DIR/topology.yaml                nodes and shards; nodes and clients read this file
-/// DIR/certificates/ca.pem …        CA, nodes, participants, operator, regulator
-/// DIR/node-N/node.yaml, data/, node.log, faults.json
-/// DIR/logs/NAME.log                what the other children print, and a detached supervisor
-/// DIR/agreements.csv               the agreements that the simulated banks keep
-/// DIR/codes/                       the QR codes that the simulated wallets have issued to payers
-/// DIR/central-bank.json            the books of the simulated central bank
-/// DIR/settlement-refused.txt       why 'settle' has last failed to settle a window
-/// DIR/prometheus-targets.json      where Prometheus finds the metrics of the nodes
-/// ```
+/// The workspace of one local cluster: its folder, with the names of its files. docs/reference/files.md says what
+/// is in each.
 package struct Workspace: Hashable, Sendable {
     /// Absolute path, without a slash at the end.
     package let root: String
