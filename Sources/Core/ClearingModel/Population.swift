@@ -2,7 +2,7 @@
 ///
 /// Participants 1 to 16 are payment institutions, which instruct. The last participant is the settlement agent. All
 /// others are banks. Two institutions send 92% of all instructions, so they also receive most credits. One bank pays a
-/// quarter of what banks pay. The same count and seed always give the same population, so launcher, import and load
+/// quarter of what banks pay. The same count and seed always give the same population, so setup, import and load
 /// generator need not exchange it.
 public struct Population: Hashable, Sendable {
     /// A participant and its share of a total, from 0 to 1.

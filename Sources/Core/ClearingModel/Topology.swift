@@ -4,8 +4,8 @@ public struct TopologyNode: Hashable, Sendable {
     public var city: String
     public var dataCentre: String
     /// Where others find the node: an IP address or a host name. With an IP address, the node listens only there, and
-    /// connects from there. With a name it listens on all addresses of its machine, because these may change. The
-    /// launcher uses 127.77.SITE.NODE.
+    /// connects from there. With a name it listens on all addresses of its machine, because these may change. A
+    /// local cluster uses 127.77.SITE.NODE.
     public var address: String
     /// TLS port for other nodes, participants and operators. The certificate identifies the peer.
     public var port: UInt16

@@ -1,6 +1,6 @@
 import ClearingModel
 
-/// What a node reports at `/status` on its admin port, as JSON. The launcher and the tests read it.
+/// What a node reports at `/status` on its admin port, as JSON. Commands and tests read it.
 public struct NodeStatus: Codable, Hashable, Sendable {
     /// One group that has a replica on this node.
     public struct Shard: Codable, Hashable, Sendable {
