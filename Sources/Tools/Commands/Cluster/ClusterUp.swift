@@ -78,7 +78,7 @@ struct ClusterUp: AsyncParsableCommand {
         }
     }
 
-    /// Starts the cluster, and prints its status. Returns the exit code of the start, if the cluster is to keep running.
+    /// Starts the cluster, and prints its status. Returns an exit code if the cluster is to keep running.
     private func start(_ supervisor: SupervisorClient, isNew: Bool) async throws -> Int32 {
         do {
             if !isNew, let base = cluster.ports { try workspace.changePorts(base: base) }

@@ -22,7 +22,7 @@ package struct CPULimits: Sendable {
         let folder = machine.folder(of: getpid())
         let (began, sink) = AsyncStream.makeStream(of: Never.self)
         janitor = Task { [ends] in
-            // The shell reads a pipe that ends with this process at the latest. A group is busy until its node has ended.
+            // The shell's input ends with this process at the latest. A group is busy until its node has ended.
             let script = #"read _; for _ in $(seq 100); do rmdir "$0"/*/ "$0"; [ -d "$0" ] || break; sleep 0.1; done"#
             var options = PlatformOptions()
             options.createSession = true
