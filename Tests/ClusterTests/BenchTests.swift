@@ -26,7 +26,7 @@ extension TimedProcesses {
         #expect(figures("syncs").dropFirst().allSatisfy { $0 > 0 }, "\(uses)")
         #expect(figures("writtenBytes").reduce(0, +) / decided > 3 * 128, "three logs hold each payment")
         let audit = try #require(run["audit"] as? [String: Any])
-        #expect(audit["verdict"] as? String == "valid" && audit["lost"] as? Int == 0, "\(audit)")
+        #expect(audit["verdict"] as? String == "valid" && audit["missing"] as? Int == 0, "\(audit)")
         #expect(audit["acknowledged"] as? Int ?? 0 >= load["accepted"] as? Int ?? .max)
         #expect(try bench.leftovers.isEmpty)
     }

@@ -37,12 +37,12 @@ struct AuditCommand: AsyncParsableCommand {
             guard let file, access(file, R_OK) != 0 else { continue }
             throw FlagError("--\(flag) \(file) cannot be read: \(String(cString: strerror(errno)))")
         }
-        try LoadSetup.requireWritable(lost, flag: "lost")
+        try OutputFile.requireWritable(lost, flag: "lost")
         let report = try await location.workspace.audit(journal: journal, notifications: notifications) {
             Terminal.note($0)
         }
         output.render(report)
-        if let lost { try LoadSetup.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }
+        if let lost { try OutputFile.write(report.lost.map { "\($0)\n" }.joined(), to: lost) }
         if report.verdict != .valid { throw ExitCode(report.verdict.exitCode) }
     }
 }

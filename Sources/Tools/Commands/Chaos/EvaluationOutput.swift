@@ -9,12 +9,12 @@ struct EvaluationOutput: ParsableArguments {
     @OptionGroup var format: OutputOptions
 
     /// Finds a file that cannot be written before the work begins.
-    func check() throws(FlagError) { try LoadSetup.requireWritable(junit, flag: "junit") }
+    func check() throws(FlagError) { try OutputFile.requireWritable(junit, flag: "junit") }
 
     /// - Parameter flag: what a repetition needs to find the cluster.
     func write(_ run: RunRecord, in directory: String, flag: String = "") throws {
         let evaluation = Evaluation(run)
-        if let junit { try LoadSetup.write(evaluation.junit, to: junit) }
+        if let junit { try OutputFile.write(evaluation.junit, to: junit) }
         format.render(evaluation.result(in: directory), text: evaluation.text(in: directory, flag: flag))
     }
 }

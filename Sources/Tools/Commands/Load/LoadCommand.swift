@@ -2,7 +2,6 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import Experiments
-import Glibc
 import LocalCluster
 import ServiceLifecycle
 import Synchronization
@@ -98,20 +97,20 @@ struct LoadCommand: AsyncParsableCommand {
                 return try await withGracefulShutdownHandler(
                     operation: { try await LoadRunner.run(load) }, onGracefulShutdown: stop)
             }, again: stop)
-        if let series { try LoadSetup.write(intervals.withLock { $0.csv }, to: series) }
+        if let series { try OutputFile.write(intervals.withLock { $0.csv }, to: series) }
         return result
     }
 
     private func load() async throws -> LoadConfiguration {
         let (plan, payers) = (try plan(), try resuming.behaviour())
-        try LoadSetup.requireWritable(journal, flag: "journal")
-        try LoadSetup.requireWritable(series, flag: "series")
+        try OutputFile.requireWritable(journal, flag: "journal")
+        try OutputFile.requireWritable(series, flag: "series")
         var load = try await location.workspace.loadConfiguration(plan: plan, asBureau: connections != nil)
         let nodes = load.topology.nodes.count
         if let connections, connections < nodes {
             throw FlagError("--connections \(connections): give \(nodes) or more, any of the \(nodes) nodes may lead")
         }
-        load.mix = try mix ?? LoadSetup.usualMix(location.workspace)
+        load.mix = try mix ?? usualMix(location.workspace)
         load.credits = credits
         load.authorisations = authorise
         load.payers = payers
@@ -138,16 +137,9 @@ struct LoadCommand: AsyncParsableCommand {
         }
         return plan
     }
-}
 
-extension LoadResult: Output {}
-extension LoadMix: ExpressibleByArgument {}
-extension LoadCredits: ExpressibleByArgument {}
-extension LoadAuthorisations: ExpressibleByArgument {}
-
-enum LoadSetup {
     /// The mix that suits a cluster. Says which one it is, and why.
-    static func usualMix(_ workspace: Workspace) throws -> LoadMix {
+    private func usualMix(_ workspace: Workspace) throws -> LoadMix {
         let state = try workspace.state()
         // If the nodes are on other machines, nobody has started banks.
         guard state.hasBanks, let now = try workspace.supervision() else {
@@ -162,23 +154,9 @@ enum LoadSetup {
         }
         return .clearing
     }
-
-    /// Throws an error if a result cannot be written to `path`, so that this is found before the work. Changes nothing.
-    static func requireWritable(_ path: String?, flag: String) throws(FlagError) {
-        guard let path else { return }
-        let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-        var code: Int32 = 0
-        if access("\(path)/", F_OK) == 0 {
-            code = EISDIR
-        } else if access(access(path, F_OK) == 0 ? path : folder, W_OK) != 0 {
-            code = errno
-        }
-        if code != 0 { throw FlagError("--\(flag) \(path) cannot be written: \(String(cString: strerror(code)))") }
-    }
-
-    static func write(_ text: String, to path: String) throws {
-        guard let file = fopen(path, "w") else { throw LaunchError.file(path: path, action: "create", code: errno) }
-        let written = fputs(text, file)
-        guard written >= 0, fclose(file) == 0 else { throw LaunchError.file(path: path, action: "write", code: errno) }
-    }
 }
+
+extension LoadResult: Output {}
+extension LoadMix: ExpressibleByArgument {}
+extension LoadCredits: ExpressibleByArgument {}
+extension LoadAuthorisations: ExpressibleByArgument {}

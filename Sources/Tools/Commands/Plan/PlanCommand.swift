@@ -44,7 +44,7 @@ struct PlanCommand: AsyncParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
-        try LoadSetup.requireWritable(report, flag: "report")
+        try OutputFile.requireWritable(report, flag: "report")
         guard from == nil || budget == nil && dir == nil && out == nil else {
             throw FlagError("--from measures nothing: leave out --budget, --dir and --out")
         }
@@ -62,7 +62,7 @@ struct PlanCommand: AsyncParsableCommand {
     /// Returns the exit code.
     private func forecast(_ plan: PlanRecord, _ requirements: PlanRequirements) throws -> Int32 {
         let forecast = Forecast(plan, requirements)
-        if let report { try LoadSetup.write(PlanPage.html(plan, requirements), to: report) }
+        if let report { try OutputFile.write(PlanPage.html(plan, requirements), to: report) }
         output.render(RunFile(plan: plan), text: forecast.text)
         return forecast.verdict.exitCode
     }
@@ -74,7 +74,7 @@ struct PlanCommand: AsyncParsableCommand {
         if Forecast(empty, requirements).verdict == .failed { return try forecast(empty, requirements) }
 
         let file = out ?? "plan-\(Clocks.wall().stamp).json"
-        try LoadSetup.requireWritable(file, flag: "out")
+        try OutputFile.requireWritable(file, flag: "out")
         let disk = existing?.root ?? file.lastIndex(of: "/").map { String(file[...$0]) } ?? "."
         try FileSystem.of(disk)?.check(disk, flag: existing == nil ? "--out" : "--dir")
         let (plan, failure) = try await interruptible {
@@ -83,7 +83,7 @@ struct PlanCommand: AsyncParsableCommand {
                 seconds: budget?.seconds ?? 1_800, log: Terminal.note)
         }
         if let failure, plan.trials.isEmpty { throw failure }
-        try LoadSetup.write(JSON.text(RunFile(plan: plan)), to: file)
+        try OutputFile.write(JSON.text(RunFile(plan: plan)), to: file)
         let code = try forecast(plan, requirements)
         Terminal.note("to change the requirements without measuring: suanpan plan --from \(file.shellWord)")
         if let failure { throw failure }

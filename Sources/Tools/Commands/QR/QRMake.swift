@@ -39,7 +39,7 @@ struct QRMake: AsyncParsableCommand {
         if merchant != nil, wallet != nil { throw FlagError("--wallet goes with --payer") }
         let wallet = try await WalletGroup(flag: wallet, in: location.workspace)
         let bank = try await payer?.bank.id(in: location.workspace, flag: "--payer")
-        try LoadSetup.requireWritable(svg, flag: "svg")
+        try OutputFile.requireWritable(svg, flag: "svg")
         let client = try Access.asRegulator(location.workspace)
         defer { client.close() }
         if let merchant {
@@ -79,7 +79,7 @@ struct QRMake: AsyncParsableCommand {
         guard let picture = QRCode(text) else {
             throw LaunchError.failed("the text has \(text.utf8.count) bytes, too many for a QR code")
         }
-        if let svg { try LoadSetup.write(picture.svg, to: svg) }
+        if let svg { try OutputFile.write(picture.svg, to: svg) }
         let lines = [
             picture.picture(hasColours: Terminal.hasColours), "The QR code of \(owner). To pay with it, for example:",
             "  suanpan qr pay \(text.shellWord) \(options)\(location.workspace.flag)",

@@ -24,10 +24,10 @@ struct ReportCommand: ParsableCommand {
 
     func run() throws {
         guard runs.count <= 2 else { throw FlagError("\(runs.count) runs: name one, or two to compare them") }
-        if output != "-" { try LoadSetup.requireWritable(output, flag: "output") }
+        if output != "-" { try OutputFile.requireWritable(output, flag: "output") }
         let page = try page()
         if output == "-" { return Terminal.out(page) }
-        try LoadSetup.write(page, to: output)
+        try OutputFile.write(page, to: output)
         Terminal.note("written: \(output)")
     }
 

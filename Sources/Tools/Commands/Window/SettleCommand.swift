@@ -39,7 +39,7 @@ struct SettleCommand: AsyncParsableCommand {
         if let file, ![".csv", ".xml"].contains(file.suffix(4).lowercased()) {
             throw FlagError("--file \(file): the name must end in .csv or .xml")
         }
-        try LoadSetup.requireWritable(file, flag: "file")
+        try OutputFile.requireWritable(file, flag: "file")
         var settler = Settler(location.workspace)
         (settler.file, settler.timeout) = (file, timeout.duration)
         settler.note = { Terminal.note($0) }

@@ -59,11 +59,13 @@ package struct Testbed: Sendable {
             }
         }
         do {
-            guard let supervisor = await clients.first(where: { _ in true }) else {
-                try await owner.value
-                throw CancellationError()
-            }
             return try await cancelWhenGracefulShutdown {
+                // The supervisor may wait for a lock that another command holds.
+                guard let supervisor = await clients.first(where: { _ in true }) else {
+                    try Task.checkCancellation()
+                    try await owner.value
+                    throw CancellationError()
+                }
                 let times = try await supervisor.up(caps: .ample)
                 try await supervisor.awaitHealth()
                 return Testbed(
