@@ -47,6 +47,8 @@ struct MutationTests {
         KnownBug(mutation: "stopTimeouts", seed: 8, foundBy: ["TimeoutsRun", "Liveness"]),
         KnownBug(mutation: "trustClockAtStart", seed: 22, foundBy: ["DaysKeepTime"]),
         KnownBug(mutation: "reuseIdentifiers", seed: 3, foundBy: ["IdentifiersStay"]),
+        KnownBug(mutation: "settleWithoutBooking", seed: 1, foundBy: ["SettledOnce"]),
+        KnownBug(mutation: "collectTwice", seed: 1, foundBy: ["MoneyAtCentralBank"]),
     ]
 
     /// A change of the world moves the seed: the search begins at the one written down, which saves time, and goes on

@@ -90,9 +90,7 @@ struct BankDesk {
 
     // MARK: - Responses
 
-    mutating func release(at milliseconds: UInt64) {
-        if queue.count > 0 { queue.release(at: milliseconds, into: &outbox) }
-    }
+    mutating func release(at milliseconds: UInt64) { queue.release(at: milliseconds, into: &outbox) }
 
     /// The next batch of responses that has to leave now.
     mutating func nextBatch() -> Int? { outbox.next() }

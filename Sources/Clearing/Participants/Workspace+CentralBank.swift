@@ -5,7 +5,7 @@ import Settlement
 import Text
 
 /// The simulated central bank is a file, and no process. Whoever asks locks the file, changes the books, and writes
-/// them before it goes on. A slow bank is a pause afterwards, and a lost answer is one that the caller does not look
+/// them before it goes on. A slow bank is a pause afterwards, and a lost reply is one that the caller does not look
 /// at. So no process has to be started, watched or ended.
 extension Workspace {
     /// The content of the file.
@@ -58,7 +58,7 @@ extension Workspace {
 
     private func changeBooks<Reply>(_ order: (inout CentralBank) throws -> Reply) throws -> Reply {
         guard hasCluster else { throw LaunchError.noCluster(workspace: root) }
-        let lock = try lockBooks()
+        let lock = try lock(centralBankRevisionFile)
         defer { close(lock) }
         var stored = try stored()
         let before = stored.books
@@ -73,19 +73,5 @@ extension Workspace {
         let revision = "\(stored.revision)\n"
         if pwrite(lock, revision, revision.utf8.count, 0) > 0 { fsync(lock) }
         return reply
-    }
-
-    /// Waits until no other process has the lock. It is held until the caller closes the descriptor.
-    private func lockBooks() throws(LaunchError) -> Int32 {
-        let path = centralBankRevisionFile
-        let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .file(path: path, action: "open", code: errno) }
-        while flock(descriptor, LOCK_EX) != 0 {
-            let code = errno
-            if code == EINTR { continue }
-            close(descriptor)
-            throw .file(path: path, action: "lock", code: code)
-        }
-        return descriptor
     }
 }

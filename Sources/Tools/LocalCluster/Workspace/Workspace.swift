@@ -104,7 +104,7 @@ package struct Workspace: Hashable, Sendable {
     }
 
     /// Waits until no other process holds this lock. It is held until the caller closes the descriptor.
-    func lock(_ path: String) throws(LaunchError) -> Int32 {
+    package func lock(_ path: String) throws(LaunchError) -> Int32 {
         let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw .file(path: path, action: "open", code: errno) }
         while flock(descriptor, LOCK_EX) != 0 {
