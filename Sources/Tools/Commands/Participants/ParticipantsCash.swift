@@ -80,8 +80,17 @@ struct CashOptions: ParsableArguments {
         if case .decided(let decision) = result, decision.outcome == .dayClosed {
             day = (try? await client.payableDay(of: decision.shard)) ?? record.id.day
         }
-        switch try await location.workspace.atCentralBank({ [day] in try $0.received(result, of: transfer, today: day) }
-        ) {
+        let progress: CentralBank.TransferProgress
+        do {
+            progress = try await location.workspace.atCentralBank { [day] in
+                try $0.received(result, of: transfer, today: day)
+            }
+        } catch {
+            // The ledger may have booked it, so this is no failure.
+            Terminal.note("transfer \(transfer.number): \(error). To continue: \(transfer.command(location.workspace))")
+            throw ExitCode(ExitStatus.unknown)
+        }
+        switch progress {
         case .moved(let moved): try await submit(moved, today: day, client, reader)
         case .open, .expired:
             Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
