@@ -14,7 +14,7 @@ struct MeterTests {
         let samples = page.text.split(separator: "\n").filter { !$0.hasPrefix("#") }
         for sample: Substring in [
             "suanpan_submitted_records_total 3", #"suanpan_decisions_total{outcome="accepted"} 3"#,
-            #"suanpan_shard_leader{shard="0"} 1"#, #"suanpan_shard_queue_records{shard="1"} 0"#,
+            #"suanpan_shard_leader{shard="directory"} 1"#, #"suanpan_shard_queue_records{shard="1"} 0"#,
             #"suanpan_ledger_imbalance_minor_units{currency="CNY"} 0"#, "suanpan_open_window 1",
         ] {
             #expect(samples.contains(sample))
