@@ -53,8 +53,8 @@ struct WindowTests {
             #expect(difference == nil)
             #expect(replay.windows(of: id) == ledger.windowState)
             #expect(replay.settledThrough(of: id) == ledger.settledThrough)
-            #expect(replay.hasClosed(ledger.closedThrough, in: id))
-            #expect(!replay.hasClosed(ledger.closedThrough.next, in: id))
+            #expect(replay.report(of: id, window: ledger.closedThrough) != nil)
+            #expect(replay.report(of: id, window: ledger.closedThrough.next) == nil)
             for window in (1...ledger.closedThrough.rawValue).map({ WindowID($0) }) {
                 let (mine, theirs) = (replay.report(of: id, window: window), ledger.report(of: window))
                 #expect(mine?.hash == theirs?.hash && mine?.rows.map(\.due) == theirs?.rows.map(\.due))

@@ -72,7 +72,6 @@ extension ShardLedger {
         writer.id(newestDay)
         writer.u16(UInt16(closedDays.count))
         writer.u16(UInt16(days.count))
-        // 0 means two days: older programs kept two, and wrote 0 here.
         writer.u16(UInt16(truncatingIfNeeded: options.retainedClosedDays - 2))
         for day in closedDays + days {
             writer.id(day.day)

@@ -1,11 +1,10 @@
 import ClearingModel
 import Wire
 
-/// What the index knows about an id: the ordinal, outcome and check of the record with the same fingerprint.
+/// What the index knows about an id: the ordinal and outcome of the record with the same fingerprint.
 package struct IndexHit: Hashable, Sendable {
     package var ordinal: Ordinal
     package var outcome: Outcome
-    package var bodyCheck: UInt16
 }
 
 /// Totals of one currency on one shard, in minor units.
@@ -24,7 +23,7 @@ extension ShardLedger {
     package func lookup(_ id: TransactionID) -> IndexHit? {
         let slot = keptDay(id.day)?.partition.find(fingerprint(id))
         guard let slot, let outcome = slot.outcome else { return nil }
-        return IndexHit(ordinal: slot.ordinal, outcome: outcome, bodyCheck: slot.bodyCheck)
+        return IndexHit(ordinal: slot.ordinal, outcome: outcome)
     }
 
     /// Some record of the id's day. Which one depends on the cluster's secret. `nil` if the shard keeps none.

@@ -20,23 +20,21 @@ struct AuditCommand: AsyncParsableCommand {
               suanpan audit
             """)
     @OptionGroup var location: WorkspaceOptions
-    @Option(help: "A journal of 'suanpan load': every decision in it must be in the log.", completion: .file())
+    @Option(
+        help: "A journal of 'suanpan load': every decision in it must be in the log.", completion: .file(),
+        transform: readable)
     var journal: String?
     @Option(
         help: "With --journal: a file for the ids of all decisions that are missing, one a line.", completion: .file())
     var lost: String?
     @Option(
         help: "The output of 'suanpan payment subscribe all --from start --json': each payment must be in it once.",
-        completion: .file())
+        completion: .file(), transform: readable)
     var notifications: String?
     @OptionGroup var output: OutputOptions
 
     func run() async throws {
         if lost != nil, journal == nil { throw FlagError("--lost goes with --journal: it says what was acknowledged") }
-        for (flag, file) in [("journal", journal), ("notifications", notifications)] {
-            guard let file, access(file, R_OK) != 0 else { continue }
-            throw FlagError("--\(flag) \(file) cannot be read: \(String(cString: strerror(errno)))")
-        }
         try OutputFile.requireWritable(lost, flag: "lost")
         let report = try await location.workspace.audit(journal: journal, notifications: notifications) {
             Terminal.note($0)
@@ -48,3 +46,8 @@ struct AuditCommand: AsyncParsableCommand {
 }
 
 extension AuditReport: Output {}
+
+private func readable(_ path: String) throws -> String {
+    guard access(path, R_OK) != 0 else { return path }
+    throw ValidationError("it cannot be read: \(String(cString: strerror(errno)))")
+}

@@ -212,9 +212,6 @@ package final class LiveReplay {
         shard.isDirectory ? directory.windows.state : model(shard).windows
     }
 
-    /// Whether a shard has closed a window. Its report never changes again.
-    package func hasClosed(_ window: WindowID, in shard: ShardID) -> Bool { model(shard).closedThrough >= window }
-
     /// The last window that a shard has added to the money of its participants; 0 = none.
     package func settledThrough(of shard: ShardID) -> WindowID { model(shard).settledThrough }
 

@@ -34,7 +34,7 @@ final class RecentPayments {
 }
 
 /// What a simulated participant does. It pays, repeats and alters payments, gives up early, queries outcomes and voids
-/// ids. It gives money back, signs agreements and resumes failed payments (`SimulatedWorkload+Products.swift`). It
+/// ids. It gives money back, signs agreements and resumes failed payments (see the folder `Products`). It
 /// retries every payment whose final outcome it does not know.
 struct SimulatedWorkload {
     /// A request that the client wants to send.
