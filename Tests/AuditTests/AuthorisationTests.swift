@@ -136,13 +136,13 @@ struct AuthorisationTests {
         )
         let before = cluster.expect(.valid)
         #expect(before.reserved == 1 && before.unknownRejected == 1 && before.unknownAccepted == 0)
-        #expect(before.table.contains("still reserved") && before.json.contains("\"reserved\": 1"))
+        #expect(before.text.contains("still reserved") && before.json.contains("\"reserved\": 1"))
 
         cluster.journal(asked, cluster.commit(2) { $0.append(asked.accepting) }[0])
         let after = cluster.expect(.valid)
         #expect(after.reserved == 0 && after.unknownRejected == 0 && after.unknownAccepted == 1)
         #expect(after.payments == UInt64(cluster.accepted) && after.duplicated == 0)
-        #expect(!after.table.contains("still reserved"))
+        #expect(!after.text.contains("still reserved"))
 
         // A client received "accepted" before the bank had answered.
         cluster.journal(asked, reserved, outcome: "accepted")
@@ -155,11 +155,11 @@ struct AuthorisationTests {
         let others = ["dayNotOpen", "notReserved", "reserved"]
         let results = cluster.journal.filter { line in !others.contains { line.contains("\"\($0)\"") } }
         let right = cluster.audit(notifications: results)
-        #expect(right.verdict == .valid && right.notifications == UInt64(results.count), "\(right.table)")
+        #expect(right.verdict == .valid && right.notifications == UInt64(results.count), "\(right.text)")
 
         let authorisation = try #require(cluster.journal.first { $0.contains("\"reserved\"") })
         let wrong = cluster.audit(notifications: results + [authorisation])
-        #expect(wrong.wrongNotifications == 1 && wrong.missingNotifications == 0, "\(wrong.table)")
+        #expect(wrong.wrongNotifications == 1 && wrong.missingNotifications == 0, "\(wrong.text)")
     }
 }
 

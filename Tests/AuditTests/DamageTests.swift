@@ -48,7 +48,7 @@ struct DamageTests {
         flip(cluster, nodes: [0])
         #expect(cluster.nodes[0].recover() != nil)
         let damaged = cluster.expect(.valid)
-        #expect(damaged.notes.contains { $0.hasSuffix("is damaged") }, "\(damaged.table)")
+        #expect(damaged.notes.contains { $0.hasSuffix("is damaged") }, "\(damaged.text)")
         for shard in (0...cluster.shardCount).map({ ShardID(UInt16($0)) }) {
             for hole in cluster.nodes[0].log.holes(of: shard) {
                 let entries = cluster.nodes[1].readAll(shard, from: hole.from, through: hole.through)!
@@ -57,8 +57,8 @@ struct DamageTests {
             }
         }
         let repaired = cluster.expect(.valid)
-        #expect(repaired.notes.contains { $0.hasSuffix("is damaged; repaired since") }, "\(repaired.table)")
-        #expect(repaired.table.hasSuffix("\nverdict: valid\n"))
+        #expect(repaired.notes.contains { $0.hasSuffix("is damaged; repaired since") }, "\(repaired.text)")
+        #expect(repaired.text.hasSuffix("\nverdict: valid\n"))
     }
 
     @Test func aFlippedBitOnEveryReplicaCannotBeJudged() {
@@ -111,7 +111,7 @@ struct DamageTests {
                 for at in torn..<torn + 50 { $0[lost.offset + at] = 0xEE }
             }
             let dead = cluster.audit()
-            #expect(dead.verdict == .valid && dead.noteCount == 0, "\(dead.table)")
+            #expect(dead.verdict == .valid && dead.noteCount == 0, "\(dead.text)")
             #expect(cluster.nodes[node].recover() != nil)
             for _ in 0..<4 { cluster.round() }
         }

@@ -77,6 +77,6 @@ struct FuzzTests {
             cluster.append(.data, Slab(bytes), shard: shard)
         }
         cluster.hint()
-        #expect(!cluster.audit().table.isEmpty)
+        #expect(!cluster.audit().text.isEmpty)
     }
 }

@@ -99,7 +99,7 @@ struct RestartTests {
         for _ in 0..<5 { cluster.round() }
         let halted = cluster.expect(.invalid)
         for text in ["credits from shard 1 halts", "credits to shard 3 halts", "which applied only"] {
-            #expect(halted.problems.contains { $0.contains(text) }, "'\(text)' in \(halted.table)")
+            #expect(halted.problems.contains { $0.contains(text) }, "'\(text)' in \(halted.text)")
         }
 
         cluster.restartCredits(of: 1)

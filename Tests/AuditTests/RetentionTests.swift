@@ -18,11 +18,11 @@ struct RetentionTests {
         let accepted = cluster.accepted
         for _ in 0..<30 { cluster.round() }
         let all = cluster.audit()
-        #expect(all.notes.contains { $0.contains("past their retention") }, "\(all.table)")
-        #expect(all.problemCount == 0 && all.imbalance == 0, "\(all.table)")
+        #expect(all.notes.contains { $0.contains("past their retention") }, "\(all.text)")
+        #expect(all.problemCount == 0 && all.imbalance == 0, "\(all.text)")
         #expect(all.payments < UInt64(cluster.accepted) && all.payments >= UInt64(cluster.accepted - accepted))
         // Decisions before the start are not there to be compared.
-        #expect(all.verdict == .unknown && all.uncheckedCount == 1, "\(all.table)")
+        #expect(all.verdict == .unknown && all.uncheckedCount == 1, "\(all.text)")
         cluster.journal.removeFirst(journalled)
         let recent = cluster.expect(.valid)
         #expect(recent.acknowledged == UInt64(cluster.journal.count) && recent.checkpointsCompared >= 3)
@@ -108,7 +108,7 @@ struct RetentionTests {
         let id = TransactionID(String(cluster.journal[5].split(separator: "\"")[3]))!
         for at in 0..<2 { #expect(cluster.nodes[at].disk.flip(id)) }
         let alone = cluster.audit()
-        #expect(alone.verdict == .valid && alone.payments == UInt64(cluster.accepted), "\(alone.table)")
+        #expect(alone.verdict == .valid && alone.payments == UInt64(cluster.accepted), "\(alone.text)")
     }
 
     @Test func backfilledEntriesFromBeforeTheOldestSegmentAreNoContradiction() {

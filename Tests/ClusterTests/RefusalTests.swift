@@ -115,7 +115,7 @@ extension RealProcesses {
         (["window", "statement", "17", "--window", "0"], 64, "numbered from 1"),
         (["settle", "--file", "settlement.txt"], 64, "--file settlement.txt: the name must end in .csv or .xml"),
         // Found before the work: without a cluster it would be 69.
-        (["audit", "--journal", "/no/such/file"], 64, "--journal /no/such/file cannot be read"),
+        (["audit", "--journal", "/no/such/file"], 64, "'--journal <journal>': it cannot be read"),
         (["load", "--series", "/no/such/folder/file"], 64, "--series /no/such/folder/file cannot be written"),
         (["load", "--journal", "/"], 64, "--journal / cannot be written"),
     ])

@@ -26,7 +26,6 @@ package struct IndexSlot: Hashable, Sendable, BitwiseCopyable {
     package var ordinal: Ordinal { Ordinal(word & ((1 << 40) - 1)) }
     var outcomeCode: UInt8 { UInt8(truncatingIfNeeded: word >> 40) }
     package var outcome: Outcome? { Outcome(rawValue: outcomeCode) }
-    package var bodyCheck: UInt16 { UInt16(truncatingIfNeeded: word >> 48) }
 
     /// What this slot adds to the digest of its partition. That is a sum, so it does not depend on the order of slots.
     @inline(__always)
