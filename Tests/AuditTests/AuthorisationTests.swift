@@ -3,6 +3,7 @@ import ClearingModel
 import Ledger
 import TestKit
 import Testing
+import Text
 import Wire
 
 /// Payments that ask a bank. The audit must decide them as the ledger does.
@@ -136,7 +137,7 @@ struct AuthorisationTests {
         )
         let before = cluster.expect(.valid)
         #expect(before.reserved == 1 && before.unknownRejected == 1 && before.unknownAccepted == 0)
-        #expect(before.text.contains("still reserved") && before.json.contains("\"reserved\": 1"))
+        #expect(before.text.contains("still reserved") && JSON.text(before).contains("\"reserved\":1,"))
 
         cluster.journal(asked, cluster.commit(2) { $0.append(asked.accepting) }[0])
         let after = cluster.expect(.valid)

@@ -11,13 +11,7 @@ private final class Files: DataFiles {
     init(_ disk: MemoryDisk) { self.disk = disk }
 
     var names: [String] { disk.names.map(\.description) }
-    func size(of name: String) -> Int? { names.contains(name) ? disk.bytes(FileName(name)!).count : nil }
-    func contents(of name: String) -> UnsafeRawBufferPointer? { nil }
-    func read(_ name: String, _ offset: Int, into buffer: UnsafeMutableRawBufferPointer) -> Int {
-        let bytes = disk.bytes(FileName(name)!).dropFirst(offset).prefix(buffer.count)
-        buffer.copyBytes(from: bytes)
-        return bytes.count
-    }
+    func contents(of name: String) -> UnsafeRawBufferPointer? { FileName(name).flatMap(disk.contents) }
 }
 
 /// Damage, restarts, truncations and nodes that are not there.

@@ -128,6 +128,9 @@ package final class MemoryDisk {
     /// Empty for a file that does not exist.
     package func bytes(_ name: FileName) -> [UInt8] { files[name]?.bytes ?? [] }
 
+    /// The bytes of a file without a copy. The file owns them, so they are valid until it changes.
+    package func contents(_ name: FileName) -> UnsafeRawBufferPointer? { files[name]?.bytes.withUnsafeBytes { $0 } }
+
     /// The contents of this moment, to be put back later: a disk that forgets.
     package func copy() -> MemoryDisk {
         let copy = MemoryDisk()

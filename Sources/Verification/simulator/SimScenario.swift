@@ -1,6 +1,7 @@
 import ClearingModel
 import Configuration
 import Faults
+import FoundationEssentials
 import Glibc
 import Simulation
 
@@ -39,18 +40,12 @@ struct SimScenario {
     }
 
     private static func text(of path: String) throws(ConfigurationError) -> String {
-        guard let stream = fopen(path, "r") else {
+        do {
+            return try String(contentsOfFile: path, encoding: .utf8)
+        } catch {
+            let reason = access(path, R_OK) != 0 ? String(cString: strerror(errno)) : "it is not a text file"
             throw ConfigurationError(
-                file: path, problem: "the scenario cannot be read: \(String(cString: strerror(errno)))",
-                remedy: "check the path")
-        }
-        defer { fclose(stream) }
-        var bytes: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 4_096)
-        while true {
-            let count = fread(&buffer, 1, buffer.count, stream)
-            if count == 0 { return String(decoding: bytes, as: UTF8.self) }
-            bytes += buffer[..<count]
+                file: path, problem: "the scenario cannot be read: \(reason)", remedy: "check the path")
         }
     }
 

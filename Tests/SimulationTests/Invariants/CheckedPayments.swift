@@ -4,7 +4,9 @@ import LogStore
 import Simulation
 import TestKit
 
-extension MemoryDisk: DiskView {}
+extension MemoryDisk: DiskView {
+    package var isHarmed: Bool { false }
+}
 
 /// Tells a checker every turn, write and end of the engines in a cluster.
 final class Witness {

@@ -4,12 +4,7 @@ import Glibc
 package protocol DataFiles: AnyObject {
     /// The names of the files, in any order.
     var names: [String] { get }
-    /// The size of a file in bytes; `nil` if it does not exist.
-    func size(of name: String) -> Int?
-    /// Fills `buffer` with the bytes from `offset` on. Returns the number of bytes read, which is smaller at the end of
-    /// the file.
-    func read(_ name: String, _ offset: Int, into buffer: UnsafeMutableRawBufferPointer) -> Int
-    /// All bytes of a file without a copy, valid until the file changes. `nil` if that is not possible.
+    /// All bytes of a file without a copy, valid until the file changes. `nil` if it does not exist.
     func contents(of name: String) -> UnsafeRawBufferPointer?
 }
 
@@ -32,11 +27,8 @@ final class DataFile {
         path = name
         memory = files
         descriptor = -1
-        guard files.size(of: name) != nil else { return nil }
+        guard files.contents(of: name) != nil else { return nil }
     }
-
-    /// Number of bytes to read at once. System calls are slow, but copies in memory also cost time.
-    var windowBytes: Int { memory == nil ? 1 << 20 : 1 << 15 }
 
     deinit {
         if descriptor >= 0 { close(descriptor) }
@@ -44,19 +36,19 @@ final class DataFile {
 
     /// The present size of the file in bytes. The file may grow.
     var size: Int {
-        if let memory { return memory.size(of: path) ?? 0 }
+        if memory != nil { return contents?.count ?? 0 }
         var status = stat()
         return fstat(descriptor, &status) == 0 ? Int(status.st_size) : 0
     }
 
-    /// The bytes of a simulated file without a copy; `nil` if that is not possible.
+    /// The bytes of a simulated file without a copy; `nil` for a file on this machine's disk.
     var contents: UnsafeRawBufferPointer? { memory?.contents(of: path) }
 
     /// Fills `buffer` with the bytes from `offset` on. Returns the number of bytes read, which is smaller at the end of
     /// the file or after a read error.
     func read(_ offset: Int, into buffer: UnsafeMutableRawBufferPointer) -> Int {
-        if let memory {
-            guard let contents else { return memory.read(path, offset, into: buffer) }
+        if memory != nil {
+            guard let contents else { return 0 }
             let count = max(0, min(buffer.count, contents.count - offset))
             if count > 0 { buffer.copyMemory(from: contents.slice(offset, count)) }
             return count

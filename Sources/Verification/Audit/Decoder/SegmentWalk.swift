@@ -2,6 +2,8 @@ import ClearingModel
 
 /// Reads a file in large pieces, so that small write batches need no system call of their own.
 final class FileWindow {
+    private static let windowBytes = 1 << 20
+
     private let file: DataFile
     private let buffer: ScratchBuffer
     /// The contents of a simulated file. Then no window is needed.
@@ -23,7 +25,7 @@ final class FileWindow {
     func bytes(_ offset: Int, _ count: Int) -> UnsafeRawBufferPointer? {
         if let contents { return offset + count <= contents.count ? contents.slice(offset, count) : nil }
         if offset < start || offset + count > start + filled {
-            let target = buffer.prefix(max(count, file.windowBytes))
+            let target = buffer.prefix(max(count, Self.windowBytes))
             start = offset
             filled = file.read(offset, into: target)
             bytesRead += filled

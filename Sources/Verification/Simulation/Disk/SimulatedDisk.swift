@@ -36,7 +36,6 @@ final class SimulatedDisk: DiskView {
         return sorted
     }
 
-    func bytes(_ name: FileName) -> [UInt8] { files[name].map { Array($0.contents) } ?? [] }
     func contents(_ name: FileName) -> UnsafeRawBufferPointer? { files[name]?.contents }
     var isHarmed: Bool {
         harmedCheckpoints.contains { files[$0] != nil } || unreadable.contains { files[$0.file] != nil }

@@ -14,19 +14,9 @@ final class DiskFiles: DataFiles {
 
     func refresh() { names = disk.names.compactMap { if case .segment = $0 { $0.description } else { nil } } }
 
-    func size(of name: String) -> Int? {
-        guard let name = parsed(name) else { return nil }
-        let count = disk.contents(name)?.count ?? disk.bytes(name).count
-        return count > 0 ? count : nil
-    }
-
-    func contents(of name: String) -> UnsafeRawBufferPointer? { parsed(name).flatMap { disk.contents($0) } }
-
-    func read(_ name: String, _ offset: Int, into buffer: UnsafeMutableRawBufferPointer) -> Int {
-        guard let name = parsed(name) else { return 0 }
-        let bytes = disk.bytes(name).dropFirst(offset).prefix(buffer.count)
-        buffer.copyBytes(from: bytes)
-        return bytes.count
+    func contents(of name: String) -> UnsafeRawBufferPointer? {
+        guard let bytes = parsed(name).flatMap(disk.contents), bytes.count > 0 else { return nil }
+        return bytes
     }
 
     private func parsed(_ text: String) -> FileName? {
