@@ -1,6 +1,7 @@
 import CommandSupport
 import Glibc
 import Simulation
+import Synchronization
 import Text
 
 /// Simulates many seeds, several at a time, in child processes. Continues after a violation unless the user has chosen
@@ -44,7 +45,7 @@ struct SimSweep {
     private var worldsOfProcess: UInt64 { command.stopAtFirst ? 1 : 8 }
 
     func run() -> Int32 {
-        Interrupts.install()
+        Self.catchInterrupts()
         var sum = Sum()
         var next = command.from
         /// Seeds that did not run, because an earlier world ended their process.
@@ -52,8 +53,8 @@ struct SimSweep {
         let end = command.forever ? UInt64.max : command.from &+ (command.count ?? 0)
         var running: [SimRun] = []
         var observed = time(nil)
-        while Interrupts.count == 0, next < end || !again.isEmpty || !running.isEmpty, !isOver(sum) {
-            while next < end || !again.isEmpty, running.count < command.workers, Interrupts.count == 0 {
+        while !isInterrupted, next < end || !again.isEmpty || !running.isEmpty, !isOver(sum) {
+            while next < end || !again.isEmpty, running.count < command.workers, !isInterrupted {
                 var seeds = again
                 again = []
                 if seeds.isEmpty {
@@ -91,6 +92,16 @@ struct SimSweep {
         return report(sum)
     }
 
+    private static let interrupted = Atomic(false)
+    private var isInterrupted: Bool { Self.interrupted.load(ordering: .relaxed) }
+
+    /// After Ctrl-C or SIGTERM, the sweep reports what it has. It forks, so no other thread may wait for signals.
+    private static func catchInterrupts() {
+        // Use the flag once now, so that Swift does not create it inside a signal handler.
+        interrupted.store(false, ordering: .relaxed)
+        for number in [SIGINT, SIGTERM] { signal(number) { _ in SimSweep.interrupted.store(true, ordering: .relaxed) } }
+    }
+
     private func isOver(_ sum: Sum) -> Bool { command.stopAtFirst && !sum.failed.isEmpty }
 
     private func report(_ sum: Sum) -> Int32 {
@@ -110,7 +121,7 @@ struct SimSweep {
         }
         if !sum.unknown.isEmpty { Terminal.out("undecided            seeds " + Self.list(sum.unknown)) }
         if !sum.failed.isEmpty { return ExitStatus.failed }
-        if Interrupts.count > 0, !command.forever { return ExitStatus.interrupted }
+        if isInterrupted, !command.forever { return ExitStatus.interrupted }
         if worlds.scenario == nil, sum.coverage.isTooLittle(for: sum.seeds) {
             Terminal.out(
                 "a sweep of this size checks every invariant, has every rare event and every kind of fault: these "

@@ -11,7 +11,7 @@ struct GoodHistoryTests {
     /// answers.
     private static let unused = [
         "NotifiedPayments", "EqualReports", "NetPositions", "ClosedWindows", "PrefundedOnly", "SettledOnce",
-        "MoneyAtCentralBank", "RefundsWithinPayment", "PaidOnce", "OnlyPartiesLearn", "IdentifiersStay",
+        "MoneyAtCentralBank", "OnlyPartiesLearn", "IdentifiersStay", "RefundsWithinPayment", "PaidOnce",
     ]
 
     private func expectValid(
