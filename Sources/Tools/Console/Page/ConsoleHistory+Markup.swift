@@ -72,7 +72,7 @@ extension ConsoleHistory {
         _ value: (Slot) -> Double?
     ) -> Series {
         let points = slots.map { Series.Point($0.time - now, value($0)) }
-        let latest = points.last?.value.map(text) ?? "none"
+        let latest = points.last?.y.map(text) ?? "none"
         return Series("\(name): \(latest)", look, points)
     }
 }
