@@ -23,11 +23,6 @@ struct MoneyTests {
         #expect(Money(UInt128.max, currency: 392).decimal == "\(UInt128.max)")
     }
 
-    @Test func jsonHasMinorUnits() {
-        let fields: JSONObject = ["amount": Money(5_200, currency: 156), "net": Money(-7, currency: 156)]
-        #expect(fields.json == #"{"amount": 5200, "net": -7}"#)
-    }
-
     @Test func amountsStandToTheRightAndIdsDoNot() {
         let table = Table(rows: [["17-1-20261123-42", "1,2,3", "-5,200.00"], ["2-1-20261123-1", "1", "0.07"]])
         #expect(table.text == "17-1-20261123-42  1,2,3  -5,200.00\n2-1-20261123-1    1           0.07\n")

@@ -107,7 +107,7 @@ struct PaymentLinesTests {
 
     private func json(_ payment: Instruction, _ decision: Decision, cursor: String) -> String {
         let name = decision.outcome?.name ?? "unknown outcome \(decision.outcomeCode)"
-        let fields: JSONObject = [
+        let fields: KeyValuePairs<String, Any?> = [
             "id": "\(payment.id)", "outcome": name, "isoReason": decision.outcome?.isoReason,
             "kind": payment.kind.map { "\($0)" }, "act": payment.act.map { "\($0)" },
             "authoriser": payment.authoriser?.rawValue, "amount": payment.amount, "currency": payment.currency,
@@ -116,6 +116,10 @@ struct PaymentLinesTests {
             "index": decision.index, "slot": decision.slot, "window": decision.window.rawValue,
             "ledgerTime": decision.ledgerTime.rawValue, "cursor": cursor,
         ]
-        return fields.json
+        let texts = fields.map { name, value -> String in
+            guard let value else { return "\"\(name)\": null" }
+            return value is String ? "\"\(name)\": \"\(value)\"" : "\"\(name)\": \(value)"
+        }
+        return "{\(texts.joined(separator: ", "))}"
     }
 }

@@ -2,28 +2,10 @@ import ClearingModel
 import Testing
 import Text
 
-struct JSONTests {
-    @Test func fieldsKeepTheirOrder() {
-        let inner: JSONObject = ["z": 1, "a": [1.5, 2]]
-        let object = inner + ["none": String?.none, "yes": true, "in": inner, "list": ["a", "b"]]
-        #expect(
-            object.json
-                == #"{"z": 1, "a": [1.5, 2], "none": null, "yes": true, "#
-                + #""in": {"z": 1, "a": [1.5, 2]}, "list": ["a", "b"]}"#
-        )
-    }
-
-    @Test func textsAreEscaped() { #expect("a\"b\\c\nd\te\u{1}算".json == #""a\"b\\c\nd\te\u0001算""#) }
-
-    @Test func numbersHaveSixDecimalsAtMost() {
-        #expect([0.1 + 0.2, 3, -2.000_000_1, .infinity, .nan].json == "[0.3, 3, -2, null, null]")
-    }
-}
-
 struct NumberTests {
     @Test func decimals() {
         #expect(
-            [Fixed(1.5), Fixed(0.0004), Fixed(2.9996), Fixed(-1), Fixed(7.1, 2)].json
+            [Fixed(1.5), Fixed(0.0004), Fixed(2.9996), Fixed(-1), Fixed(7.1, 2)].description
                 == "[1.500, 0.000, 3.000, 0.000, 7.10]")
         #expect(12.345.rounded(places: 1) == 12.3 && 12.5.rounded(places: 0) == 13)
     }

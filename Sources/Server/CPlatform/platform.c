@@ -5,9 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
@@ -149,12 +147,6 @@ void suanpan_name_thread(const char *name) {
 }
 
 void suanpan_lower_thread_priority(void) { setpriority(PRIO_PROCESS, 0, 10); }
-
-void suanpan_error_text(int code, char *buffer, size_t size) {
-    // The GNU version may return its own text and leave the buffer empty.
-    const char *text = strerror_r(code, buffer, size);
-    if (text != buffer) snprintf(buffer, size, "%s", text);
-}
 
 uint64_t suanpan_raise_descriptor_limit(void) {
     struct rlimit limit;

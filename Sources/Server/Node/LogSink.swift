@@ -99,7 +99,6 @@ package final class LogSink: Sendable {
 package struct AsyncLogHandler: LogHandler {
     package var metadata: Logger.Metadata = [:]
     package var logLevel: Logger.Level
-    package var metadataProvider: Logger.MetadataProvider?
     private let sink: LogSink
 
     package init(sink: LogSink, level: Logger.Level = .info) {
@@ -113,9 +112,7 @@ package struct AsyncLogHandler: LogHandler {
     }
 
     package func log(event: LogEvent) {
-        var all = metadata
-        if let provided = metadataProvider?.get() { all.merge(provided) { $1 } }
-        if let own = event.metadata { all.merge(own) { $1 } }
+        let all = metadata.merging(event.metadata ?? [:]) { $1 }
         sink.add(
             LogSink.Line(
                 time: ProcessClock().wall, level: event.level, message: event.message.description, metadata: all,

@@ -135,7 +135,9 @@ struct LogWriter {
         case .json:
             append(#"{"time":"\#(time)","level":"\#(line.level.rawValue)""#)
             for (key, value) in fields {
-                append(",\(key.json):")
+                append(",")
+                appendQuoted(key, limit: .max)
+                append(":")
                 appendQuoted(value, limit: limit)
             }
             append("}")

@@ -1,5 +1,6 @@
 import CPlatform
 import ClearingModel
+import Glibc
 
 /// The clocks of this process. `wallOffset` injects clock skew.
 package struct ProcessClock: Sendable {
@@ -9,7 +10,9 @@ package struct ProcessClock: Sendable {
     package init() {}
 
     package var monotonic: MonotonicTime { MonotonicTime(suanpan_monotonic_nanoseconds()) }
-    package var wall: WallTime { WallTime(UInt64(clamping: Int64(clamping: suanpan_wall_microseconds()) &+ wallOffset)) }
+    package var wall: WallTime {
+        WallTime(UInt64(clamping: Int64(clamping: suanpan_wall_microseconds()) &+ wallOffset))
+    }
 
     /// User and system time of the process, in nanoseconds.
     package static var cpu: UInt64 { suanpan_process_cpu_nanoseconds() }
@@ -21,9 +24,4 @@ package struct ProcessClock: Sendable {
 }
 
 /// The text of an `errno`.
-package func errorText(_ code: Int32) -> String {
-    withUnsafeTemporaryAllocation(of: CChar.self, capacity: 256) { buffer in
-        suanpan_error_text(code, buffer.baseAddress!, buffer.count)
-        return String(cString: buffer.baseAddress!)
-    }
-}
+package func errorText(_ code: Int32) -> String { String(cString: strerror(code)) }

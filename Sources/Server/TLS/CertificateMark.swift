@@ -16,12 +16,11 @@ extension Certificate {
         return digest
     }
 
-    static func serial(_ certificate: OpaquePointer) -> [UInt8] {
+    var keyDigest: [UInt8] { Self.keyDigest(pointer) }
+
+    var serial: [UInt8] {
         var count: Int32 = 0
-        let bytes = suanpan_serial(certificate, &count)
+        let bytes = suanpan_serial(pointer, &count)
         return Array(UnsafeBufferPointer(start: bytes, count: Int(count)))
     }
-
-    var keyDigest: [UInt8] { Self.keyDigest(pointer) }
-    var serial: [UInt8] { Self.serial(pointer) }
 }

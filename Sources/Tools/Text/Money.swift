@@ -2,8 +2,8 @@ import ClearingModel
 
 /// An amount with its currency, as people read and type it: `CNY 9,920,195.88`.
 ///
-/// The ledger, the protocol and JSON have minor units, so this type's JSON is a whole number too.
-package struct Money: Hashable, Sendable, CustomStringConvertible, JSONValue {
+/// The ledger, the protocol and JSON have minor units instead.
+package struct Money: Hashable, Sendable, CustomStringConvertible {
     /// The ISO 4217 number.
     package let currency: UInt16
     private let magnitude: UInt128
@@ -23,8 +23,6 @@ package struct Money: Hashable, Sendable, CustomStringConvertible, JSONValue {
 
     /// `-5200.00`, for options and files.
     package var decimal: String { text { "\($0)" } }
-
-    package var json: String { "\(isNegative ? "-" : "")\(magnitude)" }
 
     /// `CNY`, for a currency column. A currency that ISO 4217 does not have keeps its number.
     package static func letters(_ currency: UInt16) -> String {

@@ -44,12 +44,11 @@ extension Double {
 }
 
 /// A number that is not negative, with exactly so many decimals: `1.500`.
-package struct Fixed: JSONValue, CustomStringConvertible {
+package struct Fixed: CustomStringConvertible {
     package let description: String
 
     package init(_ value: Double, _ places: Int = 3) {
-        let unit = (0..<places).reduce(UInt64(1)) { unit, _ in unit * 10 }
-        let (whole, rest) = UInt64((max(value, 0) * Double(unit)).rounded()).quotientAndRemainder(dividingBy: unit)
-        description = "\(whole).\(rest.zeroPadded(places))"
+        let units = (max(value, 0) * Double(DecimalAmount.scale(places))).rounded()
+        description = DecimalAmount.text(UInt128(units), places: places)
     }
 }

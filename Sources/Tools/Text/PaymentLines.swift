@@ -2,7 +2,7 @@ import ClearingModel
 
 /// Lines about decided payments in one buffer, for people or as JSON.
 ///
-/// A subscriber may catch up with millions of payments. So a JSON line needs no new String and no `JSONObject`, and
+/// A subscriber may catch up with millions of payments. So a JSON line needs no new String and no encoder, and
 /// texts that many lines share are kept.
 package struct PaymentLines: Sendable {
     /// Every line ends with a line feed.
@@ -16,15 +16,12 @@ package struct PaymentLines: Sendable {
     // By the code of the outcome, and by the code of the kind.
     private let outcomes: [[UInt8]] = (0...UInt8.max).map { Array(Outcome.name(of: $0).utf8) }
     private let outcomeFields: [[UInt8]] = (0...UInt8.max).map { code in
-        let outcome = Outcome(rawValue: code)
-        let fields: JSONObject = ["outcome": Outcome.name(of: code), "isoReason": outcome?.isoReason]
-        return fields.withoutBraces
+        PaymentLines.fields(["outcome": Outcome.name(of: code), "isoReason": Outcome(rawValue: code)?.isoReason])
     }
     private let kindFields: [[UInt8]] = (0...UInt8.max).map { code in
         var payment = Instruction.queryOrVoid(.none)
         payment.kindCode = code
-        let fields: JSONObject = ["kind": payment.kind.map { "\($0)" }, "act": payment.act.map { "\($0)" }]
-        return fields.withoutBraces
+        return PaymentLines.fields(["kind": payment.kind.map { "\($0)" }, "act": payment.act.map { "\($0)" }])
     }
 
     package init() {}
@@ -54,7 +51,7 @@ package struct PaymentLines: Sendable {
         append("\n")
     }
 
-    /// Appends a JSON object in the format of `JSONObject`.
+    /// Appends a JSON object. A field without a value is `null`.
     ///
     /// - Parameter cursor: where a subscriber continues after this line.
     package mutating func appendJSON(_ payment: Instruction, _ decision: Decision, cursor: String) {
@@ -89,6 +86,12 @@ package struct PaymentLines: Sendable {
         append(", \"cursor\": \"")
         append(cursor)
         append("\"}\n")
+    }
+
+    /// Fields as a part of a JSON object. The values are names from this program, so nothing needs to be escaped.
+    private static func fields(_ fields: KeyValuePairs<String, String?>) -> [UInt8] {
+        let texts = fields.map { name, value in "\"\(name)\": " + (value.map { "\"\($0)\"" } ?? "null") }
+        return Array(texts.joined(separator: ", ").utf8)
     }
 
     private mutating func append(_ text: String) { bytes.append(contentsOf: text.utf8) }
@@ -143,9 +146,4 @@ package struct IDWriter: Sendable {
         bytes.append(UInt8(ascii: "-"))
         bytes.append(number: id.sequence)
     }
-}
-
-extension JSONObject {
-    /// The fields as a part of a larger object.
-    fileprivate var withoutBraces: [UInt8] { Array(json.utf8.dropFirst().dropLast()) }
 }

@@ -14,16 +14,14 @@ import Glibc
 @inline(never)
 func measured(_ body: () -> Void) { body() }
 
-func say(_ text: String) { print(text) }
-
 let wanted = Array(CommandLine.arguments.dropFirst())
 if wanted == ["--list"] {
-    Microbenchmark.all.forEach { say($0.name) }
+    Microbenchmark.all.forEach { print($0.name) }
     exit(0)
 }
 let chosen = wanted.isEmpty ? Microbenchmark.all : Microbenchmark.all.filter { wanted.contains($0.name) }
 guard wanted.allSatisfy({ name in chosen.contains { $0.name == name } }) else {
-    say("microbench: unknown name in \(wanted), use: \(Microbenchmark.all.map(\.name).joined(separator: " "))")
+    print("microbench: unknown name in \(wanted), use: \(Microbenchmark.all.map(\.name).joined(separator: " "))")
     exit(64)
 }
 for benchmark in chosen {
@@ -32,5 +30,5 @@ for benchmark in chosen {
     measured(body)
     let nanoseconds = suanpan_thread_cpu_nanoseconds() - before
     let count = Microbenchmark.count
-    say("\(benchmark.name) \(count) payments \(Double(nanoseconds * 10 / UInt64(count)) / 10) ns each")
+    print("\(benchmark.name) \(count) payments \(Double(nanoseconds * 10 / UInt64(count)) / 10) ns each")
 }

@@ -57,9 +57,6 @@ void suanpan_name_thread(const char *name);
 /// The calling thread gets a tenth of the CPU time that others get, if they want it too.
 void suanpan_lower_thread_priority(void);
 
-/// Writes the text of an errno into the caller's buffer.
-void suanpan_error_text(int code, char *buffer, size_t size);
-
 /// Tells malloc to keep freed blocks of up to 64 MiB, instead of returning each one to the system. Entries and frames
 /// of a megabyte are allocated and freed hundreds of times a second.
 void suanpan_keep_large_allocations(void);

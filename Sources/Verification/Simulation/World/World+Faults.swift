@@ -195,9 +195,14 @@ extension World {
         default: break
         }
         if ways.contains(where: { isUp($0) && isUp($1) }) { strikes(fault.kind) }
-        for (from, to) in ways { network.block(from, to, by: 1) }
         // Sometimes the connections over a partitioned link break, and do not just stall.
-        if random.oneIn(3) {
+        block(ways, during: fault, resets: random.oneIn(3))
+    }
+
+    /// Blocks these directions of the network until the fault ends.
+    func block(_ ways: [(Int, Int)], during fault: PlannedFault, resets: Bool) {
+        for (from, to) in ways { network.block(from, to, by: 1) }
+        if resets {
             for case let wire? in wires {
                 let way = (wire.sides[0].place, wire.sides[1].place)
                 if ways.contains(where: { $0 == way }) { reset(wire, halfOpen: false) }

@@ -54,17 +54,7 @@ extension World {
                 for (from, to) in ways { network.slow(from, to, by: network.delay(from, to) - delay) }
             }
         }
-        for (from, to) in ways { network.block(from, to, by: 1) }
-        if fault.kind == .resetLinks {
-            for case let wire? in wires {
-                let way = (wire.sides[0].place, wire.sides[1].place)
-                if ways.contains(where: { $0 == way }) { reset(wire, halfOpen: false) }
-            }
-        }
-        heal(fault) { [unowned self] in
-            for (from, to) in ways { network.block(from, to, by: -1) }
-            kickWires()
-        }
+        block(ways, during: fault, resets: fault.kind == .resetLinks)
     }
 
     // MARK: What a fault targets
