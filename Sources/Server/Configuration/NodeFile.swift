@@ -75,7 +75,7 @@ package struct NodeFile: Hashable, Sendable {
         _ node: NodeID, data: String = "data", allowFaults: Bool = false, logLevel: String = "info",
         logFormat: LogFormat = .text, metrics: String? = nil
     ) -> String {
-        let line = metrics.map { "metrics: \($0.json)\n" } ?? ""
+        let line = metrics.map { "metrics: \(JSON.text($0))\n" } ?? ""
         return """
             # Node \(node) of the cluster in the directory above. Paths count from this file.
             version: 1

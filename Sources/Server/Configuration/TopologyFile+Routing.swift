@@ -134,6 +134,6 @@ extension TopologyFile {
 
     /// Writes a text without quotes if YAML reads it as a text anyway, otherwise in double quotes.
     private static func quoted(_ text: String) -> String {
-        text.wholeMatch(of: #/[A-Za-z][A-Za-z0-9-]*/#) == nil ? text.json : text
+        text.wholeMatch(of: #/[A-Za-z][A-Za-z0-9-]*/#) == nil ? JSON.text(text) : text
     }
 }

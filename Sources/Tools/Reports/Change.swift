@@ -50,6 +50,6 @@ package struct Change: Sendable {
     private var percent: String? {
         guard first != second, first > 0, first.isFinite, second.isFinite else { return nil }
         let percent = ((second / first - 1) * 100).rounded()
-        return "\(percent > 0 ? "+" : "")\(percent.json)%"
+        return "\(percent > 0 ? "+" : "")\(percent.plain)%"
     }
 }

@@ -28,7 +28,7 @@ package struct Markup: ExpressibleByStringInterpolation, Sendable {
         package mutating func appendInterpolation(_ number: Int) { html += String(number) }
         /// A position or a length in a drawing, with at most two decimals.
         package mutating func appendInterpolation(_ number: Double) {
-            html += (number.isFinite ? number : 0).rounded(places: 2).json
+            html += (number.isFinite ? number : 0).rounded(places: 2).plain
         }
     }
 

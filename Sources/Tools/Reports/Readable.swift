@@ -7,12 +7,12 @@ package enum Readable {
 
     /// `0.8 ms`, `41 ms`, `1.2 s`. `never` if the time is infinite.
     package static func milliseconds(_ value: Double) -> String {
-        value < 999.5 ? "\(value.rounded(places: value < 9.95 ? 1 : 0).json) ms" : seconds(value / 1_000)
+        value < 999.5 ? "\(value.rounded(places: value < 9.95 ? 1 : 0).plain) ms" : seconds(value / 1_000)
     }
 
     /// `0.3 s`, `12.4 s`, `600 s`. `never` if the time is infinite.
     package static func seconds(_ value: Double) -> String {
-        value.isFinite ? "\(value.rounded(places: value < 99.95 ? 1 : 0).json) s" : "never"
+        value.isFinite ? "\(value.rounded(places: value < 99.95 ? 1 : 0).plain) s" : "never"
     }
 
     /// The beginning of a text that is too long for its position. Chinese characters take two columns.
@@ -24,4 +24,9 @@ package enum Readable {
         }
         return text
     }
+}
+
+extension Double {
+    /// A whole number has no decimal point: `3`, but `0.5`.
+    var plain: String { self == rounded() && abs(self) < 1e15 ? "\(Int(self))" : "\(self)" }
 }

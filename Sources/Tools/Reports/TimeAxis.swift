@@ -45,7 +45,7 @@ package struct TimeAxis: Sendable {
 
     private func label(_ tick: Double) -> String {
         if endsNow, tick == 0 { return "now" }
-        return unit == 1 ? Readable.seconds(tick) : "\(tick.rounded(places: 1).json) min"
+        return unit == 1 ? Readable.seconds(tick) : "\(tick.rounded(places: 1).plain) min"
     }
 
     /// Stands above or below the charts.
