@@ -64,6 +64,24 @@ struct WorkspaceTests {
         #expect(error?.description.contains("has 'central-bank.json' but no cluster.json") == true)
     }
 
+    /// A purge would remove them.
+    @Test func aNewClusterDoesNotTakeTheLogsOfTheUser() async throws {
+        try FileStore.makeDirectory("\(workspace.root)/logs")
+        let error = await #expect(throws: LaunchError.self) { try await create() }
+        #expect(error?.description.contains("has 'logs' but no cluster.json") == true)
+    }
+
+    @Test func aNodeWithoutASupervisorKeepsItsDisk() async throws {
+        try await create()
+        let lock = try workspace.lock("\(workspace.dataDirectory(three))/lock")
+        let error = await #expect(throws: LaunchError.self) { try await workspace.purge() }
+        #expect(error?.description.hasPrefix("node 3 still runs") == true)
+        await #expect(throws: LaunchError.self) { try await workspace.beginRejoin(three) }
+        #expect(incarnation("data") == 1 && workspace.hasCluster)
+        close(lock)
+        try await workspace.purge()
+    }
+
     @Test func aClusterWithoutRoomForItsParticipantsIsNotMade() async throws {
         let new = try NewCluster(plan: TopologyPlan(nodes: 3, shards: 256, replicas: 3), participants: 25_001)
         let error = await #expect(throws: LaunchError.self) { try await workspace.create(new) }

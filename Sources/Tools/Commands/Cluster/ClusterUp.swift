@@ -123,9 +123,12 @@ extension SupervisorClient {
     /// For the command that is the supervisor. Waits until its task is cancelled, and then stops the cluster. Throws an
     /// error at once if all nodes have ended by themselves, or if somebody has removed the workspace.
     func runUntilInterrupted() async throws -> Never {
-        let began = ContinuousClock.now
+        let (began, pid) = (ContinuousClock.now, try workspace.supervision()?.pid)
         while (try? await Task.sleep(for: .milliseconds(250))) != nil {
-            guard let now = try workspace.supervision() else { throw LaunchError.noCluster(workspace: workspace.root) }
+            // A new workspace may have taken the path of a removed one.
+            guard let now = try workspace.supervision(), now.pid == pid else {
+                throw LaunchError.noCluster(workspace: workspace.root)
+            }
             // A fault that has killed all nodes starts them again when it ends.
             if now.isIdle, now.faults.allSatisfy(\.nodes.isEmpty) {
                 throw LaunchError.failed("no node runs any more: 'suanpan cluster logs\(workspace.flag)' shows why")

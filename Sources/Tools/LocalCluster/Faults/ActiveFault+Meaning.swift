@@ -30,19 +30,13 @@ extension ActiveFault {
                 parts: links.nodes.map { Part(node: $0, faults: faults) })
         case .slow(.clients, _), .reset(.clients):
             throw .usage("slow links and connection resets exist only between nodes: partition the clients instead")
-        case .partition(let meant):
+        case .partition(let meant), .reset(let meant):
             let links = try FaultyLinks(meant, in: status)
             var way = NodeFaults.Way()
-            way.isPartitioned = true
+            (way.isPartitioned, way.breaks) = (fault.kind == .partition, fault.kind == .reset)
+            let name = way.breaks ? "connection resets" : "partition"
             self.init(
-                kind: .partition, nodes: links.nodes, text: "partition \(links.text)",
-                parts: links.parts(way, isDouble: true))
-        case .reset(let meant):
-            let links = try FaultyLinks(meant, in: status)
-            var way = NodeFaults.Way()
-            way.breaks = true
-            self.init(
-                kind: .reset, nodes: links.nodes, text: "connection resets \(links.text)",
+                kind: fault.kind, nodes: links.nodes, text: "\(name) \(links.text)",
                 parts: links.parts(way, isDouble: true))
         case .slow(let meant, let pace):
             let links = try FaultyLinks(meant, in: status)

@@ -4,10 +4,7 @@ import Wire
 
 /// The links that a fault affects at the moment.
 struct FaultyLinks {
-    private struct Direction {
-        var from: UInt32
-        var to: UInt32
-    }
+    private typealias Direction = (from: UInt32, to: UInt32)
 
     /// `between node 3 and all others`
     let text: String
@@ -42,7 +39,7 @@ struct FaultyLinks {
             nodes = ring
             // From each node to all but itself, the next one, and the one before.
             directions = ring.indices.flatMap { index in
-                (2...ring.count - 2).map { Direction(from: ring[index], to: ring[(index + $0) % ring.count]) }
+                (2...ring.count - 2).map { (from: ring[index], to: ring[(index + $0) % ring.count]) }
             }
         case .clients(let target):
             let inside = try target.nodes(in: status)
@@ -54,7 +51,7 @@ struct FaultyLinks {
 
     private static func between(_ from: [NodeID], _ to: [NodeID]) -> [Direction] {
         from.flatMap { one in
-            to.filter { $0 != one }.map { Direction(from: one.rawValue, to: $0.rawValue) }
+            to.filter { $0 != one }.map { (from: one.rawValue, to: $0.rawValue) }
         }
     }
 

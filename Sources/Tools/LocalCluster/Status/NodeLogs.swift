@@ -41,19 +41,13 @@ private struct LogFile {
 
     private static let newline = UInt8(ascii: "\n")
 
-    private let node: NodeID
-    private let path: String
+    let node: NodeID
+    let path: String
     /// Set until the file was read for the first time.
-    private var lastLines: Int?
+    var lastLines: Int?
     /// Everything before this place in the file was read.
-    private var offset = 0
-    private var time = ""
-
-    init(node: NodeID, path: String, lastLines: Int) {
-        self.node = node
-        self.path = path
-        self.lastLines = lastLines
-    }
+    var offset = 0
+    var time = ""
 
     /// The lines that are complete now.
     mutating func next() -> [Line] {
@@ -65,7 +59,7 @@ private struct LogFile {
         lastLines = nil
         // Somebody has emptied the file, or has made a new cluster in this directory.
         if size < offset { offset = 0 }
-        let bytes = Self.read(file, offset..<size)
+        let bytes = FileStore.bytes(of: file, from: offset, to: size)
         guard let end = bytes.lastIndex(of: Self.newline) else { return [] }
         offset += end + 1
         return bytes[..<end].split(separator: Self.newline, omittingEmptySubsequences: false).map { line in
@@ -82,7 +76,7 @@ private struct LogFile {
         var (end, newlines) = (size, 0)
         while end > 0 {
             let start = max(0, end - 65_536)
-            let bytes = read(file, start..<end)
+            let bytes = FileStore.bytes(of: file, from: start, to: end)
             for place in bytes.indices.reversed() where bytes[place] == newline {
                 if newlines == count { return start + place + 1 }
                 newlines += 1
@@ -90,19 +84,5 @@ private struct LogFile {
             end = start
         }
         return 0
-    }
-
-    private static func read(_ file: Int32, _ range: Range<Int>) -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: range.count)
-        var count = 0
-        while count < bytes.count {
-            let got = bytes.withUnsafeMutableBytes { buffer in
-                pread(file, buffer.baseAddress! + count, buffer.count - count, off_t(range.lowerBound + count))
-            }
-            if got < 0, errno == EINTR { continue }
-            guard got > 0 else { break }
-            count += got
-        }
-        return Array(bytes.prefix(count))
     }
 }

@@ -55,6 +55,7 @@ extension Supervisor {
         case .kill: await kill(fault.holds)
         case .wipe:
             await kill(fault.holds)
+            try await workspace.requireUnusedDisks(of: nodes)
             for node in nodes where workspace.hasData(node) { try workspace.setAside(node) }
         case .pause, .powerOff: try await pause(fault.holds)
         case .restart:

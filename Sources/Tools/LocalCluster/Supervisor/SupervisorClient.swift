@@ -144,9 +144,12 @@ extension Workspace {
     fileprivate func connect(
         timeout: Duration = .seconds(10)
     ) throws(LaunchError) -> (connection: SupervisorSocket, greeting: Supervision)? {
-        guard let connection = SupervisorSocket.connect(to: self),
-            let greeting = try connection.receive(Supervision.self, timeout: timeout)
-        else { return nil }
+        guard let connection = SupervisorSocket.connect(to: self) else { return nil }
+        // The supervisor would close the connection without a word, as if it had just ended.
+        guard [connection.peer.user, 0].contains(geteuid()) else {
+            throw .failed("user \(connection.peer.user) runs the cluster in \(root): type the command as that user")
+        }
+        guard let greeting = try connection.receive(Supervision.self, timeout: timeout) else { return nil }
         return (connection, greeting)
     }
 

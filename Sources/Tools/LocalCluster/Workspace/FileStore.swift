@@ -1,6 +1,7 @@
 import CPlatform
 import FoundationEssentials
 import Glibc
+import SystemPackage
 
 /// Reads and writes small files of the cluster's directory as a whole.
 package enum FileStore {
@@ -36,9 +37,16 @@ package enum FileStore {
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return [] }
         defer { close(descriptor) }
-        var buffer = [UInt8](repeating: 0, count: 16_384)
-        let count = pread(descriptor, &buffer, buffer.count, max(offset, lseek(descriptor, 0, SEEK_END) - buffer.count))
-        return String(decoding: buffer.prefix(max(count, 0)), as: UTF8.self).split(separator: "\n").suffix(12)
+        let size = lseek(descriptor, 0, SEEK_END)
+        let end = bytes(of: descriptor, from: max(offset, size - 16_384), to: size)
+        return String(decoding: end, as: UTF8.self).split(separator: "\n").suffix(12)
+    }
+
+    /// A part of an open file. It is shorter if the file is, or if the rest cannot be read.
+    static func bytes(of descriptor: Int32, from start: Int, to end: Int) -> [UInt8] {
+        var buffer = [UInt8](repeating: 0, count: max(end - start, 0))
+        let count = pread(descriptor, &buffer, buffer.count, start)
+        return Array(buffer.prefix(max(count, 0)))
     }
 
     /// Replaces a file in one step. Readers see either the whole old text or the whole new text. The new text stays,
@@ -51,20 +59,13 @@ package enum FileStore {
         let temporary = "\(path).\(getpid()).tmp"
         let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
         guard descriptor >= 0 else { throw .file(path: temporary, action: "create", code: errno) }
-        let written = content.withUnsafeBytes { bytes -> Bool in
-            var offset = 0
-            while offset < bytes.count {
-                let count = write(descriptor, bytes.baseAddress! + offset, bytes.count - offset)
-                if count < 0 && errno != EINTR { return false }
-                offset += max(count, 0)
-            }
-            return fsync(descriptor) == 0
-        }
-        let code = errno
-        close(descriptor)
-        guard written else {
+        defer { close(descriptor) }
+        do {
+            try FileDescriptor(rawValue: descriptor).writeAll(content)
+            guard fsync(descriptor) == 0 else { throw Errno(rawValue: errno) }
+        } catch {
             unlink(temporary)
-            throw .file(path: path, action: "write", code: code)
+            throw .file(path: path, action: "write", code: (error as? Errno)?.rawValue ?? EIO)
         }
         guard rename(temporary, path) == 0 else { throw .file(path: path, action: "replace", code: errno) }
         let parent = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."

@@ -23,35 +23,25 @@ package enum KnownClusters {
         try? FileStore.replace("\(folder)/\(cluster)", with: workspace.root)
     }
 
-    /// Sorted by path.
+    /// Sorted by path. Forgets the clusters whose directory is gone.
     package static var all: [Workspace] {
+        guard let folder else { return [] }
         var roots: Set<String> = []
-        for path in made {
+        for name in FileStore.names(folder) ?? [] where ClusterID(name) != nil {
+            guard let path = FileStore.read("\(folder)/\(name)") else { continue }
             // The same directory may be known by several paths.
-            guard let buffer = realpath(path, nil) else { continue }
+            guard Workspace(path: path).hasCluster, let buffer = realpath(path, nil) else {
+                unlink("\(folder)/\(name)")
+                continue
+            }
             defer { free(buffer) }
             roots.insert(String(cString: buffer))
         }
-        return roots.sorted().map { Workspace(path: $0) }.filter(\.hasCluster)
+        return roots.sorted().map { Workspace(path: $0) }
     }
 
     /// The ports of all these clusters, whether they run or not.
     static var ports: Set<UInt16> {
-        var ports: Set<UInt16> = []
-        for workspace in all {
-            for node in (try? workspace.state())?.nodes ?? [] { ports.formUnion([node.port, node.admin]) }
-        }
-        return ports
-    }
-
-    /// The clusters that the user has made. Forgets those whose directory is gone.
-    private static var made: [String] {
-        guard let folder else { return [] }
-        var roots: [String] = []
-        for name in FileStore.names(folder) ?? [] where ClusterID(name) != nil {
-            guard let root = FileStore.read("\(folder)/\(name)") else { continue }
-            if Workspace(path: root).hasCluster { roots.append(root) } else { unlink("\(folder)/\(name)") }
-        }
-        return roots
+        Set(all.flatMap { (try? $0.state())?.nodes ?? [] }.flatMap { [$0.port, $0.admin] })
     }
 }

@@ -8,7 +8,7 @@ extension Workspace {
     func checkPorts(of nodes: [ClusterState.Node]) throws(LaunchError) {
         var errors: [String] = []
         var elsewhere: [String] = []
-        var taken: [TakenPort] = []
+        var taken: [(node: UInt32, listener: Listener)] = []
         for node in nodes {
             for listener in node.listeners where !listener.address.contains(":") {
                 // A name may lead to another machine at any moment.
@@ -19,7 +19,7 @@ extension Workspace {
                 switch PortProbe.blocker(listener.address, listener.port) {
                 case 0: continue
                 case EADDRNOTAVAIL: elsewhere.append("\(listener.address) of node \(node.id)")
-                case EADDRINUSE: taken.append(TakenPort(node: node.id, listener: listener))
+                case EADDRINUSE: taken.append((node.id, listener))
                 case let code:
                     errors.append("node \(node.id) cannot listen on \(listener): \(String(cString: strerror(code)))")
                 }
@@ -34,14 +34,8 @@ extension Workspace {
         if !errors.isEmpty { throw .configuration(errors.joined(separator: "\n")) }
     }
 
-    /// An address on which a node should listen, and on which another process does.
-    private struct TakenPort {
-        var node: UInt32
-        var listener: Listener
-    }
-
     /// Says who uses these ports, and what to type.
-    private func explain(_ taken: [TakenPort], nodes: Int) -> [String] {
+    private func explain(_ taken: [(node: UInt32, listener: Listener)], nodes: Int) -> [String] {
         var lines: [String] = []
         var unexplained = taken
         for other in KnownClusters.all where other != self && other.isRunning {
@@ -61,6 +55,23 @@ extension Workspace {
             lines.append("or take other ports: add --ports \(base) to your command")
         }
         return lines
+    }
+
+    /// Throws an error if a node runs on one of these disks. No supervisor knows of a node that systemd or the user has
+    /// started, but every node locks its data directory.
+    func requireUnusedDisks(of nodes: [NodeID]) async throws {
+        func isInUse(_ node: NodeID) -> Bool {
+            let lock = open("\(dataDirectory(node))/lock", O_RDONLY | O_CLOEXEC)
+            guard lock >= 0 else { return false }
+            defer { close(lock) }
+            return flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK
+        }
+        // The nodes of a supervisor that was killed a moment ago may still be ending.
+        try await waitUntil(for: .seconds(2)) { !nodes.contains(where: isInUse) }
+        guard let node = nodes.first(where: isInUse) else { return }
+        throw LaunchError.failed(
+            "node \(node) still runs on \(dataDirectory(node)): stop it first ('lslocks' shows its process). Nothing "
+                + "was removed")
     }
 
     /// Throws an error if a disk has no room for the logs of a new cluster. It would take no payments. A cluster

@@ -25,7 +25,8 @@ extension Workspace {
         }
         try removeUnfinished()
         let names = FileStore.names(root) ?? []
-        let others = ["certificates", "topology.yaml", "central-bank.json", "agreements.csv", "codes"]
+        // `purge` would remove these, whoever has made them.
+        let others = ["certificates", "topology.yaml", "central-bank.json", "agreements.csv", "codes", "logs"]
         if let rest = names.first(where: { $0.hasPrefix("node-") || others.contains($0) }) {
             throw .configuration(
                 "\(root) has '\(rest)' but no cluster.json: restore that file, remove the workspace, "
@@ -97,7 +98,10 @@ extension Workspace {
     package func purge(keepsDirectory: Bool = false) async throws {
         let lock = try await WorkspaceLock(self)
         defer { lock.release() }
-        if try !removeUnfinished() { try removeFiles() }
+        if try !removeUnfinished() {
+            try await requireUnusedDisks(of: state().nodes.map(\.nodeID))
+            try removeFiles()
+        }
         // This removes the workspace only if it is empty. Other files of the user stay, for example journals.
         if !keepsDirectory { rmdir(root) }
     }

@@ -110,6 +110,7 @@ extension Workspace {
         if entry.rejoin == .formatted, hasIdentity(node) {
             return ReplicaID(node: node, incarnation: Incarnation(entry.incarnation))
         }
+        try await requireUnusedDisks(of: [node])
         if entry.rejoin == .begun || entry.rejoin == .formatted {
             // An earlier attempt has moved the old data away. Without an identity no node can use what is here now.
             try FileStore.removeAll(data)
