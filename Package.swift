@@ -83,23 +83,24 @@ let package = Package(
 
         systemLibrary("Server/COpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
         .target(name: "CPlatform", path: "Sources/Server/CPlatform"),
-        library("Server/Configuration", ["Yams"]),
         library("Server/HTTP", ["NIOCore", "NIOHTTP1", "NIOPosix"]),
+        library("Server/Configuration", ["Text", "Yams"]),
         library("Server/TLS", ["COpenSSL", "Wire", "NIOCore", "NIOPosix"]),
         library("Server/Node", ["CPlatform", "Engine", "HTTP", "TLS", "Text", "Logging"]),
 
         library("Client/Client", ["Wire"]),
         library("Client/SuanpanClient", ["CPlatform", "Client", "TLS"]),
 
+        systemLibrary("Clearing/CLibXML2", pkgConfig: "libxml-2.0", apt: "libxml2-dev"),
         systemLibrary("Clearing/CQREncode", pkgConfig: "libqrencode", apt: "libqrencode-dev"),
         library("Clearing/Codes", ["CQREncode", "Text"]),
-        library("Clearing/Settlement", ["Ledger", "Text"]),
-        library("Clearing/ISO20022", ["Settlement"]),
-        library("Clearing/Participants", ["LocalCluster", "Settlement", "Workload"]),
+        library("Clearing/Settlement", ["Client", "Ledger", "Text"]),
+        library("Clearing/ISO20022", ["CLibXML2", "Settlement"]),
+        library("Clearing/Participants", ["ISO20022", "LocalCluster", "Workload"]),
 
         library("Verification/Audit", ["CChecksum", "Text"]),
         program("Verification/microbench", ["CPlatform", "LogStore", "TLS"]),
-        library("Verification/Simulation", ["Audit", "Client", "Engine"]),
+        library("Verification/Simulation", ["Audit", "Engine", "Settlement"]),
         program("Verification/simulator", ["CommandSupport", "Faults", "Simulation", "ArgumentParser"]),
 
         .target(name: "CEmbedded", path: "Sources/Tools/CEmbedded", exclude: ["console"]),
@@ -107,23 +108,20 @@ let package = Package(
         library("Tools/Reports", ["Text"]),
         library("Tools/CommandSupport", ["CPlatform", "Text"]),
         library("Tools/Embedded", ["CEmbedded", "Text", "Mustache"]),
-        library("Tools/Faults", ["Configuration", "Text"]),
+        library("Tools/Faults", ["Configuration"]),
         library("Tools/Workload", ["SuanpanClient", "Text", "Histogram"]),
         library(
             "Tools/LocalCluster",
             [
-                "CommandSupport", "Faults", "HTTP", "LogStore", "SuanpanClient", "AsyncAlgorithms", "ServiceLifecycle",
-                "Subprocess", "SystemPackage",
+                "CommandSupport", "Faults", "HTTP", "LogStore", "Settlement", "SuanpanClient", "AsyncAlgorithms",
+                "ServiceLifecycle", "Subprocess", "SystemPackage",
             ]),
         library("Tools/Admin", ["LocalCluster"]),
-        library("Tools/Console", ["Embedded", "LocalCluster", "Reports"]),
+        library("Tools/Console", ["Audit", "Embedded", "LocalCluster", "Reports"]),
         library("Tools/Experiments", ["Audit", "Embedded", "LocalCluster", "Reports", "Workload"]),
         library(
             "Tools/Commands",
-            [
-                "Admin", "Codes", "Console", "Experiments", "ISO20022", "Node", "Participants", "ArgumentParser",
-                "UnixSignals",
-            ]),
+            ["Admin", "Codes", "Console", "Experiments", "Node", "Participants", "ArgumentParser", "UnixSignals"]),
         program("Tools/suanpan", ["Commands"]),
 
         example("Bank"),
@@ -150,7 +148,7 @@ let package = Package(
         tests("MonitoringTests", ["Embedded", "Node", "Yams"]),
         tests("NodeTests", ["Node", "TestKit"]),
         tests("RaftTests", ["Raft"], resources: [.copy("Scripts")], settings: strict),
-        tests("SettlementTests", ["ISO20022", "Participants"]),
+        tests("SettlementTests", ["Participants"]),
         tests("SimulationTests", ["Simulation", "TestKit"]),
         tests("TLSTests", ["TLS", "NIOEmbedded"]),
         tests("TextTests", ["Text"]),
