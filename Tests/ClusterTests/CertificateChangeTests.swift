@@ -56,7 +56,8 @@ extension TimedProcesses {
         #expect(revoked.out.contains("revoked"), "\(revoked)")
         try load.awaitMore()
         let refused = try cluster.submit(Payment(instructing: 7, sequence: 1))
-        #expect(refused.code == 1 && refused.error.contains("certificate revoked"), "\(refused)")
+        // The payment has an --id, so an earlier try may have been accepted.
+        #expect(refused.code == 2 && refused.error.contains("certificate revoked"), "\(refused)")
         #expect(refused.error.contains("--renew participant-7"), "\(refused)")
 
         load.interrupt()

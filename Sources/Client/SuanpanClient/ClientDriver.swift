@@ -24,7 +24,6 @@ package final class ClientDriver {
     private var out = ClientOutput()
     private var identities: [IdentityContext]
     private let buffers = TLSBuffers()
-    private let names: HostNames
     private var links: [SecureConnection?]
     private weak var owner: (any ClientDriverOwner)?
     /// Connections that are being made, and those that are queued. A node ends handshakes when there are too
@@ -53,13 +52,11 @@ package final class ClientDriver {
     }
     private var firstToResume = 0
 
-    /// - Parameter names: looks up the addresses of nodes that have a host name.
     package init(
         loop: any EventLoop, topology: ClusterTopology, identities: [ClientIdentity],
-        configuration: ClientConfiguration, owner: any ClientDriverOwner, names: HostNames = .system
+        configuration: ClientConfiguration, owner: any ClientDriverOwner
     ) throws {
         self.loop = loop
-        self.names = names
         self.owner = owner
         self.identities = try identities.map { try IdentityContext($0) }
         core = ClientCore(
@@ -217,7 +214,7 @@ extension ClientDriver: SecureConnectionDelegate {
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture { _ = try SecureConnection.setOptions(of: channel) }
             }
-            .connect(toHost: node.address, port: Int(node.port), names: names, on: loop) { [self] result in
+            .connect(toHost: node.address, port: Int(node.port), names: .system, on: loop) { [self] result in
                 attemptEnded(connection, result)
             }
     }

@@ -30,7 +30,8 @@ extension SuanpanClient {
     ///   - participant: `none` = all participants that the certificate names; for a regulator, everybody.
     ///   - filter: a bank adds `authorisations`.
     ///   - cursor: a stored ``EventBatch/cursor``, or `FeedCursor.start(of:)`. `nil` = each shard begins with what it
-    ///     decides after its first batch.
+    ///     decides after its first batch. Until each shard has sent one, a stored cursor also says "from now on" for
+    ///     the others. So to book every event, begin with `FeedCursor.start(of:)`.
     public func events(
         of participant: ParticipantID = .none, filter: FeedFilter = .results, from cursor: FeedCursor? = nil
     ) -> EventStream {
@@ -97,7 +98,8 @@ public struct EventStream: AsyncSequence, Sendable {
             if parent.value.isClosed { session.value.close() } else { parent.value.streams[token] = session }
             session.value.subscribe(to: participant, filter: filter, from: cursor, identity: 0, token: token) { event in
                 switch event {
-                case .received(let part): if source.yield(part) == .stopProducing { session.value.setPaused(true) }
+                case .received(let part):
+                    if source.yield(part) == .stopProducing { session.value.driver.isPaused = true }
                 case .refused(let refusal): source.finish(ClientError(refusal))
                 }
             } onClose: {
@@ -113,7 +115,7 @@ public struct EventStream: AsyncSequence, Sendable {
         let parent: Session.Bound
         let token: UInt64
 
-        func produceMore() { session.eventLoop.execute { session.value.setPaused(false) } }
+        func produceMore() { session.eventLoop.execute { session.value.driver.isPaused = false } }
 
         func didTerminate() {
             session.eventLoop.execute {

@@ -16,7 +16,7 @@ final class Session: ClientDriverOwner {
         case subscription(@Sendable (FeedEvent) -> Void, onClose: @Sendable () -> Void)
     }
 
-    private var driver: ClientDriver!
+    private(set) var driver: ClientDriver!
     private var waiters: [UInt64: Waiter] = [:]
     /// The sessions of event streams. They end with this one.
     var streams: [UInt64: Bound] = [:]
@@ -58,8 +58,6 @@ final class Session: ClientDriverOwner {
         case nil: break
         }
     }
-
-    func setPaused(_ isPaused: Bool) { driver.isPaused = isPaused }
 
     // MARK: - Requests
 

@@ -41,7 +41,7 @@ package enum Program {
                 try await command.run()
                 end(ExitStatus.ok)
             } catch {
-                end(report(error))
+                end(report(error, isRepeated: (command as? any PaymentRetry)?.isRepeated == true))
             }
         }
         // Not `dispatchMain`: it ends the main thread, and the process would look like a zombie.
@@ -60,6 +60,16 @@ package enum Program {
         throw FlagError("\(flag)\(words[number]): give a positive number")
     }
 
+    /// Prints the error, and returns the exit code.
+    ///
+    /// - Parameter isRepeated: see `PaymentRetry`.
+    package static func report(_ error: any Error, isRepeated: Bool) -> Int32 {
+        let code = report(error)
+        guard isRepeated, code == ExitStatus.failed, !(error is ExitCode || error is NotPaid) else { return code }
+        Terminal.note("the outcome is unknown: an earlier try may have been accepted, so do not pay in another way")
+        return ExitStatus.unknown
+    }
+
     private static func report(_ error: any Error) -> Int32 {
         let code: Int32
         switch error {
@@ -71,7 +81,7 @@ package enum Program {
         case ClientError.outcomeUnknown(.cancelled): return report(LaunchError.interrupted)
         case is ConfigurationError, ClientError.misconfigured: code = ExitStatus.configuration
         case is FlagError: code = ExitStatus.usage
-        case is LoadError, is ClientError, is SettlementError, is DirectoryFile.ImportError, is CodeError:
+        case is LoadError, is ClientError, is SettlementError, is DirectoryFile.ImportError, is CodeError, is NotPaid:
             code = ExitStatus.failed
         default:
             code = Suanpan.exitCode(for: error).rawValue

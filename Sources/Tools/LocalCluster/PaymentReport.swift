@@ -179,11 +179,6 @@ extension RecordResult {
 }
 
 extension SuanpanClient {
-    /// What the cluster knows of a payment now.
-    package func result(of id: TransactionID) async throws -> RecordResult {
-        try await RecordResult { try await query([id])[0] }
-    }
-
     /// The participant's currency. Only regulators, operators and the participant itself may query it.
     package func currency(of participant: ParticipantID, in workspace: Workspace) async throws -> UInt16 {
         let position = try await position(of: participant)

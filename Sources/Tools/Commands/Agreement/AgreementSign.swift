@@ -6,7 +6,7 @@ import SuanpanClient
 import Text
 import Workload
 
-struct AgreementSign: AsyncParsableCommand {
+struct AgreementSign: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "sign", abstract: "Sign an agreement and make its first payment, atomically.",
         discussion: """
@@ -34,6 +34,8 @@ struct AgreementSign: AsyncParsableCommand {
     var wait = DurationOption(seconds: 10)
     @OptionGroup var options: PaymentOptions
 
+    var isRepeated: Bool { id != nil }
+
     func run() async throws {
         let workspace = options.workspace
         let debtor = try await debtor.id(in: workspace, flag: "--debtor")
@@ -52,7 +54,7 @@ struct AgreementSign: AsyncParsableCommand {
         signing.debtorAccount = account
         let plan = "signing an agreement" + (amount == 0 ? "" : ", and paying \(signing.money)")
         let report = try await options.payOnce(
-            signing, plan, with: client, isRepeated: self.id != nil, wait: wait.duration,
+            signing, plan, with: client, isRepeated: isRepeated, wait: wait.duration,
             hint: "Ctrl-C ends the wait, not the signing")
         guard report.outcome == .accepted else { return try options.finish(report) }
         // Only the record of the bank's approval has the number. The outcome is known, so no error may hide it.

@@ -6,7 +6,7 @@ import LocalCluster
 import SuanpanClient
 import Text
 
-struct ExchangePay: AsyncParsableCommand {
+struct ExchangePay: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay in one currency, and let the payee get another one.",
         discussion: """
@@ -38,6 +38,7 @@ struct ExchangePay: AsyncParsableCommand {
     var responseTimeout = DurationOption(seconds: 10)
     @OptionGroup var options: PaymentOptions
 
+    var isRepeated: Bool { id != nil }
     private var workspace: Workspace { options.workspace }
 
     func run() async throws {
@@ -57,7 +58,7 @@ struct ExchangePay: AsyncParsableCommand {
         let wait = max(responseTimeout.duration, .tenths(receiver.responseTimeout)) + .seconds(5)
         let plan = await "submitting \(payment.money) for \(delivered), \(options.route(from: debtor, to: creditor))"
         let source = try await options.payOnce(
-            payment, plan, with: client, isRepeated: id != nil, wait: wait,
+            payment, plan, with: client, isRepeated: isRepeated, wait: wait,
             hint: "Ctrl-C ends the wait, not the exchange: see 'suanpan exchange list\(workspace.flag)'")
         if source.outcome == .authorisationRequired {
             // The usual advice is to confirm the payment. But the provider is its only authoriser.

@@ -4,15 +4,11 @@ import LocalCluster
 extension CompletionKind {
     /// The nodes of the cluster for `cluster kill` and similar commands. The other targets have a colon, and bash
     /// completes no word with a colon.
-    static var targets: CompletionKind { .custom { words, _, _ in nodes(words) + ["all"] } }
+    static var targets: CompletionKind {
+        .custom { words, _, _ in ((try? cluster(words).state().nodes) ?? []).map { "\($0.id)" } + ["all"] }
+    }
     /// The names of the cluster's certificates.
     static var certificates: CompletionKind { .custom { words, _, _ in cluster(words).certificates.names } }
-}
-
-/// The node ids.
-private func nodes(_ words: [String]) -> [String] {
-    let state = try? cluster(words).state()
-    return state?.nodes.map { "\($0.id)" } ?? []
 }
 
 /// The workspace. `words` is the command that the user is typing, perhaps with `--dir`.

@@ -40,9 +40,7 @@ struct CurrencyOption: ExpressibleByArgument {
 
     var number: UInt16 { code.number }
     var defaultValueDescription: String { code.letters }
-}
 
-extension CurrencyOption {
     /// Throws an error if the user has named another currency than the only possible one.
     ///
     /// - Parameter owner: what has this currency, as in `participant 17`.

@@ -5,7 +5,7 @@ import LocalCluster
 import SuanpanClient
 import Text
 
-struct PayCommand: AsyncParsableCommand {
+struct PayCommand: PaymentRetry {
     private static let example = """
         Example:
           suanpan pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY
@@ -56,6 +56,8 @@ struct PayCommand: AsyncParsableCommand {
     var wait: DurationOption?
     @OptionGroup var options: PaymentOptions
 
+    var isRepeated: Bool { id != nil }
+
     private static let kinds = InstructionKind.allCases.filter(\.isPlain)
 
     private static func kind(_ name: String) throws -> InstructionKind {
@@ -95,7 +97,7 @@ struct PayCommand: AsyncParsableCommand {
             Terminal.note("\(payment.id)  submitting \(payment.money), \(route)")
         }
         try await options.finish(
-            options.pay(payment, with: client, isRepeated: id != nil, wait: wait?.duration ?? .zero))
+            options.pay(payment, with: client, isRepeated: isRepeated, wait: wait?.duration ?? .zero))
     }
 
     private func checkOptions() throws(FlagError) {

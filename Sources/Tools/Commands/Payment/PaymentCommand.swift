@@ -10,7 +10,6 @@ struct PaymentCommand: ParsableCommand {
               suanpan payment statistics
             """,
         subcommands: [
-            PaymentShow.self, RefundCommand.self, ResumeCommand.self, SubscribeCommand.self,
-            StatisticsCommand.self,
+            PaymentShow.self, RefundCommand.self, ResumeCommand.self, SubscribeCommand.self, StatisticsCommand.self,
         ], defaultSubcommand: PaymentShow.self)
 }

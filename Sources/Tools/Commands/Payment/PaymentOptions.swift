@@ -74,7 +74,7 @@ struct PaymentOptions: ParsableArguments {
         Terminal.note("\(payment.id)  \(plan); to retry, give this --id")
         let report = try await pay(payment, with: client, isRepeated: isRepeated, wait: wait, hint: hint)
         if case .conflict = report.result {
-            throw LaunchError.failed(
+            throw NotPaid(
                 (conflict ?? "the first payment with this id was different")
                     + ": 'suanpan payment \(payment.id)\(workspace.flag)' shows its outcome")
         }

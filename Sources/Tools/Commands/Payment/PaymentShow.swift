@@ -7,7 +7,7 @@ import SuanpanClient
 import Text
 import Wire
 
-struct PaymentShow: AsyncParsableCommand {
+struct PaymentShow: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "Show a payment, its outcome, and what to do next.",
         discussion: """
@@ -24,6 +24,8 @@ struct PaymentShow: AsyncParsableCommand {
     var viewer: ParticipantOption?
     @Flag(help: "If it has no final outcome yet, void it: it can never be paid.") var void = false
     @OptionGroup var options: PaymentOptions
+
+    var isRepeated: Bool { true }
 
     func run() async throws {
         let workspace = options.workspace

@@ -29,23 +29,23 @@ struct Purchase {
             case .decided(let decision) where decision.outcome == .noted: return nil
             case .conflict:
                 guard let other = try await workspace.query({ try await client.successor(of: last) }) else {
-                    throw LaunchError.failed("nothing was paid, because the note about \(last) cannot be read")
+                    throw LaunchError.failed("nothing was paid now, because the note about \(last) cannot be read")
                 }
                 Terminal.note("\(last) was resumed before: \(other) has replaced it")
                 guard passed.insert(other).inserted else {
-                    throw LaunchError.failed(
+                    throw NotPaid(
                         "\(first) cannot be resumed, because its payments replace each other in a cycle. All of "
                             + "them have failed, so begin again with a new payment")
                 }
                 last = other
             case .decided(let decision) where decision.outcome == .dayClosed:
-                throw LaunchError.failed(
+                throw NotPaid(
                     "\(last) cannot be resumed any more, because its business day is over. Begin again with a new "
                         + "payment")
             default:
                 let state = PaymentReport(last.note, reply, isRepeated: false, in: workspace).headline
                 throw LaunchError.failed(
-                    "nothing was paid, because the cluster has not noted that \(next) replaces \(last): "
+                    "nothing was paid now, because the cluster has not noted that \(next) replaces \(last): "
                         + "\(state). Run the command again")
             }
         }
@@ -55,15 +55,12 @@ struct Purchase {
     func liveResult(for id: TransactionID) async throws -> RecordResult? {
         // Another program may be sending this payment now, or its bank has not responded yet.
         if id != first { _ = try? await client.finalOutcome(of: id, within: maximumWait) }
-        var result = try await client.result(of: id)
+        var result = try await RecordResult { try await client.query([id])[0] }
         if id != first, case .decided(let decision) = result, decision.status == .notFound {
             result = try await client.submit([.queryOrVoid(id)])[0].result
         }
         guard case .decided(let decision) = result, decision.status != .notFound else { return result }
-        return switch decision.outcome {
-        case .accepted, .reserved, .dayNotOpen, nil: result
-        default: nil
-        }
+        return decision.isFinal && decision.outcome != .accepted ? nil : result
     }
 }
 

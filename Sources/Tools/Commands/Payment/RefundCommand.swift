@@ -6,7 +6,7 @@ import LocalCluster
 import SuanpanClient
 import Text
 
-struct RefundCommand: AsyncParsableCommand {
+struct RefundCommand: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "refund", abstract: "Refund an accepted payment, in part or in full.",
         discussion: """
@@ -29,6 +29,7 @@ struct RefundCommand: AsyncParsableCommand {
     @Option(help: "How much was paid, if the cluster no longer keeps the payment.") var paid: MoneyOption?
     @OptionGroup var options: PaymentOptions
 
+    var isRepeated: Bool { id != nil }
     private var workspace: Workspace { options.workspace }
 
     func run() async throws {
@@ -52,7 +53,7 @@ struct RefundCommand: AsyncParsableCommand {
         let refundID = try await workspace.query { try await client.id(given: id, debtor: payee, instructing: payee) }
         let refund = Instruction.refund(amount, of: original, id: refundID)
         let plan = await "refunding \(refund.money), \(options.route(from: payee, to: refund.creditor))"
-        let report = try await options.payOnce(refund, plan, with: client, isRepeated: id != nil, wait: .zero)
+        let report = try await options.payOnce(refund, plan, with: client, isRepeated: isRepeated, wait: .zero)
         if report.outcome == .refundExceeded {
             Terminal.note(
                 "all refunds of this payment together may give back \(original.money)"

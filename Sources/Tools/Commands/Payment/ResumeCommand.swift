@@ -5,7 +5,7 @@ import CommandSupport
 import LocalCluster
 import SuanpanClient
 
-struct ResumeCommand: AsyncParsableCommand {
+struct ResumeCommand: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "resume", abstract: "Resume a purchase whose payment has failed.",
         discussion: """
@@ -29,6 +29,8 @@ struct ResumeCommand: AsyncParsableCommand {
     var wait = DurationOption(seconds: 10)
     @OptionGroup var options: PaymentOptions
 
+    var isRepeated: Bool { true }
+
     func run() async throws {
         let (workspace, first) = (options.workspace, id)
         let bank = try await from?.bank.id(in: workspace, flag: "--from")
@@ -38,7 +40,7 @@ struct ResumeCommand: AsyncParsableCommand {
         if let result = try await purchase.liveResult(for: first) { return try report(first, earlier: result) }
         let failed = try await workspace.query { try await client.payment(first) }
         guard let record = failed?.instruction, record.kind?.isPayment == true else {
-            throw LaunchError.failed("\(first) was cancelled, or is no payment: it cannot be resumed")
+            throw NotPaid("\(first) was cancelled, or is no payment: it cannot be resumed")
         }
         if from != nil, first.debtor == first.instructing {
             throw FlagError("--from: no customer pays \(first), but participant \(first.debtor) itself")
@@ -52,7 +54,7 @@ struct ResumeCommand: AsyncParsableCommand {
         if failed?.decision.outcome == .authorisationRequired {
             // Without its authorisation request, the payee's side could not decline the payment.
             guard payment.authorisedBy != .creditor else {
-                throw LaunchError.failed(
+                throw NotPaid(
                     "\(first) is authorised by the payee's side, and a payment has one authoriser: "
                         + "participant \(first.debtor) must send it itself")
             }

@@ -94,8 +94,7 @@ struct SubscribeCommand: AsyncParsableCommand {
         guard cursor.shardCount == topology.shardCount else {
             throw FlagError(
                 "--from '\(from)': a cursor of this cluster has a number for each shard (\(topology.shardCount)), and "
-                    + "this one has \(cursor.shardCount). Give the whole cursor"
-            )
+                    + "this one has \(cursor.shardCount). Give the whole cursor")
         }
         return cursor
     }

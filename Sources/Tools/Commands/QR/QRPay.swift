@@ -7,7 +7,7 @@ import LocalCluster
 import SuanpanClient
 import Text
 
-struct QRPay: AsyncParsableCommand {
+struct QRPay: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "pay", abstract: "Pay with a QR code.",
         discussion: """
@@ -33,6 +33,8 @@ struct QRPay: AsyncParsableCommand {
     @Option(in: DurationOption.waits, help: "With --authorise: how long to wait for the outcome, as in 5s.")
     var wait = DurationOption(seconds: 10)
     @OptionGroup var options: PaymentOptions
+
+    var isRepeated: Bool { id != nil }
 
     func run() async throws {
         switch try Code(code) {
@@ -103,8 +105,7 @@ struct QRPay: AsyncParsableCommand {
 
     /// - Parameter isForOnePurchase: whether the id of the payment follows from the code.
     private func send(
-        _ payment: Instruction, to shop: Merchant,
-        _ client: SuanpanClient, isForOnePurchase: Bool
+        _ payment: Instruction, to shop: Merchant, _ client: SuanpanClient, isForOnePurchase: Bool
     ) async throws {
         if let id, id != payment.id {
             throw FlagError("--id \(id) belongs to another code or account: repeat those of the first try")
@@ -115,7 +116,8 @@ struct QRPay: AsyncParsableCommand {
         let conflict = "\(maker) must make a new code, because this one was used for another payment"
         let report = try await options.payOnce(
             payment, "submitting \(payment.money) to \(shop.name), \(shop.city)", with: client,
-            isRepeated: isForOnePurchase || id != nil, wait: wait.duration, conflict: isForOnePurchase ? conflict : nil)
+            isRepeated: isForOnePurchase || isRepeated, wait: wait.duration, conflict: isForOnePurchase ? conflict : nil
+        )
         let isTooLate = report.result == .expired || report.outcome == .acceptByPassed || report.outcome == .dayClosed
         if isTooLate, payment.acceptBy != 0 {
             Terminal.note("this code is too old: the payer's wallet must make a new one")
