@@ -1,26 +1,28 @@
+import ClearingModel
 import Console
 import LocalCluster
 import Reports
+import Settlement
 import TestKit
 import Testing
+import Wire
 
 struct ClearingTests {
     private static let (cny, jpy, eur): (UInt16, UInt16, UInt16) = (156, 392, 978)
 
     private var snapshot: ClearingSnapshot {
         var snapshot = ClearingSnapshot()
-        let totals: [ClearingSnapshot.Total] = [
-            .init(currency: Self.cny, payments: 14_870, gross: 123_456_789, due: 520_000),
-            .init(currency: Self.jpy, payments: 3, gross: 7_750, due: 0),
-        ]
+        var totals = [Self.cny, Self.jpy].map { SettlementRow(participant: .none, currency: $0) }
+        (totals[0].debitCount, totals[0].debits, totals[0].due) = (14_870, 123_456_789, 520_000)
+        (totals[1].debitCount, totals[1].debits) = (3, 7_750)
         snapshot.windows = [.init(number: 12, state: "open"), .init(number: 11, state: "settled", totals: totals)]
         snapshot.nets = [net(1_017, Self.cny, -520_000), net(2, Self.cny, 520_000)]
         snapshot.liquidity = [.init(participant: 1_017, currency: Self.cny, available: 100_000, opening: 500_000)]
         return snapshot
     }
 
-    private func net(_ participant: UInt32, _ currency: UInt16, _ amount: Int128) -> ClearingSnapshot.Net {
-        ClearingSnapshot.Net(participant: participant, currency: currency, amount: amount)
+    private func net(_ participant: UInt32, _ currency: UInt16, _ amount: Int128) -> NetPosition {
+        NetPosition(participant: ParticipantID(participant), currency: currency, net: amount)
     }
 
     @Test(arguments: [
@@ -46,8 +48,8 @@ struct ClearingTests {
         ]
         var snapshot = snapshot
         snapshot.liquidity = []
-        snapshot.nets = ClearingSnapshot.Net.extremes(of: all, count: 1)
-        #expect(snapshot.nets.map(\.participant) == [3, 2, 4, 1])
+        snapshot.nets = all.extremes(count: 1)
+        #expect(snapshot.nets.map(\.participant.rawValue) == [3, 2, 4, 1])
         let html = snapshot.markup.html
         #expect(html.contains("Net positions in CNY") && html.contains("Net positions in EUR"))
         let bars = PageTags(html).all.filter { $0.name == "rect" }
@@ -82,7 +84,7 @@ struct TraceTests {
     @Test func aTraceSaysWhatToDo() {
         let trace = PaymentTrace(
             headline: "insufficientFunds (AM04)", mark: .bad, advice: "Pay less, or later.",
-            facts: [.init("debtor", "<17>")])
+            facts: [("debtor", "<17>")])
         let html = trace.markup.html
         #expect(PageTags(html).problems == [])
         #expect(html.contains("<span class='bad'>✕ insufficientFunds (AM04)</span>"))

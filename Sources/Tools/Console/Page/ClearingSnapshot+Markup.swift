@@ -1,5 +1,8 @@
+import ClearingModel
 import Reports
+import Settlement
 import Text
+import Wire
 
 extension ClearingSnapshot {
     /// The windows and the largest participants, without a heading. Each currency has its own tables and scales.
@@ -29,8 +32,9 @@ extension ClearingSnapshot {
         guard let totals = window.totals else { return ["<td class='number' colspan='3'>not final</td>"] }
         guard !totals.isEmpty else { return ["<td class='number' colspan='3'>no payments</td>"] }
         return totals.map { total -> Markup in
-            let amounts = [total.gross, total.due].map { Money($0, currency: total.currency).description }
-            let cells = ([total.payments.grouped] + amounts).map { text -> Markup in "<td class='number'>\(text)</td>" }
+            let amounts = [total.debits, total.due].map { Money($0, currency: total.currency).description }
+            let cells = ([total.debitCount.grouped] + amounts).map { text -> Markup in "<td class='number'>\(text)</td>"
+            }
             return "\(cells)"
         }
     }
@@ -43,13 +47,13 @@ extension ClearingSnapshot {
         return table("Available liquidity of the largest payers in \(Money.letters(group[0].currency))", rows)
     }
 
-    private func netTable(_ group: [Net]) -> Markup {
+    private func netTable(_ group: [NetPosition]) -> Markup {
         // The zero line is in the middle.
-        let end = group.map { Double($0.amount.magnitude) }.max() ?? 0
-        let rows = group.map { net -> Markup in
-            let bar = Bars([(value: Double(net.amount), look: net.amount < 0 ? .orange : .blue)], from: -end, to: end)
-            let amount = Money(net.amount.magnitude, currency: net.currency)
-            return row(net.participant, bar, "\(net.amount < 0 ? "owes" : "is owed") \(amount)")
+        let end = group.map { Double($0.net.magnitude) }.max() ?? 0
+        let rows = group.map { one -> Markup in
+            let bar = Bars([(value: Double(one.net), look: one.net < 0 ? .orange : .blue)], from: -end, to: end)
+            let amount = Money(one.net.magnitude, currency: one.currency)
+            return row(one.participant.rawValue, bar, "\(one.net < 0 ? "owes" : "is owed") \(amount)")
         }
         return table("Net positions in \(Money.letters(group[0].currency)), last closed window", rows)
     }

@@ -33,22 +33,22 @@ extension ClusterSource {
     /// The outcome is known. So no error may hide it: a fact that cannot be found is left out.
     private func facts(_ decision: Decision, _ payment: Instruction?) async -> [PaymentTrace.Fact] {
         var facts: [PaymentTrace.Fact] = [
-            .init("decided by", "shard \(decision.shard), index \(decision.index), slot \(decision.slot)"),
-            .init("ledger time", Self.text(decision.ledgerTime)),
+            ("decided by", "shard \(decision.shard), index \(decision.index), slot \(decision.slot)"),
+            ("ledger time", Self.text(decision.ledgerTime)),
         ]
         let isAccepted = decision.outcome?.isAccepted == true
-        if isAccepted { facts.append(.init("window", "\(decision.window)")) }
+        if isAccepted { facts.append(("window", "\(decision.window)")) }
         guard let topology = try? topology(), let reports = try? await workspace.reports() else { return facts }
         let replicas = (reports.leader(of: decision.shard)?.shard.replicas ?? []).filter { $0.match >= decision.index }
-        if !replicas.isEmpty { facts.append(.init("replicated on", replicas.map { NodeID($0.node) }.sorted().named)) }
+        if !replicas.isEmpty { facts.append(("replicated on", replicas.map { NodeID($0.node) }.sorted().named)) }
         guard let payment, payment.kind?.isPayment == true else { return facts }
         let home = topology.slots.home(of: payment.creditor)
         let profile = try? await query { try await $0.profile(of: payment.creditor) }
         let creditor = ParticipantNames(profile.map { [$0] } ?? []).label(payment.creditor)
-        facts.append(.init("amount", Money(payment.amount, currency: payment.currency).description))
-        facts.append(.init("creditor", "participant \(creditor) in shard \(home)"))
+        facts.append(("amount", Money(payment.amount, currency: payment.currency).description))
+        facts.append(("creditor", "participant \(creditor) in shard \(home)"))
         guard isAccepted else { return facts }
-        guard home != decision.shard else { return facts + [.init("credited", "at the same time")] }
+        guard home != decision.shard else { return facts + [("credited", "at the same time")] }
         // Only the log of the creditor's shard shows when the money has arrived.
         let credit = try? await onThread { [workspace] () -> RecentLog.Credit? in
             guard let leader = reports.leader(of: home)?.node else { return nil }
@@ -59,7 +59,7 @@ extension ClusterSource {
             return log?.credit(of: decision, to: payment.creditor, in: home)
         }
         let time = credit.map { "\(Self.text($0.ledgerTime)), with batch \($0.batch) of shard \(decision.shard)" }
-        return facts + [.init("credited", time ?? "unknown: it is not in the newest part of the log")]
+        return facts + [("credited", time ?? "unknown: it is not in the newest part of the log")]
     }
 
     private static func text(_ time: WallTime) -> String { "\(time.date) \(time.timeOfDay) UTC" }

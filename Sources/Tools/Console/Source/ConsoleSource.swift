@@ -31,7 +31,7 @@ package struct ClusterSnapshot: Sendable {
     /// Whether the nodes take faults of links, disks and clocks. Other faults are always possible.
     package var allowsFaults: Bool
 
-    /// - Parameter directory: the workspace. The commands on the page name it.
+    /// - Parameter workspace: the commands on the page name it.
     package init(
         time: UInt64, workspace: Workspace = Workspace(), status: ClusterStatus, faults: [ActiveFault],
         allowsFaults: Bool
@@ -45,15 +45,8 @@ package struct ClusterSnapshot: Sendable {
 }
 
 /// What became of a payment.
-package struct PaymentTrace: Sendable, Equatable {
-    package struct Fact: Sendable, Equatable {
-        package var name: String
-        package var text: String
-        package init(_ name: String, _ text: String) {
-            self.name = name
-            self.text = text
-        }
-    }
+package struct PaymentTrace: Sendable {
+    package typealias Fact = (name: String, text: String)
 
     /// `accepted`, or `insufficientFunds (AM04)`.
     package var headline: String
@@ -68,5 +61,11 @@ package struct PaymentTrace: Sendable, Equatable {
         self.mark = mark
         self.advice = advice
         self.facts = facts
+    }
+
+    package var markup: Markup {
+        let next: Markup = advice.map { "<p>\($0)</p>\n" } ?? ""
+        let rows: [Markup] = facts.map { "<tr><td class='soft'>\($0.name)</td><td>\($0.text)</td></tr>\n" }
+        return "<p class='lead'>\(mark.around(headline))</p>\n\(next)<table>\n\(rows)</table>\n"
     }
 }

@@ -12,20 +12,15 @@ actor WindowFigures {
 
     /// What the console shows of a closed window.
     private struct Closed: Sendable {
-        var totals: [ClearingSnapshot.Total]
-        var nets: [ClearingSnapshot.Net]
+        var totals: [SettlementRow]
+        var nets: [NetPosition]
         /// In each currency, the direct participants that have paid most.
         var payers: [ParticipantID]
 
         init(_ settlement: Settlement) {
-            totals = settlement.sums.filter { $0.debitCount > 0 || $0.due > 0 }.map {
-                ClearingSnapshot.Total(currency: $0.currency, payments: $0.debitCount, gross: $0.debits, due: $0.due)
-            }
+            totals = settlement.sums.filter { $0.debitCount > 0 || $0.due > 0 }
             let shown = WindowFigures.shownParticipants
-            let positions = settlement.positions.map {
-                ClearingSnapshot.Net(participant: $0.participant.rawValue, currency: $0.currency, amount: $0.net)
-            }
-            nets = ClearingSnapshot.Net.extremes(of: positions, count: shown)
+            nets = settlement.positions.extremes(count: shown)
             let direct = settlement.rows.filter { $0.participant.sponsor == nil && $0.debits > 0 }
             payers = direct.byCurrency(\.currency).flatMap { rows in
                 rows.sorted { $0.debits > $1.debits }.prefix(shown).map(\.participant)
@@ -58,7 +53,7 @@ actor WindowFigures {
         // Before the first window closes, the pinned participants are known to be large.
         let pinned = client.topology.slots.pins.prefix(Self.shownParticipants).map(\.participant)
         snapshot.liquidity = await Self.liquidity(of: last?.payers ?? pinned, client)
-        let shown = snapshot.nets.map(\.participant) + snapshot.liquidity.map(\.participant)
+        let shown = snapshot.nets.map(\.participant.rawValue) + snapshot.liquidity.map(\.participant)
         snapshot.names = await names(of: shown, client)
         return snapshot
     }
