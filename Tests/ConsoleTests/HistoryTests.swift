@@ -48,10 +48,7 @@ struct HistoryTests {
     }
 
     private static func fault(_ number: Int) throws -> ActiveFault {
-        let json = """
-            {"number":\(number),"kind":"kill","nodes":[3],"text":"kill of node 3","since":0,"parts":[],"holds":[]}
-            """
-        return try JSONDecoder().decode(ActiveFault.self, from: Data(json.utf8))
+        try .kill(of: 3, number: number, text: "kill of node 3")
     }
 
     @Test func aNodeThatStartsAgainCountsFromZero() throws {

@@ -73,17 +73,12 @@ final class ScriptedCluster: ConsoleSource {
         }
     }
 
-    private static func fault(_ number: Int, _ text: String) throws -> ActiveFault {
-        let json = #"{"number":\#(number),"kind":"kill","nodes":[1],"text":"\#(text)","since":0,"parts":[],"holds":[]}"#
-        return try JSONDecoder().decode(ActiveFault.self, from: Data(json.utf8))
-    }
-
     func snapshot() throws -> ClusterSnapshot {
         try call("snapshot") { state in
             var faults = state.faults
             if state.isRestless {
                 let text = "snapshot \(state.calls["snapshot"] ?? 0) " + String(repeating: "x", count: 4_096)
-                faults.append(try Self.fault(99, text))
+                faults.append(try .kill(of: 1, number: 99, text: text))
             }
             return ClusterSnapshot(
                 time: Clocks.monotonic().rawValue, status: state.status, faults: faults, allowsFaults: true)
@@ -101,7 +96,7 @@ final class ScriptedCluster: ConsoleSource {
     func inject(_ fault: Fault) throws -> ActiveFault {
         try call("command") { state in
             state.begun.append(fault)
-            let active = try Self.fault(state.begun.count, "\(fault.kind) of node 1")
+            let active = try ActiveFault.kill(of: 1, number: state.begun.count, text: "\(fault.kind) of node 1")
             state.faults.append(active)
             state.effect(&state.status)
             return active
@@ -114,6 +109,16 @@ final class ScriptedCluster: ConsoleSource {
             state.faults.removeAll { ended.contains($0) }
             return ended
         }
+    }
+}
+
+extension ActiveFault {
+    static func kill(of node: Int, number: Int, text: String) throws -> ActiveFault {
+        let json = """
+            {"number":\(number),"kind":"kill","nodes":[\(node)],"text":"\(text)","since":0,"applied":0,"parts":[],
+            "holds":[],"banks":[],"stopsCentralBank":false}
+            """
+        return try JSONDecoder().decode(ActiveFault.self, from: Data(json.utf8))
     }
 }
 
