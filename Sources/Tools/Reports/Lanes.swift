@@ -1,3 +1,5 @@
+import Text
+
 /// One row for each thing, with the state that it had at each time: for example, which node led a shard.
 package struct Lanes {
     package enum Look: Hashable, Sendable {
@@ -72,7 +74,7 @@ package struct Lanes {
         var canvas = Canvas(title, height: lanes.count * Self.pitch)
         canvas.draw(axis.background)
         for (row, lane) in lanes.enumerated() {
-            canvas.draw(beside: Readable.short(lane.name, columns: 17), y: Double(row * Self.pitch + 12))
+            canvas.draw(beside: lane.name.shortened(to: 17), y: Double(row * Self.pitch + 12))
         }
         for look in Self.looks {
             var path = ""

@@ -11,6 +11,12 @@ package struct Page {
         self.body = body
     }
 
+    /// A heading, a note that says how to read the charts, and the charts.
+    package static func plot(_ heading: String, note: String, _ charts: [Markup]) -> Markup {
+        let lines: [Markup] = charts.map { "\($0)\n" }
+        return "<h2>\(heading)</h2>\n<p class='soft'>\(note)</p>\n<div class='plot'>\n\(lines)</div>\n"
+    }
+
     package var html: String {
         let page: Markup = """
             <!doctype html>

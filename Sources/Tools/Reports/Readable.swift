@@ -14,16 +14,6 @@ package enum Readable {
     package static func seconds(_ value: Double) -> String {
         value.isFinite ? "\(value.rounded(places: value < 99.95 ? 1 : 0).plain) s" : "never"
     }
-
-    /// The beginning of a text that is too long for its position. Chinese characters take two columns.
-    package static func short(_ text: String, columns: Int) -> String {
-        var width = 0
-        for place in text.indices {
-            width += text[place].unicodeScalars.allSatisfy { $0.value < 0x1100 } ? 1 : 2
-            if width > columns { return "\(text[..<place])…" }
-        }
-        return text
-    }
 }
 
 extension Double {

@@ -8,7 +8,8 @@ package struct TimeChart {
     private let axis: TimeAxis
     private let scale: Scale
     private let text: (Double) -> String
-    private var limit: (value: Double, name: String)?
+    /// A line across.
+    package var limit: (value: Double, name: String)?
 
     /// - Parameter text: writes a value for people.
     package init(
@@ -19,13 +20,6 @@ package struct TimeChart {
         self.axis = axis
         self.scale = scale
         self.text = text
-    }
-
-    /// The same chart with a line across.
-    package func with(limit: Double, name: String) -> TimeChart {
-        var chart = self
-        chart.limit = (limit, name)
-        return chart
     }
 
     package var markup: Markup {

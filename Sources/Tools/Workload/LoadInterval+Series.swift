@@ -13,7 +13,7 @@ extension [LoadInterval] {
     package var growthPerSecond: Double {
         // Tenths are like their neighbours, so they would make chance look like growth. Whole seconds are not.
         let points = stride(from: 9, to: count, by: 10).map { last in
-            (x: self[last].end, y: Double(self[last - 9...last].map(\.inFlight).sorted()[5]))
+            (x: self[last].end, y: Double(self[last - 9...last].map(\.inFlight).median ?? 0))
         }
         guard let line = FittedLine(points), line.slope > 2 * line.error else { return 0 }
         return line.slope

@@ -51,8 +51,7 @@ package struct LoadInterval: Codable, Hashable, Sendable {
             maxMs = max(maxMs, part.maxMs)
             generatorBusy += part.generatorBusy
         }
-        let medians = parts.filter { $0.maxMs > 0 }.map(\.p50Ms).sorted()
-        p50Ms = medians.isEmpty ? 0 : medians[medians.count / 2]
+        p50Ms = parts.filter { $0.maxMs > 0 }.map(\.p50Ms).median ?? 0
         generatorBusy /= Double(max(parts.count, 1))
     }
 

@@ -12,16 +12,16 @@ struct ResultTests {
         (run.load.seconds, run.load.sent, run.load.accepted, run.accepted) = (20, 1_000_000, 1_000_000, 1_000_000)
         (run.load.decidedInTime, run.load.acceptedInTime, run.load.acceptedPerSecond) = (1_000_000, 1_000_000, 50_000)
         (run.load.p50Ms, run.load.p99Ms, run.load.maxMs, run.load.generatorBusy) = (2, 8, 20, 0.3)
-        run.processes = [ProcessFigures(name: "load", use: ProcessUse())]
-        run.processes[0].use.cpu = ProcessCPU(user: 1_000_000_000, system: 500_000_000)
+        run.processes["load", default: ProcessUse()].cpu = ProcessCPU(user: 1_000_000_000, system: 500_000_000)
         for node in 1...3 {
             var use = ProcessUse()
             use.cpu = ProcessCPU(user: 1_000_000_000 * factor, system: 1_000_000_000)
             (use.writtenBytes, use.syncs, use.residentBytes) = (200_000_000, 1_000, 1 << 28)
-            run.processes.append(ProcessFigures(name: "node-\(node)", use: use))
+            run.processes["node-\(node)"] = use
         }
         (run.host.user, run.host.system, run.host.idle) = (5_000_000_000, 4_000_000_000, 30_000_000_000)
         run.audit = AuditReport()
+        run.audit?.acknowledged = 1_000_000
         return run
     }
 
@@ -47,7 +47,7 @@ struct ResultTests {
         var run = Self.run()
         #expect(Self.words(run).contains("single-max 7.5 1.5 - 6.0 4.0 3.5 9.0 1.5"))
         #expect(Self.words(run).contains("single-max 600 333 768 0"))
-        run.processes.append(ProcessFigures(name: "banks", use: run.processes[0].use))
+        run.processes["banks"] = run.processes["load"]
         #expect(Self.words(run).contains("single-max 9.0 1.5 1.5 6.0"))
         #expect(Self.figure("CPU time per payment, node", Self.run(factor: 2)) == 9)
     }
@@ -117,8 +117,8 @@ struct ResultTests {
         run.tenths = Self.tenths(Array(repeating: 10, count: 500), accepted: 60_000)
         run.tenths += Self.tenths(Array(repeating: 20, count: 500), accepted: 40_000, from: 500)
         run.memory = [
-            .init(time: 1, accepted: 600_000, residentBytes: 0), .init(time: 9, accepted: 5_000_000, residentBytes: 99),
-            .init(time: 100, accepted: 50_000_000, residentBytes: 99 + 45_000_000 * 3 * 26),
+            .init(accepted: 600_000, residentBytes: 0), .init(accepted: 5_000_000, residentBytes: 99),
+            .init(accepted: 50_000_000, residentBytes: 99 + 45_000_000 * 3 * 26),
         ]
         #expect(Self.figure("TPS at 5,000,000", run) == 600_000 && Self.figure("p99 at 5,000,000", run) == 10)
         #expect(Self.figure("TPS at 50,000,000", run) == 400_000 && Self.figure("p99 at 50,000,000", run) == 20)

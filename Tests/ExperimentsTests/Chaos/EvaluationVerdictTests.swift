@@ -29,6 +29,11 @@ struct EvaluationVerdictTests {
         #expect(other.reasons == ["the audit found errors, first: shard 3 is wrong"])
     }
 
+    @Test func anAuditOfAnEmptyJournalShowsNothing() {
+        #expect(evaluated { $0.load.accepted = 300_000 }.verdict == .valid)
+        #expect(evaluated { ($0.load.accepted, $0.audit) = (300_000, AuditReport()) }.verdict == .unknown)
+    }
+
     @Test func whatFailsAroundThePayments() {
         #expect(evaluated { $0.failures = ["node 2 had to be killed"] }.verdict == .failed)
         #expect(evaluated { ($0.faults, $0.accepted) = ([], 0) }.reasons == ["no payment was accepted"])

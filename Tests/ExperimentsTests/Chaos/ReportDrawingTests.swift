@@ -17,8 +17,6 @@ struct ReportTextTests {
         #expect([999.6, 1_234].map(Readable.milliseconds) == ["1 s", "1.2 s"])
         #expect([0.25, 12.34, 600, Double.infinity].map(Readable.seconds) == ["0.3 s", "12.3 s", "600 s", "never"])
         #expect([-1, 39_911.6].map(Readable.whole) == ["0", "39,912"])
-        #expect(Readable.short("Shenzhen", columns: 8) == "Shenzhen")
-        #expect(Readable.short("上海市", columns: 4) == "上海…")
     }
 }
 

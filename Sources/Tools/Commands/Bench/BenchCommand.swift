@@ -55,7 +55,7 @@ struct BenchCommand: AsyncParsableCommand {
         let version = if let commit { commit } else { await Self.commit() }
         var benchmark = try Benchmark(in: dir, commit: version, log: Terminal.note)
         benchmark.isVerbose = verbose
-        Terminal.note("\(version), \(Host.processorName), \(Host.description)")
+        Terminal.note("\(version), \(Host.machine)")
         Terminal.note("TLS 1.3, fdatasync before every acknowledgement; nodes and load share the cores")
         let (file, problem) = try await interruptible { [benchmark] in await Self.run(scenarios, benchmark) }
         output.render(file, text: BenchText.report(file.runs))

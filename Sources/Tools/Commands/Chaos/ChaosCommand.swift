@@ -116,7 +116,10 @@ struct ChaosCheck: ParsableCommand {
 
     func run() throws {
         try output.check()
-        let record = try RunFile(path: directory).runs[0]
+        let runs = try RunFile(path: directory).runs
+        guard runs.count == 1, let record = runs.first else {
+            throw FlagError("\(directory) is not a single run: 'suanpan report' evaluates a benchmark or a plan")
+        }
         try output.write(record, in: directory)
         try Evaluation(record).verdict.exit()
     }

@@ -50,8 +50,8 @@ struct PlanCommand: AsyncParsableCommand {
         }
         let earlier = try from.map { try Self.plan(at: $0) }
         let requirements = try requirements.read(earlier?.requirements, date: Clocks.wall().milliseconds)
-        let code = if let earlier { try forecast(earlier, requirements) } else { try await measure(requirements) }
-        if code != ExitStatus.ok { throw ExitCode(code) }
+        let verdict = if let earlier { try forecast(earlier, requirements) } else { try await measure(requirements) }
+        try verdict.exit()
     }
 
     private static func plan(at path: String) throws(LaunchError) -> PlanRecord {
@@ -59,15 +59,14 @@ struct PlanCommand: AsyncParsableCommand {
         throw .configuration("\(path) has no plan: name a file that 'suanpan plan' has made")
     }
 
-    /// Returns the exit code.
-    private func forecast(_ plan: PlanRecord, _ requirements: PlanRequirements) throws -> Int32 {
+    private func forecast(_ plan: PlanRecord, _ requirements: PlanRequirements) throws -> Verdict {
         let forecast = Forecast(plan, requirements)
         if let report { try OutputFile.write(PlanPage.html(plan, requirements), to: report) }
         output.render(RunFile(plan: plan), text: forecast.text)
-        return forecast.verdict.exitCode
+        return forecast.verdict
     }
 
-    private func measure(_ requirements: PlanRequirements) async throws -> Int32 {
+    private func measure(_ requirements: PlanRequirements) async throws -> Verdict {
         let existing = dir.map { Workspace(path: $0) }
         let empty = try await record(requirements, existing)
         // Before the first trial, only one thing can be certain: no such cluster survives what it should.
@@ -84,10 +83,10 @@ struct PlanCommand: AsyncParsableCommand {
         }
         if let failure, plan.trials.isEmpty { throw failure }
         try OutputFile.write(JSON.text(RunFile(plan: plan)), to: file)
-        let code = try forecast(plan, requirements)
+        let verdict = try forecast(plan, requirements)
         Terminal.note("to change the requirements without measuring: suanpan plan --from \(file.shellWord)")
         if let failure { throw failure }
-        return code
+        return verdict
     }
 
     /// The record of a run that has measured nothing yet.

@@ -1,6 +1,7 @@
 import ClearingModel
 import LocalCluster
 import Reports
+import Text
 import Wire
 
 /// The cities, their nodes, and the links between them, as a drawing. A click on a part of it opens the dialog with the
@@ -57,7 +58,7 @@ struct ClusterMap {
             <g class='city' data-key='city \(city.name)'\(button)>\
             \(title(of: city.name, nodes))\
             <rect x='\(city.left)' y='\(city.top)' width='\(city.width)' height='\(city.height)' rx='14'/>\
-            <text x='\(city.middle.x)' y='\(city.top + 23)'>\(Readable.short(city.name, columns: Int(city.width / 8)))\
+            <text x='\(city.middle.x)' y='\(city.top + 23)'>\(city.name.shortened(to: Int(city.width / 8)))\
             </text></g>
             \(labels)\(partitions(in: city))\(nodes.map(circle))
             """
@@ -69,7 +70,7 @@ struct ClusterMap {
         return """
             <g class='centre' data-key='centre \(name)'\(button)>\
             \(title(of: name, dataCentre.nodes))\
-            <text x='\(dataCentre.label.x)' y='\(dataCentre.label.y)'>\(Readable.short(name, columns: 13))</text></g>
+            <text x='\(dataCentre.label.x)' y='\(dataCentre.label.y)'>\(name.shortened(to: 13))</text></g>
 
             """
     }

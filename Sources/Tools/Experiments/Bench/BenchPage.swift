@@ -35,18 +35,11 @@ package enum BenchPage {
 
     private static func chart(_ runs: [RunRecord]) -> Markup {
         let rows = runs.filter { $0.load.p50Ms > 0 }.map { run in
-            let load = run.load
-            let latencies = [load.p50Ms, load.p90Ms, load.p99Ms, load.p999Ms, load.p9999Ms, load.maxMs]
-            return DotChart.Row(run.name, latencies, median: load.p50Ms)
+            DotChart.Row(run.name, run.latencies, median: run.load.p50Ms)
         }
         guard !rows.isEmpty else { return "" }
-        return """
-            <h2>Latency</h2>
-            <p class='soft'>The dots of a case are p50, p90, p99, p99.9, p99.99, and the slowest payment.</p>
-            <div class='plot'>
-            \(DotChart("From p50 to the slowest payment", rows, text: Readable.milliseconds).markup)
-            </div>
-
-            """
+        return Page.plot(
+            "Latency", note: "The dots of a case are p50, p90, p99, p99.9, p99.99, and the slowest payment.",
+            [DotChart("From p50 to the slowest payment", rows, text: Readable.milliseconds).markup])
     }
 }

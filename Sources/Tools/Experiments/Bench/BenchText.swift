@@ -31,9 +31,7 @@ package enum BenchText {
     }
 
     private static func latency(_ run: RunRecord) -> [String] {
-        let load = run.load
-        let latencies = [load.p50Ms, load.p90Ms, load.p99Ms, load.p999Ms, load.p9999Ms, load.maxMs]
-        return [Int(load.acceptedPerSecond).grouped] + latencies.map(\.short)
+        [Int(run.load.acceptedPerSecond).grouped] + run.latencies.map(\.short)
     }
 
     private static func cpu(_ run: RunRecord) -> [String] {

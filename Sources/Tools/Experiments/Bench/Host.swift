@@ -7,6 +7,9 @@ package enum Host {
         "\(processors) cores, \(memoryBytes >> 30) GiB of memory, Linux \(kernel)"
     }
 
+    /// With the name of the CPU.
+    package static var machine: String { "\(processorName), \(description)" }
+
     package static var processors: Int { sysconf(Int32(_SC_NPROCESSORS_ONLN)) }
     package static var memoryBytes: Int { sysconf(Int32(_SC_PHYS_PAGES)) * sysconf(Int32(_SC_PAGESIZE)) }
 

@@ -58,13 +58,3 @@ package struct ProcessUse: Codable, Hashable, Sendable {
         sums.reduce(into: second) { $0[keyPath: $1] += first[keyPath: $1] }
     }
 }
-
-/// What one process of a case has used. The names are `load`, `node-1` and so on, and those that begin with `bank`.
-package struct ProcessFigures: Codable, Hashable, Sendable {
-    package var name: String
-    package var use: ProcessUse
-    package init(name: String, use: ProcessUse) {
-        self.name = name
-        self.use = use
-    }
-}

@@ -10,8 +10,11 @@ extension RunRecord {
 
     /// Adds up a figure of the processes whose names begin so: `node`, `bank` or `load`.
     func sum(_ figure: KeyPath<ProcessUse, UInt64>, of prefix: String = "") -> UInt64 {
-        processes.filter { $0.name.hasPrefix(prefix) }.reduce(0) { $0 + $1.use[keyPath: figure] }
+        processes.filter { $0.key.hasPrefix(prefix) }.reduce(0) { $0 + $1.value[keyPath: figure] }
     }
+
+    /// From p50 to the slowest payment, in milliseconds.
+    var latencies: [Double] { [load.p50Ms, load.p90Ms, load.p99Ms, load.p999Ms, load.p9999Ms, load.maxMs] }
 
     /// CPU time of the kernel's own work, and of other programs.
     var otherCPU: UInt64 { host.busy - min(host.busy, sum(\.cpu.total)) }
@@ -120,10 +123,7 @@ extension RunRecord {
 
 extension [LoadInterval] {
     /// Of the intervals in which a payment ended.
-    fileprivate var medianP99Ms: Double? {
-        let values = map(\.p99Ms).filter { $0 > 0 }.sorted()
-        return values.isEmpty ? nil : values[values.count / 2]
-    }
+    fileprivate var medianP99Ms: Double? { map(\.p99Ms).filter { $0 > 0 }.median }
 }
 
 extension Double {

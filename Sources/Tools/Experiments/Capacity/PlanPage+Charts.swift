@@ -19,14 +19,8 @@ extension PlanPage {
             if let rate = record.search(loss)?.found.rate, rate > 0 { chart.marks = [(rate, "\(rate.rate) TPS")] }
             return chart.markup
         }
-        return """
-            <h2>Latency</h2>
-            <p class='soft'>Measured. Each dot is a trial at a fixed rate: TPS from left to right.</p>
-            <div class='plot'>
-            \(charts)
-            </div>
-
-            """
+        return Page.plot(
+            "Latency", note: "Measured. Each dot is a trial at a fixed rate: TPS from left to right.", charts)
     }
 
     private static func dots(_ trials: [Trial], _ slo: ServiceLevelObjective) -> [Series] {
@@ -73,13 +67,8 @@ extension PlanPage {
             let years = Fleet.years(until: first.growth, rate: rate)
             if years <= end { chart.marks.append((years, "\(name): \(forecast.time(after: years).month)")) }
         }
-        return """
-            <h2>How long \(fleet.planned.counted("machine")) \(fleet.planned == 1 ? "is" : "are") enough</h2>
-            <p class='soft'>Derived from the measured rates and the assumed growth.</p>
-            <div class='plot'>
-            \(chart.markup)
-            </div>
-
-            """
+        return Page.plot(
+            "How long \(fleet.planned.counted("machine")) \(fleet.planned == 1 ? "is" : "are") enough",
+            note: "Derived from the measured rates and the assumed growth.", [chart.markup])
     }
 }

@@ -19,8 +19,7 @@ extension Trial {
         unknown = Double(load.unknown) / due
         late = Double(load.late) / due
         // A short pause at the very end says nothing about the trial.
-        let last = tenths.suffix(10).map(\.inFlight).sorted()
-        inFlight = last.isEmpty ? 0 : Double(last[last.count / 2])
+        inFlight = Double(tenths.suffix(10).map(\.inFlight).median ?? 0)
         growthPerSecond = tenths.growthPerSecond
         generatorBusy = load.generatorBusy
         nodeSeconds = Double(run.sum(\.cpu.total, of: "node")) / 1e9

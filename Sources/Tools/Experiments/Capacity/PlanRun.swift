@@ -12,7 +12,7 @@ import Workload
 /// ```
 /// A short run has only the references and the first search.
 package final class PlanRun {
-    /// A cluster that belongs to the plan: six nodes in three cities.
+    /// A cluster that belongs to the plan is the usual one of a testbed: six nodes in three cities.
     package static let shape = Scenario.Cluster()
     /// A run with less time is short, and its search does not confirm the rate.
     private static let shortSeconds = 600.0
@@ -54,7 +54,7 @@ package final class PlanRun {
     private init(_ record: PlanRecord, _ stage: PlanStage, seconds: Double) {
         var record = record
         record.share = stage.cpus
-        record.conditions["machine"] = "\(Host.processorName), \(Host.description)"
+        record.conditions["machine"] = Host.machine
         self.record = record
         self.stage = stage
         slo = record.slo

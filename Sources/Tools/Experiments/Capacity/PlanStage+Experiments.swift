@@ -72,7 +72,9 @@ extension PlanStage {
         scenario.load.connections = 4 * testbed.topology.nodes.count
         // Hardly any machine takes more than a million a second.
         try await makeRoom(for: (rate ?? 1e6) * (seconds + scenario.load.warmUp))
-        if let loss { scenario.steps = [.init(1, .at(scenario.load.steady), try await powerOff(loss), seconds: 0)] }
+        if let loss {
+            scenario.steps = [.init(1, .at(scenario.load.steady), try await powerOff(loss), seconds: seconds)]
+        }
         var experiment = Experiment(scenario, on: testbed)
         (experiment.stopsTestbed, experiment.heals, experiment.recordsShards) = (false, false, true)
         experiment.lateLimitMs = slo?.milliseconds
@@ -85,6 +87,8 @@ extension PlanStage {
         let run = try await experiment.run()
         if run.interrupted { throw LaunchError.interrupted }
         if let failure = run.faults.first?.failure { throw LaunchError.failed("no power-off: \(failure)") }
+        // A trial that a crashed node has ended says nothing about the rate.
+        try await testbed.supervisor.requireChildren(during: "a trial")
         if loss == .nothing { footprint.add(run, on: testbed) }
         return run
     }

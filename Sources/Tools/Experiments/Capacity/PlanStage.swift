@@ -33,7 +33,7 @@ final class PlanStage {
             let share = (Self.nodesPart * Double(Host.processors) / Double(PlanRun.shape.nodes)).rounded(places: 2)
             cpus = (try? CPULimits.check(cpus: share)) == nil ? nil : share
             log("making a cluster of \(PlanRun.shape.nodes) nodes in \(workspace.root)")
-            testbed = try await Testbed.start(PlanRun.shape, in: workspace, allowsFaults: false, cpus: cpus)
+            testbed = try await Testbed.start(for: Scenario(name: "plan"), in: workspace, cpus: cpus)
         } else {
             cpus = try await workspace.status().cpuLimit?.cpus
             testbed = try await Testbed.attach(to: workspace, log: log)
@@ -44,7 +44,7 @@ final class PlanStage {
     func empty() async throws {
         guard testbed.isOwn, isUsed else { return }
         await testbed.remove()
-        testbed = try await Testbed.start(PlanRun.shape, in: workspace, allowsFaults: false, cpus: cpus)
+        testbed = try await Testbed.start(for: Scenario(name: "plan"), in: workspace, cpus: cpus)
         isUsed = false
         footprint.nodesStart()
         // The new cluster loses the same as the old one.

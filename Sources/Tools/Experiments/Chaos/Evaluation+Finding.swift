@@ -104,6 +104,8 @@ extension Evaluation {
                 if audit.verdict == .unknown {
                     let why = audit.unchecked.first.map { ": \($0)" } ?? ""
                     findings.append(Finding(.unknown, "the audit could not check everything\(why)"))
+                } else if audit.acknowledged == 0, run.load.accepted > 0 {
+                    findings.append(Finding(.unknown, "the audit found no payment in the journal of the load"))
                 }
             } else {
                 findings.append(Finding(.unknown, "the ledger was not audited"))

@@ -84,12 +84,6 @@ extension Evaluation {
                 pieces[pieces.count - 1].append(character)
             }
         }
-        return words.reduce(into: []) { lines, word in
-            if let last = lines.last, last.displayWidth + 1 + word.displayWidth <= width {
-                lines[lines.count - 1] += " \(word)"
-            } else {
-                lines.append(word)
-            }
-        }
+        return words.wrapped(indent: "", columns: width + 1)
     }
 }

@@ -6,7 +6,7 @@ extension ReportPage {
     /// What the verdict rests on, and what it says nothing about.
     static func checks(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
         let problems: [Markup] = (run.audit.map { $0.problems + $0.unchecked } ?? []).prefix(20).map {
-            "<p class='bad'>\(Readable.short($0, columns: 500))</p>\n"
+            "<p class='bad'>\($0.shortened(to: 500))</p>\n"
         }
         let gaps: [Markup] = untested(run).map { "<li>\($0)</li>\n" }
         return """

@@ -101,6 +101,6 @@ extension ReportPage {
 
     /// The text of a line without the time of day. The time in the run stands before it already.
     private static func message(_ line: RunRecord.LogLine) -> String {
-        Readable.short(LogFormat.split(line.text)?.rest ?? line.text, columns: 240)
+        (LogFormat.split(line.text)?.rest ?? line.text).shortened(to: 240)
     }
 }

@@ -72,15 +72,10 @@ extension ReportPage {
         }
         guard !rows.isEmpty else { return "" }
         let chart = DotChart("Time until a shard accepted payments again", rows, text: Readable.milliseconds)
-        return """
-            <h2>Outages</h2>
-            <p class='soft'>A dot is the outage of one shard after one fault. The black line is the median. After six \
-            faults, a grey band shows the 95% confidence interval of the median. A dashed line is a limit of the \
-            scenario.</p>
-            <div class='plot'>
-            \(chart.markup)
-            </div>
-
+        let note = """
+            A dot is the outage of one shard after one fault. The black line is the median. After six faults, a grey \
+            band shows the 95% confidence interval of the median. A dashed line is a limit of the scenario.
             """
+        return Page.plot("Outages", note: note, [chart.markup])
     }
 }

@@ -5,7 +5,8 @@ import Text
 extension ReportPage {
     /// The first screen: the verdict, and how to repeat the run.
     static func summary(_ run: RunRecord, _ evaluation: Evaluation) -> Markup {
-        let conclusions = evaluation.verdict == .valid ? [conclusion(run)] : evaluation.reasons.map(sentence)
+        let conclusions =
+            evaluation.verdict == .valid ? [conclusion(run)] : evaluation.reasons.map { "\($0.sentence)." }
         let lead: [Markup] = conclusions.map { "<p class='lead'>\($0)</p>\n" }
         let about: Markup = run.scenario.about.isEmpty ? "" : "<p class='soft'>\(run.scenario.about)</p>\n"
         let numbers: [Markup] = figures(run, evaluation).map { "<div><b>\($0.value)</b>\($0.name)</div>\n" }
@@ -23,10 +24,6 @@ extension ReportPage {
     private static func conclusion(_ run: RunRecord) -> String {
         let text = "No payment was lost or duplicated."
         return run.lastingOutage == nil ? "\(text) In the end, every shard accepted payments again." : text
-    }
-
-    private static func sentence(_ reason: String) -> String {
-        "\(reason.prefix(1).uppercased())\(reason.dropFirst())."
     }
 
     private static func figures(_ run: RunRecord, _ evaluation: Evaluation) -> [(value: String, name: String)] {

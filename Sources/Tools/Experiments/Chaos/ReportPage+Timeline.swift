@@ -25,20 +25,14 @@ extension ReportPage {
     static func timeline(_ run: RunRecord) -> Markup {
         let frame = Frame([run])
         let axis = axis(run, frame, hasRows: true)
-        return """
-            <h2>Timeline</h2>
-            <p class='soft'>Times count from the beginning of the load. The numbered grey bands are the faults.</p>
-            <div class='plot'>
-            \(axis.names)
-            \(axis.times)
-            \(payments(run, frame, axis).markup)
-            \(latencies(run, frame, axis).markup)
-            \(nodes(run, axis).markup)
-            \(shards(run, axis).markup)
-            \(axis.times)
-            </div>
+        return Page.plot(
+            "Timeline", note: "Times count from the beginning of the load. The numbered grey bands are the faults.",
+            [axis.names, axis.times] + charts(run, frame, axis) + [shards(run, axis).markup, axis.times])
+    }
 
-            """
+    /// Throughput, latency, and the states of the nodes.
+    static func charts(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> [Markup] {
+        [payments(run, frame, axis).markup, latencies(run, frame, axis).markup, nodes(run, axis).markup]
     }
 
     /// - Parameter hasRows: whether the page has a row for each fault, to which the faults on the axis can lead.
@@ -52,7 +46,7 @@ extension ReportPage {
         return TimeAxis(to: frame.length, bands: bands)
     }
 
-    static func payments(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> TimeChart {
+    private static func payments(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> TimeChart {
         let due = points(run) { Double($0.offered) * 10 }
         let accepted = points(run) { Double($0.accepted) * 10 }
         return TimeChart(
@@ -60,13 +54,14 @@ extension ReportPage {
             scale: frame.payments, text: Readable.whole)
     }
 
-    static func latencies(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> TimeChart {
+    private static func latencies(_ run: RunRecord, _ frame: Frame, _ axis: TimeAxis) -> TimeChart {
         let middle = points(run) { $0.p50Ms > 0 ? $0.p50Ms : nil }
         let high = points(run) { $0.p99Ms > 0 ? $0.p99Ms : nil }
-        let chart = TimeChart(
+        var chart = TimeChart(
             "Latency", [.init("p50", .blue, middle), .init("p99", .orange, high)], on: axis,
             scale: frame.latencies, text: Readable.milliseconds)
-        return chart.with(limit: run.lateLimitMs, name: "late above \(Readable.milliseconds(run.lateLimitMs))")
+        chart.limit = (run.lateLimitMs, "late above \(Readable.milliseconds(run.lateLimitMs))")
+        return chart
     }
 
     /// One value for each tenth of a second, in the middle of it.
@@ -74,7 +69,7 @@ extension ReportPage {
         run.tenths.map { Series.Point($0.end - 0.05, value($0)) }
     }
 
-    static func nodes(_ run: RunRecord, _ axis: TimeAxis) -> Lanes {
+    private static func nodes(_ run: RunRecord, _ axis: TimeAxis) -> Lanes {
         let states: [(look: Lanes.Look, name: String)] = [
             (look: .quiet, name: "up"), (look: .busy, name: "catching up"), (look: .still, name: "paused"),
             (look: .lost, name: "down"),

@@ -42,7 +42,8 @@ package struct Experiment: Sendable {
     package var journal: String?
     /// Whether a cluster that belongs to the testbed stops after the load. Otherwise the caller audits, if it wants to.
     package var stopsTestbed = true
-    /// Whether faults end. Otherwise they stay in the testbed, and only `isOver` or the load's own end ends the run.
+    /// Whether all faults end. Otherwise those that outlast the load stay in the testbed, and only `isOver` or the
+    /// load's own end ends the run.
     package var heals = true
     /// A payment that takes longer is late. `nil` = the baseline decides.
     package var lateLimitMs: Double?

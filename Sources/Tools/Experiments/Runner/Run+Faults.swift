@@ -85,7 +85,10 @@ extension Run {
         faults[position].collectAfter(sample.status, try await supervisor.children())
         faults[position].isOver = true
         guard isBack else {
-            return try await giveUp(fault.number, "no recovery from fault \(fault.number) within \(Int(limit)) s")
+            let why = "no recovery from fault \(fault.number) within \(Int(limit)) s"
+            // The health of the cluster shows a node that is not back, but no bank, and no unsettled window.
+            if fault.kind.part == .participant, !record.scenario.mayStop { record.failures.append(why) }
+            return try await giveUp(fault.number, why)
         }
         faults[position].record.caughtUp = sample.time
         timeline.finish(fault.number, at: clock.now)

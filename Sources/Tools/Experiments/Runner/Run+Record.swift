@@ -17,13 +17,12 @@ extension Run {
     /// Ends the load, and collects everything that was measured.
     func finish() async throws -> RunRecord {
         if experiment.heals { await heal() }
-        for position in faults.indices where !experiment.heals { await collectEvidence(position) }
+        for position in faults.indices where !experiment.heals && faults[position].end == nil {
+            await collectEvidence(position)
+        }
         try await meter.end(into: &record)
         if record.scenario.subscribers?.areReading == true { record.feeds = try parties.feeds.figures() }
-        var result = try await load.finish()
-        // The load knows only the processes that ran when it started.
-        let cpu = Double(record.processes.reduce(0) { $0 + $1.use.cpu.total })
-        result.cpuMicrosPerTransaction = result.decidedInTime == 0 ? 0 : cpu / 1_000 / Double(result.decidedInTime)
+        let result = try await load.finish()
         if record.lastingOutage == nil, !record.interrupted { record.windows = try await parties.windows() }
         // After an interruption, nobody has waited for these nodes.
         let children = try await supervisor.children()
@@ -36,9 +35,11 @@ extension Run {
 
         var run = recordSoFar
         run.load = result
+        // The load knows only the processes that ran when it started.
+        run.load.cpuMicrosPerTransaction = run.perPayment(run.sum(\.cpu.total)) / 1_000
         run.warmUpAccepted = load.warmUp.reduce(0) { $0 + $1.accepted }
         run.started = clock.wall.milliseconds
-        run.conditions = ["machine": "\(Host.processorName), \(Host.description)"]
+        run.conditions = ["machine": Host.machine]
         run.conditions["file system"] = FileSystem.of(testbed.workspace.root)?.type
         (run.nodeSpans, run.leaderSpans) = sampler.spans
         if let recorded = load.acceptances?.recorded(since: clock.start) {

@@ -105,7 +105,7 @@ final class Run {
         while let due = timeline.due(at: clock.now) {
             switch due.action {
             case .begin: try await begin(due.step)
-            case .end where experiment.heals: try await end(due.step.number)
+            case .end where experiment.heals || due.time < scenario.load.seconds ?? 0: try await end(due.step.number)
             case .end: timeline.end(due.step.number)
             }
         }
@@ -129,8 +129,7 @@ final class Run {
         guard !hasBaseline else { return }
         hasBaseline = true
         record.steady = min(record.steady, clock.now)
-        let slow = load.tenths.map(\.p99Ms).sorted()
-        record.lateLimitMs = experiment.lateLimitMs ?? max(20, slow.isEmpty ? 0 : 2 * slow[slow.count / 2])
+        record.lateLimitMs = experiment.lateLimitMs ?? max(20, 2 * (load.tenths.map(\.p99Ms).median ?? 0))
         load.setLateLimit(milliseconds: record.lateLimitMs)
         guard !scenario.steps.isEmpty, let recorded = load.acceptances?.recorded(since: clock.start) else { return }
         let end = clock.moment(record.steady)
@@ -148,7 +147,7 @@ final class Run {
             if scenario.steps.isEmpty { try await supervisor.requireChildren(during: "'\(scenario.name)'") }
             let status = sampler.last.status
             let bytes = status.nodes.compactMap { $0.pid.flatMap(ProcessUse.of)?.residentBytes }.reduce(0, +)
-            record.memory.append(.init(time: clock.now, accepted: load.accepted, residentBytes: bytes))
+            record.memory.append(.init(accepted: load.accepted, residentBytes: bytes))
             try await experiment.progress(.second(LoadInterval(joining: tenths, number: reportedSeconds), status))
         }
     }

@@ -111,11 +111,30 @@ package struct RunComparison: Sendable {
     }
 
     private static func table(_ pair: Pair) -> Markup {
-        var table = SideBySide("", "old", "new")
-        table.add("verdict", verdict(pair.old), verdict(pair.new))
-        for (old, new) in pair.figures { table.add(figure: new.name, old, new.value, aim: new.aim, text: new.text) }
-        for (name, old, new) in pair.conditions { table.add(condition: name, old, new) }
-        return "<h2>\(pair.name)</h2>\n\(table.markup)"
+        func row(_ name: String, _ old: Markup, _ new: Markup, bars: Markup = "", change: Markup = "") -> Markup {
+            "<tr><td>\(name)</td><td>\(old)</td><td>\(new)</td><td>\(bars)</td><td>\(change)</td></tr>\n"
+        }
+        var rows = row("verdict", verdict(pair.old), verdict(pair.new))
+        for (old, new) in pair.figures {
+            // An infinite value has a longer bar than the other one.
+            let end = max(old, new.value).isFinite ? max(old, new.value) : 2 * min(old, new.value)
+            let bars = Bars([(value: old, look: .quiet), (value: new.value, look: .blue)], to: end)
+            let change = Change(from: old, to: new.value, aim: new.aim)
+            rows += row(
+                new.name, "\(new.text(old))", "\(new.text(new.value))", bars: bars.markup, change: change.markup)
+        }
+        for (name, old, new) in pair.conditions {
+            rows += row(name, "\(old)", "\(new)", change: old == new ? "" : Mark.doubt.around("not the same"))
+        }
+        // The samples of colour explain the bars.
+        return """
+            <h2>\(pair.name)</h2>
+            <table>
+            <tr><th></th><th><span class='key quiet'>old</span></th><th><span class='key blue'>new</span></th>\
+            <th></th><th>change</th></tr>
+            \(rows)</table>
+
+            """
     }
 
     private static func verdict(_ subject: Subject) -> Markup {
@@ -131,9 +150,7 @@ package struct RunComparison: Sendable {
             <code class='command'>\(run.command)</code>
             \(axis.texts)<div class='plot'>
             \(axis.names)
-            \(ReportPage.payments(run, frame, axis).markup)
-            \(ReportPage.latencies(run, frame, axis).markup)
-            \(ReportPage.nodes(run, axis).markup)
+            \(ReportPage.charts(run, frame, axis))
             \(axis.times)
             </div>
 

@@ -43,7 +43,7 @@ struct RunMeter {
         var used = ["load": ProcessUse.own - own]
         await read(try await testbed.supervisor.children())
         for one in readings { used[one.name] = (used[one.name] ?? ProcessUse()) + (one.last - one.first) }
-        record.processes = used.map { ProcessFigures(name: $0.key, use: $0.value) }.sorted { $0.name < $1.name }
+        record.processes = used
         record.throttledSeconds = (try await testbed.status().cpuLimit?.throttledSeconds ?? 0) - throttledSeconds
     }
 }

@@ -104,11 +104,9 @@ package struct RunRecord: Codable, Sendable {
 
     /// The memory of all nodes together, when so many payments were accepted.
     package struct Memory: Codable, Hashable, Sendable {
-        package var time: Double
         package var accepted: UInt64
         package var residentBytes: UInt64
-        package init(time: Double, accepted: UInt64, residentBytes: UInt64) {
-            self.time = time
+        package init(accepted: UInt64, residentBytes: UInt64) {
             self.accepted = accepted
             self.residentBytes = residentBytes
         }
@@ -171,7 +169,8 @@ package struct RunRecord: Codable, Sendable {
     package var refused: UInt64 = 0
     package var unknown: UInt64 = 0
     /// What each process, and the whole machine, has used during the measurement.
-    package var processes: [ProcessFigures] = []
+    /// The names are `load`, `node-1` and so on, and those that begin with `bank`.
+    package var processes: [String: ProcessUse] = [:]
     package var host = HostTime()
     /// How long nodes had used up their share of the CPU.
     package var throttledSeconds = 0.0

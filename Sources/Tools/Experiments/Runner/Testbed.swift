@@ -25,30 +25,20 @@ package struct Testbed: Sendable {
 
     // MARK: - Beginning
 
-    /// Makes and starts the cluster of a scenario.
-    package static func start(
-        for scenario: Scenario, in workspace: Workspace, log: @escaping Log = { _ in }
-    ) async throws -> Testbed {
-        try await start(
-            scenario.cluster ?? Scenario.Cluster(), in: workspace, hasBanks: scenario.load.mix == "clearing",
-            allowsFaults: scenario.steps.contains(where: \.fault.kind.isInsideNode), log: log)
-    }
-
-    /// Makes a cluster with generated participants, and returns when it is healthy. An earlier testbed in this
-    /// workspace is removed. If the start fails, the logs stay.
+    /// Makes the cluster of a scenario, with generated participants, and returns when it is healthy. An earlier testbed
+    /// in this workspace is removed. If the start fails, the logs stay.
     ///
-    /// - Parameters:
-    ///   - hasBanks: whether it has simulated banks, and larger payments need their authorisation.
-    ///   - cpus: how many CPUs each node may use; `nil` = as many as it needs.
+    /// - Parameter cpus: how many CPUs each node may use; `nil` = as many as it needs.
     package static func start(
-        _ shape: Scenario.Cluster, in workspace: Workspace, hasBanks: Bool = false, allowsFaults: Bool = true,
-        cpus: Double? = nil, log: @escaping Log = { _ in }
+        for scenario: Scenario, in workspace: Workspace, cpus: Double? = nil, log: @escaping Log = { _ in }
     ) async throws -> Testbed {
         try await removeEarlier(in: workspace)
+        let shape = scenario.cluster ?? Scenario.Cluster()
         let plan = try TopologyPlan(
             nodes: shape.nodes, shards: shape.shards, replicas: shape.replicas, sites: shape.sites)
         let new = try NewCluster(
-            plan: plan, allowFaults: allowsFaults, participants: participants, banksAuthorise: hasBanks)
+            plan: plan, allowFaults: scenario.steps.contains(where: \.fault.kind.isInsideNode),
+            participants: participants, banksAuthorise: scenario.load.mix == "clearing")
         let (clients, sink) = AsyncStream.makeStream(of: SupervisorClient.self)
         let owner = Task {
             defer { sink.finish() }
@@ -96,9 +86,9 @@ package struct Testbed: Sendable {
     }
 
     /// Stops and removes the testbed of an earlier run. Throws an error if the workspace has any other cluster.
-    package static func removeEarlier(in workspace: Workspace) async throws {
+    private static func removeEarlier(in workspace: Workspace) async throws {
         guard workspace.hasCluster else { return }
-        guard try FileStore.read(mark(workspace)) == workspace.state().cluster else {
+        guard try isMarked(workspace) else {
             throw LaunchError.configuration(
                 "the cluster in \(workspace.root) was not made by an experiment: give it another --dir")
         }
@@ -107,6 +97,10 @@ package struct Testbed: Sendable {
 
     /// This file has the name of the cluster that a testbed has made. No other one is ever removed.
     private static func mark(_ workspace: Workspace) -> String { "\(workspace.root)/testbed" }
+
+    private static func isMarked(_ workspace: Workspace) throws -> Bool {
+        try FileStore.read(mark(workspace)) == workspace.state().cluster
+    }
 
     // MARK: - Between experiments
 
@@ -142,6 +136,8 @@ package struct Testbed: Sendable {
     }
 
     private static func purge(_ workspace: Workspace) async {
+        // While the start waited for the lock, another command may have made a cluster here.
+        if workspace.hasCluster, (try? isMarked(workspace)) != true { return }
         guard (try? await workspace.purge()) != nil else { return }
         unlink(mark(workspace))
         rmdir(workspace.root)
