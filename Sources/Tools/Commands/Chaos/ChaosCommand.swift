@@ -3,6 +3,7 @@ import ClearingModel
 import CommandSupport
 import Experiments
 import Faults
+import LocalCluster
 import SuanpanClient
 import Text
 

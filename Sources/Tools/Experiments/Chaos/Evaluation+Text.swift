@@ -84,6 +84,12 @@ extension Evaluation {
                 pieces[pieces.count - 1].append(character)
             }
         }
-        return words.wrapped(indent: "", columns: width + 1)
+        return words.reduce(into: []) { lines, word in
+            if let last = lines.last, last.displayWidth + 1 + word.displayWidth <= width {
+                lines[lines.count - 1] += " \(word)"
+            } else {
+                lines.append(word)
+            }
+        }
     }
 }
