@@ -104,10 +104,7 @@ extension ClientCore {
         let subscription = streams[at].subscription
         guard let frame = try? FeedFrame.decode(body), frame.shard == subscription.shard,
             subscription.next == Subscribe.now || frame.next >= subscription.next
-        else {
-            connections[connection].isBroken = true
-            return
-        }
+        else { return fail(connection) }
         streams[at].subscription.next = frame.next
         streams[at].failures = 0
         let part = FeedPart(shard: frame.shard, lines: frame.lines, next: frame.next, isExpired: frame.isExpired)

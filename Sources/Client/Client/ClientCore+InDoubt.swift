@@ -20,24 +20,25 @@ extension ClientCore {
         replied(slot, by: connection, now, &out)
         unsend(slot)
         slab.entries[index].state = .parked
-        if slab.entries[index].isBatch { reportFinalDecisions(decisions, of: slot, &out) }
+        guard slab.entries[index].isBatch else { return false }
+        endRecords(of: slot, &out) { decisions[$0].isFinal ? RecordResult(decisions[$0]) : nil }
         return false
     }
 
-    /// Reports the records of a batch that have a final outcome. The other records stay in the batch.
-    private mutating func reportFinalDecisions(_ decisions: Decisions, of slot: Int32, _ out: inout ClientOutput) {
-        let index = Int(slot)
+    /// Ends the records of a batch that have a result. The other records stay in the batch.
+    mutating func endRecords(of slot: Int32, _ out: inout ClientOutput, result: (_ record: Int) -> RecordResult?) {
+        let (index, count) = (Int(slot), slab.batches[Int(slot)].records.count)
         var left = 0
-        for record in 0..<decisions.count {
-            if decisions[record].isFinal {
-                out.completions.append(slab.completion(index, record, RecordResult(decisions[record])))
+        for record in 0..<count {
+            if let result = result(record) {
+                out.completions.append(slab.completion(index, record, result))
             } else {
                 slab.batches[index].records[left] = slab.batches[index].records[record]
                 slab.batches[index].positions[left] = slab.batches[index].positions[record]
                 left += 1
             }
         }
-        let reported = decisions.count - left
+        let reported = count - left
         guard reported > 0 else { return }
         slab.batches[index].records.removeLast(reported)
         slab.batches[index].positions.removeLast(reported)

@@ -48,7 +48,7 @@ extension ClientCore {
         }
     }
 
-    private mutating func fail(_ connection: Int) { connections[connection].isBroken = true }
+    mutating func fail(_ connection: Int) { connections[connection].isBroken = true }
 
     private mutating func greeted(
         _ body: UnsafeRawBufferPointer, on connection: Int, _ now: MonotonicTime, _ out: inout ClientOutput
@@ -206,12 +206,7 @@ extension ClientCore {
             return end(slot, result, &out)
         }
         // Only this record was wrong. The client reports it and sends the others again.
-        out.completions.append(slab.completion(index, record, result))
-        slab.batches[index].records.remove(at: record)
-        slab.batches[index].positions.remove(at: record)
-        slab.entries[index].count -= 1
-        slab.entries[index].bytes -= Int32(Instruction.size)
-        slab.renew(slot)
+        endRecords(of: slot, &out) { $0 == record ? result : nil }
         enqueue(slot, front: true)
         pump(Int(slab.entries[index].route), now, &out)
     }

@@ -124,7 +124,7 @@ extension ClientCore {
             return
         }
         enqueue(slot, front: false)
-        if lanes[lane].count == 1 { pump(Int(route), now, &out) }
+        if lanes[lane].head == slot { pump(Int(route), now, &out) }
     }
 
     mutating func enqueue(_ slot: Int32, front: Bool) {

@@ -143,7 +143,6 @@ struct PendingSlab {
 struct Lane {
     private(set) var head = Pending.none
     private(set) var tail = Pending.none
-    private(set) var count = 0
 
     var isEmpty: Bool { head == Pending.none }
 
@@ -152,7 +151,6 @@ struct Lane {
         entries[Int(slot)].next = Pending.none
         if tail == Pending.none { head = slot } else { entries[Int(tail)].next = slot }
         tail = slot
-        count += 1
     }
 
     mutating func pushFront(_ slot: Int32, _ entries: inout [Pending]) {
@@ -160,13 +158,11 @@ struct Lane {
         entries[Int(slot)].next = head
         if head == Pending.none { tail = slot } else { entries[Int(head)].previous = slot }
         head = slot
-        count += 1
     }
 
     mutating func remove(_ slot: Int32, _ entries: inout [Pending]) {
         let (previous, next) = (entries[Int(slot)].previous, entries[Int(slot)].next)
         if previous == Pending.none { head = next } else { entries[Int(previous)].next = next }
         if next == Pending.none { tail = previous } else { entries[Int(next)].previous = previous }
-        count -= 1
     }
 }

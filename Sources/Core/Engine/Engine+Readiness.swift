@@ -21,7 +21,7 @@ extension Engine {
     /// nodes that have both moved may know only each other's old address. They are no quorum if the third one stops.
     private var unmetMembers: [Peer] {
         peers.filter { peer in
-            peer.heardAt == nil && peers.contains { $0.notice?.links.contains(.init(id: peer.node)) ?? false }
+            peer.heardAt == nil && peers.contains { $0.notice?.links.contains(peer.node) ?? false }
                 && groups.all.contains { $0.memberNodes.contains(peer.node) }
         }
     }

@@ -114,7 +114,9 @@ extension Operation: WireValue {
     public init(decoding reader: inout WireReader) throws(WireError) {
         let tag = try reader.u8()
         switch tag {
-        case 1: self = .transferLeadership(shard: try reader.id(), to: try reader.optionalNode())
+        case 1:
+            let (shard, node): (ShardID, NodeID) = (try reader.id(), try reader.id())
+            self = .transferLeadership(shard: shard, to: node == .zero ? nil : node)
         case 2: self = .replaceReplica(shard: try reader.id(), with: try ReplicaID(decoding: &reader))
         case 5: self = .recoverShard(try reader.id())
         case 6: self = .restartCredits(source: try reader.id(), destination: try reader.id())
@@ -122,14 +124,5 @@ extension Operation: WireValue {
         case 8: self = .confirmDate(shard: try reader.id(), today: try reader.id())
         default: throw .invalid(field: "operation", value: UInt64(tag))
         }
-    }
-}
-
-extension WireReader {
-    /// A node. 0 means `nil`.
-    fileprivate mutating func optionalNode() throws(WireError) -> NodeID? {
-        var node: NodeID?
-        try field(&node)
-        return node
     }
 }

@@ -72,8 +72,6 @@ public struct FetchReply: ClientMessage, Hashable {
         self.payment = payment
     }
 
-    public var line: FeedLine? { payment.map { FeedLine(decision, $0) } }
-
     public static let blank = FetchReply(
         Decision(
             outcome: .unsupported, status: .notFound, slot: 0, window: .zero, index: .zero, shard: .directory,

@@ -237,16 +237,8 @@ public struct ReportReply: ClientMessage, Hashable {
         try coder.field(&windows.open)
         try coder.field(&windows.settled)
         try coder.field(&closed)
-        var ids = waitsFor.map { ListedShard(id: $0) }
-        try coder.list(&ids, "missing shards", atMost: Limits.maximumShards)
-        waitsFor = ids.map(\.id)
+        try coder.ids(&waitsFor, "missing shards", atMost: Limits.maximumShards)
         try coder.field(&hash)
         try coder.list(&rows, "settlement rows", atMost: Self.maximumRows)
-    }
-
-    private struct ListedShard: WireStruct {
-        var id: ShardID
-        static let blank = ListedShard(id: .directory)
-        mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.field(&id) }
     }
 }

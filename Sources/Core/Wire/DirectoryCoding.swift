@@ -120,26 +120,20 @@ extension ClusterSecret: WireStruct {
 /// A tag (1 participant, 2 permission, 3 calendar overrides, 4 merchant, 5 default, 6 profile), and then the item.
 extension DirectoryChange: WireValue {
     public func encode(into writer: inout WireWriter) {
+        func write(_ tag: UInt8, _ item: some WireValue) {
+            writer.u8(tag)
+            item.encode(into: &writer)
+        }
         switch self {
-        case .participant(let participant):
-            writer.u8(1)
-            participant.encode(into: &writer)
-        case .permission(let permission):
-            writer.u8(2)
-            permission.encode(into: &writer)
-        case .calendar(let overrides):
-            writer.u8(3)
-            overrides.encode(into: &writer)
-        case .merchant(let merchant):
-            writer.u8(4)
-            merchant.encode(into: &writer)
+        case .participant(let participant): write(1, participant)
+        case .permission(let permission): write(2, permission)
+        case .calendar(let overrides): write(3, overrides)
+        case .merchant(let merchant): write(4, merchant)
         case .defaulted(let participant, let isInDefault):
             writer.u8(5)
             writer.id(participant)
             writer.u8(isInDefault ? 1 : 0)
-        case .profile(let profile):
-            writer.u8(6)
-            profile.encode(into: &writer)
+        case .profile(let profile): write(6, profile)
         }
     }
 

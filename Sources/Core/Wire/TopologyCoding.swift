@@ -70,12 +70,9 @@ extension Placement: WireStruct {
     public static let blank = Placement(shard: .directory, nodes: [])
 
     public mutating func fields(_ coder: inout some FieldCoder) throws(WireError) {
-        var count = nodes.count
-        try coder.count(&count, as: UInt8.self, "replicas", atMost: Limits.maximumReplicas)
-        try coder.check(count >= 1, "replicas", 0)
-        if coder.isReading { nodes = Array(repeating: NodeID(0), count: count) }
+        try coder.ids(&nodes, countAs: UInt8.self, "replicas", atMost: Limits.maximumReplicas)
+        try coder.check(!nodes.isEmpty, "replicas", 0)
         for position in nodes.indices {
-            try coder.field(&nodes[position])
             try coder.check(!nodes[..<position].contains(nodes[position]), "placement node", nodes[position].rawValue)
         }
     }

@@ -163,6 +163,16 @@ extension FieldCoder {
         try self.count(&count, as: T.self, name, atMost: limit)
         try self.values(&values, count: count)
     }
+
+    /// The same for ids.
+    public mutating func ids<I: Identifier, T: FixedWidthInteger & BitwiseCopyable>(
+        _ ids: inout [I], countAs _: T.Type = UInt32.self, _ name: StaticString, atMost limit: Int
+    ) throws(WireError) {
+        var count = ids.count
+        try self.count(&count, as: T.self, name, atMost: limit)
+        if isReading { ids = Array(repeating: .zero, count: count) }
+        for position in ids.indices { try field(&ids[position]) }
+    }
 }
 
 /// A 16-bit length, then UTF-8 text. Only the first 65,535 bytes are written.

@@ -179,7 +179,7 @@ final class ClearingShard {
         isQuiet = false
         mayOweCredits = true
         guard group.isLeader else { return }
-        afterApply(entry, in: engine)
+        afterApply(entry)
         for correction in ledger.corrections { emit(correction, in: engine) }
         while let (index, term, sealed) = proposed.first, index <= entry.index {
             proposed.removeFirst()
@@ -207,7 +207,7 @@ final class ClearingShard {
     }
 
     /// Notes which sources need a confirmation, because this entry has applied their batches.
-    private func afterApply(_ entry: RaftEntry, in engine: Engine) {
+    private func afterApply(_ entry: RaftEntry) {
         guard let header = EntryHeader.peek(entry.payload.bytes), header.sectionCount > 0 else { return }
         for source in 1..<incoming.count {
             let number = ledger.incomingCursor(from: ShardID(UInt16(source))).number

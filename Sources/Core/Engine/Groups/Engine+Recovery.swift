@@ -78,11 +78,10 @@ extension Engine {
         let (topology, options) = (configuration.topology, configuration.ledgerOptions)
         switch (shard.isDirectory, checkpoint) {
         case (true, let checkpoint?):
-            let state = checkpoint.state
             return .directory(
                 try DirectoryLedger(
-                    restoring: state, cluster: topology.cluster, maximumParticipants: topology.maximumParticipants,
-                    options: options))
+                    restoring: checkpoint.state, cluster: topology.cluster,
+                    maximumParticipants: topology.maximumParticipants, options: options))
         case (true, nil):
             return .directory(
                 DirectoryLedger(

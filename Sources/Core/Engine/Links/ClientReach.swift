@@ -70,7 +70,7 @@ struct Redirects {
 
     private var runs: [ParticipantID: (first: MonotonicTime, last: MonotonicTime)] = [:]
     /// The accounts that have kept retrying for a second, as of the last `review`.
-    private(set) var lasting: [NodeNotice.Listed<ParticipantID>] = []
+    private(set) var lasting: [ParticipantID] = []
 
     mutating func add(_ account: ParticipantID, now: MonotonicTime) {
         let first = runs[account].flatMap { now - $0.last < Self.span ? $0.first : nil }
@@ -81,7 +81,7 @@ struct Redirects {
     mutating func review(now: MonotonicTime) {
         runs = runs.filter { now - $0.value.last < Self.span }
         let accounts = runs.filter { $0.value.last - $0.value.first >= Self.span }.keys
-        lasting = accounts.sorted().prefix(Self.most).map { .init(id: $0) }
+        lasting = Array(accounts.sorted().prefix(Self.most))
     }
 }
 
@@ -98,7 +98,7 @@ extension Engine {
         guard linkWatch.maySuspect(now) else { return }
         for connection in connections.all { clientReach.note(connection, now: now) }
         let wasUnreached = clientReach.isUnreached
-        clientReach.evaluate(redirected: peers.flatMap { $0.notice?.redirected ?? [] }.map(\.id), now: now)
+        clientReach.evaluate(redirected: peers.flatMap { $0.notice?.redirected ?? [] }, now: now)
         guard clientReach.isUnreached != wasUnreached else { return }
         if wasUnreached { return emit(.leadsForClientsAgain) }
         emit(

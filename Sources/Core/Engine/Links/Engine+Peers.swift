@@ -198,7 +198,7 @@ extension Engine {
             leads: groups.all.filter { $0.isLeader }.map {
                 .init(shard: $0.shard, term: $0.raft.term, commit: $0.isReady ? $0.commit : nil)
             },
-            hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map { .init(id: $0.node) })
+            hashes: groups.all.flatMap(\.stateHashes), links: peers.filter(\.isConnected).map(\.node))
     }
 
     private func send(_ notice: NodeNotice, to peer: Peer) {

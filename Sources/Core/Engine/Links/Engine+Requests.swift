@@ -26,12 +26,15 @@ extension Engine {
             if authorise(request, of: connection.authority, reply) { respond(request) }
             if R.hasLargeReply { connection.largeReplies.bytes += connection.output.byteCount - outputBefore }
         }
-        let bytes = header.length
+        let (bytes, slots) = (header.length, configuration.topology.slots)
+        func read(_ want: Queries.Want, of shard: ShardID) {
+            queries.read(want, of: shard, bytes: bytes, reply, connection, in: self)
+        }
         switch header.type {
         case .query: try serve(Query.self) { queries.query($0, bytes: bytes, reply, connection, in: self) }
-        case .fetch: try serve(FetchRequest.self) { queries.fetch($0.id, bytes: bytes, reply, connection, in: self) }
+        case .fetch: try serve(FetchRequest.self) { read(.fetch($0.id), of: slots.route($0.id)) }
         case .position:
-            try serve(PositionRequest.self) { queries.position($0, bytes: bytes, reply, connection, in: self) }
+            try serve(PositionRequest.self) { read(.position($0.participant), of: slots.home(of: $0.participant)) }
         case .cluster: try serve(ClusterRequest.self) { _ in describeCluster(to: reply) }
         case .directoryChange: try serve(DirectoryChangeRequest.self) { changeDirectory($0, reply, connection) }
         case .directoryList: try serve(DirectoryListRequest.self) { listDirectory($0, reply) }

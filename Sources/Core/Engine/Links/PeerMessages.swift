@@ -36,14 +36,6 @@ struct NodeNotice: WireStruct, Equatable {
         }
     }
 
-    /// An id in a list.
-    struct Listed<ID: Identifier>: WireStruct, Equatable {
-        var id: ID
-
-        static var blank: Self { Self(id: .zero) }
-        mutating func fields(_ coder: inout some FieldCoder) throws(WireError) { try coder.field(&id) }
-    }
-
     /// The node has too little disk space for new work, so it must not become a leader.
     var isDiskFull = false
     /// See `ClientReach`.
@@ -62,9 +54,9 @@ struct NodeNotice: WireStruct, Equatable {
     var leads: [Leadership]
     var hashes: [StateHash]
     /// The nodes that the sender is connected to.
-    var links: [Listed<NodeID>] = []
+    var links: [NodeID] = []
     /// The accounts that the sender keeps sending to the receiver: see `Redirects`.
-    var redirected: [Listed<ParticipantID>] = []
+    var redirected: [ParticipantID] = []
 
     static let blank = NodeNotice(
         schema: 0, directoryVersion: .zero, windows: .first, sentAt: .zero, leads: [], hashes: [])
@@ -79,8 +71,8 @@ struct NodeNotice: WireStruct, Equatable {
         try coder.field(&echo)
         try coder.list(&leads, countAs: UInt16.self, "leaderships", atMost: Int(UInt16.max))
         try coder.list(&hashes, countAs: UInt16.self, "state hashes", atMost: Int(UInt16.max))
-        try coder.list(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
-        try coder.list(&redirected, countAs: UInt16.self, "redirected accounts", atMost: Redirects.most)
+        try coder.ids(&links, countAs: UInt16.self, "links", atMost: Limits.maximumNodes)
+        try coder.ids(&redirected, countAs: UInt16.self, "redirected accounts", atMost: Redirects.most)
         try coder.field(&isUnreached, "notice of clients that are cut off")
         try coder.field(&isUntried, "notice of a node without clients")
     }

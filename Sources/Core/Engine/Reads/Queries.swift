@@ -5,14 +5,17 @@ import Wire
 /// the query arrived. So each read waits for two things: a quorum must confirm that this replica still leads, and the
 /// replica must apply all entries up to the commit index of that moment. Reads write nothing to the log.
 final class Queries {
+    enum Want {
+        case query([TransactionID])
+        case fetch(TransactionID)
+        case position(ParticipantID)
+        /// Whether a subscriber's cursor is ahead of everything that the shard has decided. Then it subscribes again.
+        case cursor(Subscribe)
+
+        var count: Int { if case .query(let ids) = self { ids.count } else { 1 } }
+    }
+
     private struct Read {
-        enum Want {
-            case query([TransactionID])
-            case fetch(TransactionID)
-            case position(ParticipantID)
-            /// Whether a subscriber's cursor is ahead of everything that the shard has decided.
-            case cursor(Subscribe)
-        }
         var want: Want
         var request: PendingRequest
         /// The commit index that must be applied first. `nil` until a quorum has confirmed that this replica still
@@ -41,45 +44,24 @@ final class Queries {
                     reply, shard: query.shard, .wrongShard, record: slot, message: "the id belongs to shard \(home)")
             }
         }
-        let request = PendingRequest(reply: reply, count: query.ids.count, bytes: bytes)
-        read(.query(query.ids), request, shard: query.shard, connection, in: engine)
-    }
-
-    func fetch(_ id: TransactionID, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
-        let shard = engine.configuration.topology.slots.route(id)
-        read(.fetch(id), PendingRequest(reply: reply, count: 1, bytes: bytes), shard: shard, connection, in: engine)
-    }
-
-    func position(
-        _ position: PositionRequest, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine
-    ) {
-        let shard = engine.configuration.topology.slots.home(of: position.participant)
-        let request = PendingRequest(reply: reply, count: 1, bytes: bytes)
-        read(.position(position.participant), request, shard: shard, connection, in: engine)
-    }
-
-    /// Subscribes again when this replica has applied everything that is committed now.
-    func confirm(_ subscription: Subscribe, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine) {
-        let request = PendingRequest(reply: reply, count: 1, bytes: 0)
-        read(.cursor(subscription), request, shard: subscription.shard, connection, in: engine)
+        read(.query(query.ids), of: query.shard, bytes: bytes, reply, connection, in: engine)
     }
 
     /// Accepts a read. The read counts towards its connection's limits until it is served, because each id of a query
     /// may require a read from the disk.
-    private func read(
-        _ want: Read.Want, _ request: PendingRequest, shard: ShardID, _ connection: Connection, in engine: Engine
+    func read(
+        _ want: Want, of shard: ShardID, bytes: Int, _ reply: ReplyAddress, _ connection: Connection, in engine: Engine
     ) {
         guard let group = engine.groups[shard], group.clearing != nil, group.isReady else {
-            return engine.refuse(request.reply, shard: shard, .notLeader)
+            return engine.refuse(reply, shard: shard, .notLeader)
         }
         let account = connection.account
+        let request = PendingRequest(reply: reply, count: want.count, bytes: bytes, account: account)
         let hasOwnRoom = account == .operators && ids[account] + request.count <= Limits.maximumRecords
         guard hasOwnRoom || ids.hasRoom(for: request.count, of: account),
             connection.pendingRequests < Limits.connectionWindowRequests,
             connection.pendingBytes + request.bytes <= Limits.connectionWindowBytes
-        else { return engine.refuse(request.reply, shard: shard, .overloaded) }
-        var request = request
-        request.account = account
+        else { return engine.refuse(reply, shard: shard, .overloaded) }
         ids.add(request.count, to: account)
         connection.pendingRequests += 1
         connection.pendingBytes += request.bytes

@@ -127,7 +127,7 @@ final class SnapshotReceiver {
         let isRestored = group.lacksState
         group.install(ledger, head)
         engine.learn(group.ledger.windowState)
-        if let shard = group.clearing { engine.subscriptions.fallBehind(shard, in: engine) }
+        if let shard = group.clearing { engine.subscriptions.fallBehind(shard) }
         if isRestored { engine.emit(.stateRestored, of: group.shard, ["index": "\(head.index)"]) }
         engine.beginLog(of: group, behind: head)
         transfer = nil

@@ -60,7 +60,7 @@ extension Subscriptions {
     private static let lookedUpTogether = 64
 
     /// The feed has a backlog, so it joins the queue.
-    func fallBehind(_ feed: Feed, in engine: Engine) {
+    func fallBehind(_ feed: Feed) {
         feed.state = .behind
         guard !feed.isQueued else { return }
         feed.isQueued = true
@@ -68,13 +68,13 @@ extension Subscriptions {
     }
 
     /// A snapshot has replaced the ledger, so there are entries that this replica has not applied.
-    func fallBehind(_ shard: ClearingShard, in engine: Engine) {
+    func fallBehind(_ shard: ClearingShard) {
         // The present read also keeps the newest entries. They are useless now, because the snapshot leaves a gap after
         // them.
         _ = shard.feeds.endRead()
         for feed in shard.feeds.all where feed.state == .live {
             feed.drop()
-            fallBehind(feed, in: engine)
+            fallBehind(feed)
         }
     }
 
@@ -83,7 +83,7 @@ extension Subscriptions {
         guard !isReading, let feed = nextFeed(in: engine) else { return }
         let shard = feed.shard
         // After a snapshot, the log has its new start in a moment.
-        guard engine.isLogBegun(of: shard.group) else { return fallBehind(feed, in: engine) }
+        guard engine.isLogBegun(of: shard.group) else { return fallBehind(feed) }
         isReading = true
         shard.feeds.beginRead()
         let token = engine.token()
@@ -171,7 +171,7 @@ extension Subscriptions {
             return
         }
         for feed in feeds {
-            if isUpToDate { feed.state = .live } else { fallBehind(feed, in: engine) }
+            if isUpToDate { feed.state = .live } else { fallBehind(feed) }
             if feed.hasNotifications { send(feed, next: past.next, in: engine) } else { feed.skip(to: past.next) }
         }
     }
@@ -236,7 +236,7 @@ extension Subscriptions {
         for feed in shard.feeds.all where feed.state == .behind && gap.contains(feed.next) {
             if isTooOld {
                 miss(feed)
-                fallBehind(feed, in: engine)
+                fallBehind(feed)
                 send(feed, next: gap.upperBound, in: engine)
             } else {
                 leave(feed, "this replica lacks old payments: try another one", in: engine)

@@ -69,7 +69,10 @@ final class Subscriptions {
         let end = shard.ledger.nextOrdinal
         if subscription.next > end, subscription.next != Subscribe.now {
             // Another replica may have applied more. Only the leader knows the end for certain.
-            guard isConfirmed else { return engine.queries.confirm(subscription, reply, connection, in: engine) }
+            guard isConfirmed else {
+                return engine.queries.read(
+                    .cursor(subscription), of: shard.shard, bytes: 0, reply, connection, in: engine)
+            }
             return refuse(
                 .cursorAhead, "the next payment of shard \(subscription.shard) is \(end), not \(subscription.next)")
         }
@@ -87,7 +90,7 @@ final class Subscriptions {
             reply, shard, account, audience: audience, filter: subscription.filter, next: min(subscription.next, end))
         connection.feeds.append(feed)
         shard.feeds.add(feed)
-        if feed.next == end { feed.state = .live } else { fallBehind(feed, in: engine) }
+        if feed.next == end { feed.state = .live } else { fallBehind(feed) }
         // The subscriber learns at once that it was accepted, and where the feed begins.
         send(feed, next: feed.next, in: engine)
         beats.append((feed, engine.now + Self.beat))
@@ -227,7 +230,7 @@ final class Subscriptions {
     private func wakeReaders(in engine: Engine) {
         guard !slow.isEmpty else { return }
         for connection in slow where hasRoom(connection, in: engine) {
-            for feed in connection.feeds where feed.state == .stalled { fallBehind(feed, in: engine) }
+            for feed in connection.feeds where feed.state == .stalled { fallBehind(feed) }
             if connection.unsentBytes == 0 { connection.isSlow = false }
         }
         slow.removeAll { !$0.isSlow }
