@@ -41,9 +41,8 @@ struct SettlementFileTests {
     }
 
     @Test func whoOwesPaysTheAgent() throws {
-        let transfers = try XMLElement(document: Array(message(sample()).utf8)).children[0].children.dropFirst()
-        func leaf(_ element: XMLElement) -> String { element.children.first.map(leaf) ?? element.text }
-        let fields = transfers.map { $0.children.map(leaf) }
+        let transfers = try message(sample()).split(separator: "<CdtTrfTxInf>").dropFirst()
+        let fields = transfers.map { $0.matches(of: />([^<\s]+)</).map { String($0.1) } }
         #expect(fields == [["7-9", "53.00", "30", "9"], ["7-104", "53.00", "104", "30"]])
         #expect(try message(Settlement(WindowID(7), reports: [report(1, [])], cluster: testCluster)).isEmpty)
     }
@@ -51,20 +50,9 @@ struct SettlementFileTests {
     /// The schemas belong to ISO, so the repository has none. SUANPAN_SCHEMAS names a folder with them.
     private static let schemas = ProcessInfo.processInfo.environment["SUANPAN_SCHEMAS"]
 
-    @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/xmllint")))
-    func xmllintAcceptsTheMessage() throws {
-        func isAccepted(_ text: String) throws -> Bool {
-            let (lint, input) = (Process(), Pipe())
-            lint.executableURL = URL(fileURLWithPath: "/usr/bin/xmllint")
-            lint.arguments = (Self.schemas.map { ["--schema", "\($0)/pacs.009.001.08.xsd"] } ?? []) + ["--noout", "-"]
-            lint.standardInput = input
-            lint.standardError = FileHandle.nullDevice
-            try lint.run()
-            try input.fileHandleForWriting.write(contentsOf: Data(text.utf8))
-            try input.fileHandleForWriting.close()
-            lint.waitUntilExit()
-            return lint.terminationStatus == 0
-        }
+    @Test(.enabled(if: hasXMLLint)) func xmllintAcceptsTheMessage() throws {
+        let schema = Self.schemas.map { ["--schema", "\($0)/pacs.009.001.08.xsd"] } ?? []
+        func isAccepted(_ text: String) throws -> Bool { try xmllint(text, schema + ["--noout"]) != nil }
         let text = try message(sample())
         #expect(try isAccepted(text))
         #expect(try !isAccepted(text.replacing(Self.schemas == nil ? "</CtrlSum>" : "CLRG", with: "wrong")))

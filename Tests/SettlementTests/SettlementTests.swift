@@ -11,11 +11,10 @@ struct SettlementTests {
         let sum = try #require(settlement.sums.first)
         #expect(settlement.sums.count == 1 && sum.debits == 5_300 && sum.net == 0 && sum.due == 5_300)
         // The sponsor settles for both.
-        let expected = [
-            NetPosition(participant: ParticipantID(9), currency: 156, net: 5_300),
-            NetPosition(participant: ParticipantID(104), currency: 156, net: -5_300, due: 5_300),
-        ]
-        #expect(settlement.positions == expected)
+        let positions = settlement.positions
+        #expect(positions.map(\.participant.rawValue) == [9, 104] && positions.map(\.currency) == [156, 156])
+        #expect(positions.map(\.net) == [5_300, -5_300])
+        #expect(positions.map(\.due) == [0, 5_300])
         #expect(try sample().digest == settlement.digest)
         #expect(try sample(window: 8).digest != settlement.digest)
     }

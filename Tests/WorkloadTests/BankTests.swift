@@ -16,7 +16,9 @@ struct BankTests {
 
     @Test("without settings, a bank approves at once")
     func plain() {
-        #expect(BankBehaviour().responses(to: request(1), at: 0) == BankResponses(first: BankResponse()))
+        let plain = BankBehaviour().responses(to: request(1), at: 0)
+        #expect(plain.first?.delayMilliseconds == 0)
+        #expect(plain.first?.reason == nil && plain.second == nil)
     }
 
     @Test("responses have the shares and delays of the settings, and the same request gets the same responses")
@@ -64,7 +66,7 @@ struct BankTests {
     func outage() {
         var behaviour = BankBehaviour()
         behaviour.outage = 10..<20
-        let isSilent = [9.9, 10, 19.9, 20].map { behaviour.responses(to: request(1), at: $0) == BankResponses() }
+        let isSilent = [9.9, 10, 19.9, 20].map { behaviour.responses(to: request(1), at: $0).first == nil }
         #expect(isSilent == [false, true, true, false])
     }
 

@@ -15,12 +15,15 @@ extension Settlement {
         agent: ParticipantID, time: WallTime, _ calendar: ClearingCalendar
     ) throws(SettlementError) -> String? {
         var transfers: [XMLElement] = []
-        var total = ControlSum()
+        // The control sum adds all amounts, whatever their currencies. It has the most decimal places of any of them.
+        let places =
+            positions.filter { $0.net != 0 }.compactMap { CurrencyCode(number: $0.currency)?.places }.max() ?? 0
+        var total: UInt128 = 0
         for position in positions where position.net != 0 {
             guard let currency = CurrencyCode(number: position.currency) else {
                 throw .noLetters(currency: position.currency)
             }
-            total.add(position.net.magnitude, currency)
+            total += position.net.magnitude * DecimalAmount.scale(places - currency.places)
             let amount = DecimalAmount.text(position.net.magnitude, places: currency.places)
             let (debtor, creditor) = position.net > 0 ? (agent, position.participant) : (position.participant, agent)
             let fields = [
@@ -36,7 +39,7 @@ extension Settlement {
             XMLElement("MsgId", "\(window)-\(digestText)"),
             XMLElement("CreDtTm", "\(time.date)T\(time.timeOfDay)Z"),
             XMLElement("NbOfTxs", "\(transfers.count)"),
-            XMLElement("CtrlSum", total.text),
+            XMLElement("CtrlSum", DecimalAmount.text(total, places: places)),
             XMLElement("IntrBkSttlmDt", calendar.day(at: time).start(offsetMinutes: 0).date),
             XMLElement("SttlmInf", [XMLElement("SttlmMtd", "CLRG")]),
             Self.party("InstgAgt", agent),
@@ -48,20 +51,4 @@ extension Settlement {
     private static func party(_ role: String, _ id: ParticipantID) -> XMLElement {
         XMLElement(role, [XMLElement("FinInstnId", [XMLElement("ClrSysMmbId", [XMLElement("MmbId", "\(id)")])])])
     }
-}
-
-/// The sum of all amounts, whatever their currencies.
-private struct ControlSum {
-    /// No currency has more decimal places.
-    private static let mostPlaces = 3
-    private var sum: UInt128 = 0
-    /// The most decimal places of the currencies so far.
-    private var places = 0
-
-    mutating func add(_ units: UInt128, _ currency: CurrencyCode) {
-        sum += units * DecimalAmount.scale(Self.mostPlaces - currency.places)
-        places = max(places, currency.places)
-    }
-
-    var text: String { DecimalAmount.text(sum / DecimalAmount.scale(Self.mostPlaces - places), places: places) }
 }

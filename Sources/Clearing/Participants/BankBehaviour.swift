@@ -118,11 +118,6 @@ package struct BankResponses: Hashable, Sendable {
     package var first: BankResponse?
     package var second: BankResponse?
 
-    package init(first: BankResponse? = nil, second: BankResponse? = nil) {
-        self.first = first
-        self.second = second
-    }
-
     /// Turns an approval into a decline.
     mutating func refuse(_ reason: Outcome) {
         if first?.reason == nil { first?.reason = reason }
@@ -134,10 +129,5 @@ package struct BankResponse: Hashable, Sendable {
     /// Why the bank declines; `nil` = it approves.
     package var reason: Outcome?
     /// From the request to the response.
-    package var delayMilliseconds: UInt64
-
-    package init(reason: Outcome? = nil, delayMilliseconds: UInt64 = 0) {
-        self.reason = reason
-        self.delayMilliseconds = delayMilliseconds
-    }
+    package var delayMilliseconds: UInt64 = 0
 }

@@ -31,12 +31,8 @@ struct BankOutbox {
     }
 
     private mutating func begin(_ lane: Int) {
-        if let batch = free.popLast() {
-            open[lane] = batch
-        } else {
-            open[lane] = batches.count
-            batches.append(Batch())
-        }
+        open[lane] = free.popLast() ?? batches.count
+        if open[lane] == batches.count { batches.append(Batch()) }
         batches[open[lane]].lane = lane
         waiting.append(lane)
     }

@@ -19,13 +19,6 @@ package struct Settler: Sendable {
 
     package init(_ workspace: Workspace) { self.workspace = workspace }
 
-    /// Settles every window that is cut off.
-    package func settleClosed() async throws -> [Settlement] {
-        var all: [Settlement] = []
-        _ = try await run(follows: false) { settlement, _ in all.append(settlement) }
-        return all
-    }
-
     /// Settles every window that is cut off, and returns the open one.
     ///
     /// - Parameter follows: whether to settle later windows too, until the task is cancelled. Then it also outlasts

@@ -111,7 +111,7 @@ package struct OwnPayments: Sendable {
 /// How a participant's own list differs from its statement: the findings, in the order of the ids.
 ///
 /// Each loop looks for them anew, and nobody keeps them: if the list is of another window, there are millions.
-package struct Reconciliation: Sequence, Sendable {
+package struct Reconciliation: Sequence, IteratorProtocol, Sendable {
     package struct Finding: Hashable, Sendable {
         package enum Kind: String, Sendable, CaseIterable {
             /// The cluster has booked the payment, and the list does not have it.
@@ -142,58 +142,46 @@ package struct Reconciliation: Sequence, Sendable {
         }
     }
 
-    /// Goes through both lists once, because they are in the same order.
-    package struct Iterator: IteratorProtocol {
-        private let own: [BookedPayment]
-        private let booked: [BookedPayment]
-        private let participant: ParticipantID
-        private var ownIndex = 0
-        private var bookedIndex = 0
-
-        fileprivate init(_ own: OwnPayments, _ statement: Statement) {
-            self.own = own.payments
-            booked = statement.payments
-            participant = statement.participant
-        }
-
-        package mutating func next() -> Finding? {
-            while ownIndex < own.count, bookedIndex < booked.count {
-                let (line, payment) = (own[ownIndex], booked[bookedIndex])
-                if line.key <= payment.key { ownIndex += 1 }
-                if payment.key <= line.key { bookedIndex += 1 }
-                if line.key < payment.key { return surplus(line) }
-                if payment.key < line.key { return Finding(.missing, own: nil, booked: payment) }
-                if (line.creditor == participant) == (payment.id.debtor == participant) {
-                    return Finding(.wrongDirection, own: line, booked: payment)
-                }
-                if line.amount != payment.amount { return Finding(.wrongAmount, own: line, booked: payment) }
-            }
-            if ownIndex < own.count {
-                ownIndex += 1
-                return surplus(own[ownIndex - 1])
-            }
-            guard bookedIndex < booked.count else { return nil }
-            bookedIndex += 1
-            return Finding(.missing, own: nil, booked: booked[bookedIndex - 1])
-        }
-
-        /// A line for which no booked payment is left.
-        private func surplus(_ line: BookedPayment) -> Finding {
-            let last = bookedIndex > 0 ? booked[bookedIndex - 1] : nil
-            return last?.key == line.key
-                ? Finding(.duplicate, own: line, booked: last) : Finding(.extra, own: line, booked: nil)
-        }
-    }
-
-    private let own: OwnPayments
-    private let statement: Statement
+    private let own: [BookedPayment]
+    private let booked: [BookedPayment]
+    private let participant: ParticipantID
+    private var ownIndex = 0
+    private var bookedIndex = 0
 
     package init(_ own: OwnPayments, _ statement: Statement) {
-        self.own = own
-        self.statement = statement
+        self.own = own.payments
+        booked = statement.payments
+        participant = statement.participant
     }
 
-    package func makeIterator() -> Iterator { Iterator(own, statement) }
-
     package func count(_ kind: Finding.Kind) -> Int { count(where: { $0.kind == kind }) }
+
+    /// Goes through both lists once, because they are in the same order.
+    package mutating func next() -> Finding? {
+        while ownIndex < own.count, bookedIndex < booked.count {
+            let (line, payment) = (own[ownIndex], booked[bookedIndex])
+            if line.key <= payment.key { ownIndex += 1 }
+            if payment.key <= line.key { bookedIndex += 1 }
+            if line.key < payment.key { return surplus(line) }
+            if payment.key < line.key { return Finding(.missing, own: nil, booked: payment) }
+            if (line.creditor == participant) == (payment.id.debtor == participant) {
+                return Finding(.wrongDirection, own: line, booked: payment)
+            }
+            if line.amount != payment.amount { return Finding(.wrongAmount, own: line, booked: payment) }
+        }
+        if ownIndex < own.count {
+            ownIndex += 1
+            return surplus(own[ownIndex - 1])
+        }
+        guard bookedIndex < booked.count else { return nil }
+        bookedIndex += 1
+        return Finding(.missing, own: nil, booked: booked[bookedIndex - 1])
+    }
+
+    /// A line for which no booked payment is left.
+    private func surplus(_ line: BookedPayment) -> Finding {
+        let last = bookedIndex > 0 ? booked[bookedIndex - 1] : nil
+        return last?.key == line.key
+            ? Finding(.duplicate, own: line, booked: last) : Finding(.extra, own: line, booked: nil)
+    }
 }

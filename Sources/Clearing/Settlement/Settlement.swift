@@ -48,30 +48,19 @@ package struct Settlement: Hashable, Sendable {
 
     /// The sums of all rows: one for each currency, ascending. They name no participant.
     package var sums: [SettlementRow] {
-        var sums: [SettlementRow] = []
+        var sums: [UInt16: SettlementRow] = [:]
         for row in rows {
-            let index = sums.partitionPoint { $0.currency < row.currency }
-            if index == sums.count || sums[index].currency != row.currency {
-                sums.insert(SettlementRow(participant: .none, currency: row.currency), at: index)
-            }
-            sums[index].add(row)
+            sums[row.currency, default: SettlementRow(participant: .none, currency: row.currency)].add(row)
         }
-        return sums
+        return sums.values.sorted { $0.currency < $1.currency }
     }
 
     /// What each direct participant owes or is owed, ascending. A sponsor settles for those that it sponsors.
     package var positions: [NetPosition] {
-        var positions: [NetPosition] = []
-        for row in rows {
-            let id = row.participant.direct
-            let index = positions.partitionPoint { $0.participant < id }
-            if index == positions.count || positions[index].participant != id {
-                positions.insert(NetPosition(participant: id, currency: row.currency), at: index)
-            }
-            positions[index].net += row.net
-            positions[index].due += row.due
+        Dictionary(grouping: rows, by: \.participant.direct).sorted { $0.key < $1.key }.map { direct, rows in
+            let (net, due) = (rows.map(\.net).reduce(0, +), rows.map(\.due).reduce(0, +))
+            return NetPosition(participant: direct, currency: rows[0].currency, net: net, due: due)
         }
-        return positions
     }
 }
 
@@ -90,16 +79,9 @@ package struct NetPosition: Hashable, Sendable {
     package let participant: ParticipantID
     package let currency: UInt16
     /// Positive: the participant is owed this. Negative: it owes this.
-    package fileprivate(set) var net: Int128
+    package let net: Int128
     /// What the central bank has to collect from the participant's own account.
-    package fileprivate(set) var due: UInt128
-
-    package init(participant: ParticipantID, currency: UInt16, net: Int128 = 0, due: UInt128 = 0) {
-        self.participant = participant
-        self.currency = currency
-        self.net = net
-        self.due = due
-    }
+    package let due: UInt128
 }
 
 /// Why a window cannot be settled. Then nothing of it is.

@@ -15,11 +15,6 @@ struct RowReader {
     /// The currency that the row names.
     private(set) var currency: CurrencyCode?
 
-    init(names: [String], fields: [CSVTable.Field]) {
-        self.names = names
-        self.fields = fields
-    }
-
     private func field(_ name: String) -> CSVTable.Field? {
         names.firstIndex(of: name).map { fields[$0] }.flatMap { $0.text.isEmpty ? nil : $0 }
     }
@@ -28,25 +23,22 @@ struct RowReader {
         errors.append(fields[names.firstIndex(of: name) ?? 0].error(reason, name: name))
     }
 
+    /// Reports a field that has no value because of its error.
+    private mutating func wrong<Value>(_ name: String, _ reason: String) -> Value? {
+        report(name, reason)
+        return nil
+    }
+
     private mutating func required(_ name: String) -> String? {
-        guard let field = field(name) else {
-            report(name, "the field is empty")
-            return nil
-        }
+        guard let field = field(name) else { return wrong(name, "the field is empty") }
         return field.text
     }
 
-    private mutating func number(_ name: String, atLeast: UInt64, atMost: UInt64) -> UInt64? {
+    private mutating func number(_ name: String, in range: ClosedRange<UInt64>) -> UInt64? {
         guard let text = required(name) else { return nil }
-        guard let value = UInt64(text) else {
-            report(name, "'\(text)' is not a whole number")
-            return nil
-        }
-        guard (atLeast...atMost).contains(value) else {
-            report(name, "\(value) is not within \(atLeast) to \(atMost)")
-            return nil
-        }
-        return value
+        guard let value = UInt64(text) else { return wrong(name, "'\(text)' is not a whole number") }
+        if range.contains(value) { return value }
+        return wrong(name, "\(value) is not within \(range.lowerBound) to \(range.upperBound)")
     }
 
     /// An amount in minor units, from whichever of its two columns the file has. `nil` if it is empty or wrong.
@@ -57,17 +49,15 @@ struct RowReader {
         let column = names.contains(decimal) ? decimal : minorUnits
         guard let text = isRequired ? required(column) : field(column)?.text else { return nil }
         if column == minorUnits {
-            guard text.contains(".") else { return number(column, atLeast: range.lowerBound, atMost: range.upperBound) }
-            report(column, "'\(text)' is not a whole number: give minor units, or name the column \(decimal)")
-            return nil
+            guard text.contains(".") else { return number(column, in: range) }
+            return wrong(column, "'\(text)' is not a whole number: give minor units, or name the column \(decimal)")
         }
         // The currency's own field has an error then.
         guard let currency else { return nil }
         do {
             return try Money.minorUnits(text, in: currency, range: range)
         } catch {
-            report(column, "'\(text)': \(error)")
-            return nil
+            return wrong(column, "'\(text)': \(error)")
         }
     }
 
@@ -80,15 +70,14 @@ struct RowReader {
     }
 
     private mutating func participantID(_ name: String) -> ParticipantID? {
-        number(name, atLeast: 1, atMost: UInt64(UInt32.max)).map { ParticipantID(UInt32($0)) }
+        number(name, in: 1...UInt64(UInt32.max)).map { ParticipantID(UInt32($0)) }
     }
 
     private mutating func name<E: CaseIterable>(_ column: String) -> E? {
         guard let text = required(column) else { return nil }
         if let value = E.allCases.first(where: { "\($0)" == text }) { return value }
         let known = E.allCases.map { "\($0)" }.joined(separator: ", ")
-        report(column, "'\(text)' is not one of \(known)")
-        return nil
+        return wrong(column, "'\(text)' is not one of \(known)")
     }
 
     /// `nil` if there are errors.
@@ -131,7 +120,7 @@ struct RowReader {
     /// In units of 100 ms.
     private mutating func responseTimeout() -> UInt16 {
         guard field("responseTimeoutMs") != nil,
-            let milliseconds = number("responseTimeoutMs", atLeast: 0, atMost: UInt64(Limits.longestTimeout) * 100)
+            let milliseconds = number("responseTimeoutMs", in: 0...UInt64(Limits.longestTimeout) * 100)
         else { return Participant.defaultResponseTimeout }
         if milliseconds % 100 != 0 { report("responseTimeoutMs", "\(milliseconds) is not a multiple of 100") }
         return UInt16(milliseconds / 100)
@@ -163,8 +152,7 @@ struct RowReader {
         {
             return .every(kind)
         }
-        report("debtors", "'\(text)' is neither a participant nor 'every KIND' (as in 'every bank')")
-        return nil
+        return wrong("debtors", "'\(text)' is neither a participant nor 'every KIND' (as in 'every bank')")
     }
 
     /// What a permission can allow. Only the participant that was paid sends refunds.
@@ -187,11 +175,11 @@ struct RowReader {
 
     /// `nil` if there are errors.
     mutating func merchant() -> Merchant? {
-        let id = number("merchant", atLeast: 1, atMost: .max)
+        let id = number("merchant", in: 1...UInt64.max)
         key = id.map { "merchant \($0)" }
         let acquirer = participantID("acquirer")
-        let account = number("account", atLeast: 0, atMost: .max)
-        let category = number("category", atLeast: 0, atMost: 9_999)
+        let account = number("account", in: 0...UInt64.max)
+        let category = number("category", in: 0...9_999)
         let shop = text("name", atMost: Limits.merchantName)
         let city = text("city", atMost: Limits.merchantCity)
         let status: MerchantStatus? = field("status") == nil ? .active : name("status")
@@ -206,18 +194,18 @@ struct RowReader {
     /// - Parameter bytes: the most that the text may have in UTF-8.
     private mutating func text(_ name: String, atMost bytes: Int) -> String? {
         guard let text = required(name) else { return nil }
-        if let reason = ParticipantProfile.inputError(inName: text) {
-            report(name, reason)
-            return nil
-        }
+        if let reason = ParticipantProfile.inputError(inName: text) { return wrong(name, reason) }
         if Merchant.isReadable(text, atMost: bytes) { return text }
-        report(name, "'\(text)' has control characters, or more than \(bytes) bytes in UTF-8")
-        return nil
+        return wrong(name, "'\(text)' has control characters, or more than \(bytes) bytes in UTF-8")
     }
 
     static func key(_ instructing: ParticipantID, _ debtors: Permission.Debtors) -> String {
         "permission of \(instructing) over \(debtors.text)"
     }
+}
+
+extension Permission {
+    var kindNames: [String] { InstructionKind.allCases.filter { kinds.contains(InstructionKinds($0)) }.map { "\($0)" } }
 }
 
 extension Permission.Debtors {
@@ -252,8 +240,7 @@ extension DirectoryFile {
 
     package static func csv(_ permissions: [Permission]) -> String {
         permissions.reduce(into: header(permissionColumns)) { text, one in
-            let names = InstructionKind.allCases.filter { one.kinds.contains(InstructionKinds($0)) }.map { "\($0)" }
-            let kinds = one.kinds == .payments ? "payments" : names.joined(separator: "+")
+            let kinds = one.kinds == .payments ? "payments" : one.kindNames.joined(separator: "+")
             text += "\(one.instructing),\(one.debtors.text),\(kinds),\(one.maximumAmount)"
             text += ",\(one.floorLimit),\(one.dailyCap),\(one.reservedCap),\(one.status)\n"
         }

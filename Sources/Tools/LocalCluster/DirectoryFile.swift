@@ -18,9 +18,9 @@ import Wire
 /// or names joined by `+`. Without a floor limit, every payment needs the authorisation of the debtor's bank.
 package struct DirectoryFile: Sendable {
     /// A participant's profile follows it, if its row has one.
-    package var changes: [DirectoryChange]
+    package var changes: [DirectoryChange] = []
     /// For each change, its line in the file.
-    package var lines: [Int]
+    package var lines: [Int] = []
     /// For each change, the columns in which its row has a value, without their units.
     var named: [Set<String>] = []
     /// For each change, the currency that its row names.
@@ -103,8 +103,6 @@ package struct DirectoryFile: Sendable {
 
     /// Reads a text. Error messages use `file` as its name.
     package init(text: String, file: String) throws(ImportError) {
-        changes = []
-        lines = []
         var errors: [FileError] = []
         let table = CSVTable(text, errors: &errors)
         let names = table.header.map(\.text)
@@ -132,8 +130,7 @@ package struct DirectoryFile: Sendable {
             }
         }
         if table.rows.isEmpty && errors.isEmpty {
-            errors.append(
-                FileError(line: table.header[0].line, column: 1, reason: "no line follows the header"))
+            errors.append(FileError(line: table.header[0].line, column: 1, reason: "no line follows the header"))
         }
         guard errors.isEmpty else {
             throw ImportError(
@@ -178,7 +175,7 @@ package struct DirectoryFile: Sendable {
     }
 
     /// Names the participant, permission or merchant that a change affects. Used in messages, and to find duplicates.
-    package static func key(_ change: DirectoryChange) -> String {
+    static func key(_ change: DirectoryChange) -> String {
         switch change {
         case .participant(let participant): "participant \(participant.id)"
         case .permission(let permission): RowReader.key(permission.instructing, permission.debtors)

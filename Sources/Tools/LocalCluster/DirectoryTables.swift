@@ -41,11 +41,7 @@ package struct DirectoryTables {
                 return "\(Money(amount, currency: currency))"
             }
             var terms = one.status == .active ? [] : [["status", "\(one.status)"]]
-            if one.kinds != .payments {
-                terms += InstructionKind.allCases.filter { one.kinds.contains(InstructionKinds($0)) }.map {
-                    ["kind", "\($0)"]
-                }
-            }
+            if one.kinds != .payments { terms += one.kindNames.map { ["kind", $0] } }
             terms += [["maximum amount", money(one.maximumAmount)], ["floor limit", money(one.floorLimit)]]
             if one.dailyCap > 0 { terms.append(["daily cap", money(one.dailyCap)]) }
             terms.append(["reserved cap", money(one.reservedCap)])

@@ -17,7 +17,9 @@ extension Demo {
         let began = ContinuousClock.now
         let window = try await operatorClient.windows().open
         _ = try await operatorClient.windows(.cutOff(window.next))
-        guard let settlement = try await Settler(workspace).settleClosed().last else {
+        var last: Settlement?
+        _ = try await Settler(workspace).run(follows: false) { settlement, _ in last = settlement }
+        guard let settlement = last else {
             throw LaunchError.failed("another command has settled window \(window)")
         }
         let milliseconds = (.now - began).wholeMilliseconds

@@ -49,6 +49,14 @@ struct CashOptions: ParsableArguments {
     @Option(help: "Continue this interrupted transfer. It is booked only once.") var transfer: UInt64?
 
     func run(isWithdrawal: Bool) async throws {
+        guard let transfer else { return try await move(isWithdrawal: isWithdrawal) }
+        // An earlier command may have booked it. Whoever reads the exit code 1 would move the money again.
+        try await failingAsUnknown(advice: ". Transfer \(transfer) may be booked: keep --transfer \(transfer)") {
+            try await move(isWithdrawal: isWithdrawal)
+        }
+    }
+
+    private func move(isWithdrawal: Bool) async throws {
         if let currency { _ = try amount.minorUnits(in: currency.number, flag: "amount") }
         let workspace = location.workspace
         let reader = try Access.asRegulator(workspace)
@@ -62,23 +70,22 @@ struct CashOptions: ParsableArguments {
         let agent = try known?.record.id.instructing ?? Access.settlementAgent(of: participants, in: workspace)
         let client = try Access.asParticipant(agent, workspace)
         defer { client.close() }
+        if let known { return try await submit(known, client, reader) }
         let today = try await client.payableDay(of: client.topology.slots.home(of: owner.id))
-        if let known { return try await submit(known, today: today, client, reader) }
         let new = try await workspace.atCentralBank {
-            try $0.open(amount, of: owner, by: agent, isWithdrawal: isWithdrawal, on: today, at: Clocks.wall())
+            try $0.begin(amount, of: owner, by: agent, isWithdrawal: isWithdrawal, on: today)
         }
-        try await submit(new, today: today, client, reader)
+        try await submit(new, client, reader)
     }
 
     /// Submits the transfer to the ledger. Reports the reply to the central bank and the user.
-    private func submit(
-        _ transfer: CentralBank.Transfer, today: BusinessDay, _ client: SuanpanClient, _ reader: SuanpanClient
-    ) async throws {
+    private func submit(_ transfer: CentralBank.Transfer, _ client: SuanpanClient, _ reader: SuanpanClient) async throws
+    {
         let (record, id) = (transfer.record, transfer.record.id.debtor)
         let result = (try? await client.submit([record]))?[0].result ?? .unknown
-        var day = today
+        var day = record.id.day
         if case .decided(let decision) = result, decision.outcome == .dayClosed {
-            day = (try? await client.payableDay(of: decision.shard)) ?? record.id.day
+            day = (try? await client.payableDay(of: decision.shard)) ?? day
         }
         let progress: CentralBank.TransferProgress
         do {
@@ -91,7 +98,7 @@ struct CashOptions: ParsableArguments {
             throw ExitCode(ExitStatus.unknown)
         }
         switch progress {
-        case .moved(let moved): try await submit(moved, today: day, client, reader)
+        case .moved(let moved): try await submit(moved, client, reader)
         case .open, .expired:
             Terminal.note("transfer \(transfer.number): \(reason(transfer, result))")
             throw ExitCode(ExitStatus.unknown)
@@ -102,8 +109,14 @@ struct CashOptions: ParsableArguments {
                     + "\(record.money) (transfer \(transfer.number))")
         case .ended(let outcome):
             // The ledger has rejected the transfer, also if it does not say now what the participant has.
-            throw LaunchError.failed(rejection(outcome, of: record.money, by: id, try? await reader.position(of: id)))
+            throw refused(rejection(outcome, of: record.money, by: id, try? await reader.position(of: id)))
         }
+    }
+
+    /// Ends with the exit code 1, also with --transfer: the ledger has decided.
+    private func refused(_ reason: String) -> ExitCode {
+        Terminal.note("suanpan: \(reason)")
+        return ExitCode(ExitStatus.failed)
     }
 
     private func owner(_ participant: ParticipantID, among participants: [Participant]) throws(LaunchError)
@@ -125,7 +138,8 @@ struct CashOptions: ParsableArguments {
     /// The whole workspace may be an older copy. Then only the ledger shows that the books lack windows.
     private func requireCurrentBooks(_ reader: SuanpanClient) async throws {
         if location.workspace.isCentralBankDown {
-            throw LaunchError.failed("the central bank does not reply, and no money has moved: try again later")
+            throw LaunchError.failed(
+                "the central bank does not reply, and this command has moved no money: try again later")
         }
         let settled = try await reader.windows().settled
         guard try (location.workspace.centralBank().bookings.last?.window ?? 0) < settled.rawValue else { return }
@@ -145,7 +159,7 @@ struct CashOptions: ParsableArguments {
         }
         // If the ledger has lost the refusal with its disks, it could book the transfer now.
         guard known.state != .refused else {
-            throw LaunchError.failed(
+            throw refused(
                 "transfer \(transfer) was refused, and no money has moved: leave out --transfer to begin a new one")
         }
         return known
@@ -195,6 +209,21 @@ struct CashOptions: ParsableArguments {
         return "\(reason), so nobody can say whether it was booked. "
             + "'suanpan participants position \(transfer.participant)\(flag)' shows what the ledger has "
             + "(prefunded and settled), and 'suanpan simulate central-bank\(flag)' what it must have"
+    }
+}
+
+extension CentralBank {
+    /// Opens a transfer for a command. If the same one is not finished, its outcome is unknown: the exit code is 2.
+    package mutating func begin(
+        _ amount: UInt64, of owner: Participant, by agent: ParticipantID, isWithdrawal: Bool, on day: BusinessDay
+    ) throws -> Transfer {
+        do {
+            return try open(amount, of: owner, by: agent, isWithdrawal: isWithdrawal, on: day, at: Clocks.wall())
+        } catch {
+            guard case .notFinished = error else { throw error }
+            Terminal.note("suanpan: \(error)")
+            throw ExitCode(ExitStatus.unknown)
+        }
     }
 }
 

@@ -4,7 +4,6 @@ import Client
 import CommandSupport
 import LocalCluster
 import Participants
-import ServiceLifecycle
 import SuanpanClient
 import Text
 
@@ -27,9 +26,7 @@ struct FXProviderCommand: AsyncParsableCommand {
     @OptionGroup var location: WorkspaceOptions
 
     func run() async throws {
-        try await interruptible {
-            try await cancelWhenGracefulShutdown { try await ExchangeWatch.run(in: location.workspace, serve) }
-        }
+        try await untilInterrupted { try await ExchangeWatch.run(in: location.workspace, serve) }
     }
 
     @Sendable private func serve(_ watch: ExchangeWatch) async throws {

@@ -1,0 +1,29 @@
+import ArgumentParser
+import ClearingModel
+import Commands
+import LocalCluster
+import Settlement
+import Testing
+
+/// The exit code 1 is never said of a transfer that may be booked.
+struct UnknownOutcomeTests {
+    @Test func theSameTransferIsNotFinished() throws {
+        var bank = CentralBank()
+        let owner = Participant(id: ParticipantID(104), kind: .bank, currency: 156, netDebitCap: 0)
+        func deposit(_ amount: UInt64) throws {
+            _ = try bank.begin(amount, of: owner, by: ParticipantID(30), isWithdrawal: false, on: BusinessDay(20_780))
+        }
+        try deposit(500)
+        #expect(throws: ExitCode(2)) { try deposit(500) }
+        #expect(bank.money(of: owner.id) == 500)
+        bank.behaviour.short = [104]
+        #expect(throws: CentralBank.Refusal.short(owner.id)) { try deposit(7) }
+    }
+
+    @Test func onlyFailuresBecomeUnknown() async {
+        func fail(with error: any Error) async throws { try await failingAsUnknown { throw error } }
+        await #expect(throws: ExitCode(2)) { try await fail(with: LaunchError.failed("no leader")) }
+        await #expect(throws: ExitCode(1)) { try await fail(with: ExitCode(1)) }
+        await #expect(throws: LaunchError.self) { try await fail(with: LaunchError.usage("a wrong flag")) }
+    }
+}
