@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClearingModel
 import Commands
-import LocalCluster
 import Settlement
 import Testing
 
@@ -18,12 +17,5 @@ struct UnknownOutcomeTests {
         #expect(bank.money(of: owner.id) == 500)
         bank.behaviour.short = [104]
         #expect(throws: CentralBank.Refusal.short(owner.id)) { try deposit(7) }
-    }
-
-    @Test func onlyFailuresBecomeUnknown() async {
-        func fail(with error: any Error) async throws { try await failingAsUnknown { throw error } }
-        await #expect(throws: ExitCode(2)) { try await fail(with: LaunchError.failed("no leader")) }
-        await #expect(throws: ExitCode(1)) { try await fail(with: ExitCode(1)) }
-        await #expect(throws: LaunchError.self) { try await fail(with: LaunchError.usage("a wrong flag")) }
     }
 }

@@ -82,6 +82,13 @@ package struct NetPosition: Hashable, Sendable {
     package let net: Int128
     /// What the central bank has to collect from the participant's own account.
     package let due: UInt128
+
+    package init(participant: ParticipantID, currency: UInt16, net: Int128, due: UInt128 = 0) {
+        self.participant = participant
+        self.currency = currency
+        self.net = net
+        self.due = due
+    }
 }
 
 /// Why a window cannot be settled. Then nothing of it is.

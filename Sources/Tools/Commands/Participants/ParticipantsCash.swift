@@ -9,7 +9,7 @@ import SuanpanClient
 import Text
 import Wire
 
-struct ParticipantsFund: AsyncParsableCommand {
+struct ParticipantsFund: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "fund", abstract: "Prefund a participant: deposit its money with the settlement agent.",
         discussion: """
@@ -21,10 +21,12 @@ struct ParticipantsFund: AsyncParsableCommand {
             """)
     @OptionGroup var cash: CashOptions
 
+    var isRepeated: Bool { cash.transfer != nil }
+
     func run() async throws { try await cash.run(isWithdrawal: false) }
 }
 
-struct ParticipantsWithdraw: AsyncParsableCommand {
+struct ParticipantsWithdraw: PaymentRetry {
     static let configuration = CommandConfiguration(
         commandName: "withdraw", abstract: "Withdraw a participant's money from the settlement agent.",
         discussion: """
@@ -36,6 +38,8 @@ struct ParticipantsWithdraw: AsyncParsableCommand {
               suanpan participants withdraw 25 500.00 --currency CNY
             """)
     @OptionGroup var cash: CashOptions
+
+    var isRepeated: Bool { cash.transfer != nil }
 
     func run() async throws { try await cash.run(isWithdrawal: true) }
 }
@@ -49,14 +53,6 @@ struct CashOptions: ParsableArguments {
     @Option(help: "Continue this interrupted transfer. It is booked only once.") var transfer: UInt64?
 
     func run(isWithdrawal: Bool) async throws {
-        guard let transfer else { return try await move(isWithdrawal: isWithdrawal) }
-        // An earlier command may have booked it. Whoever reads the exit code 1 would move the money again.
-        try await failingAsUnknown(advice: ". Transfer \(transfer) may be booked: keep --transfer \(transfer)") {
-            try await move(isWithdrawal: isWithdrawal)
-        }
-    }
-
-    private func move(isWithdrawal: Bool) async throws {
         if let currency { _ = try amount.minorUnits(in: currency.number, flag: "amount") }
         let workspace = location.workspace
         let reader = try Access.asRegulator(workspace)
@@ -109,14 +105,8 @@ struct CashOptions: ParsableArguments {
                     + "\(record.money) (transfer \(transfer.number))")
         case .ended(let outcome):
             // The ledger has rejected the transfer, also if it does not say now what the participant has.
-            throw refused(rejection(outcome, of: record.money, by: id, try? await reader.position(of: id)))
+            throw NotPaid(rejection(outcome, of: record.money, by: id, try? await reader.position(of: id)))
         }
-    }
-
-    /// Ends with the exit code 1, also with --transfer: the ledger has decided.
-    private func refused(_ reason: String) -> ExitCode {
-        Terminal.note("suanpan: \(reason)")
-        return ExitCode(ExitStatus.failed)
     }
 
     private func owner(_ participant: ParticipantID, among participants: [Participant]) throws(LaunchError)
@@ -159,7 +149,7 @@ struct CashOptions: ParsableArguments {
         }
         // If the ledger has lost the refusal with its disks, it could book the transfer now.
         guard known.state != .refused else {
-            throw refused(
+            throw NotPaid(
                 "transfer \(transfer) was refused, and no money has moved: leave out --transfer to begin a new one")
         }
         return known

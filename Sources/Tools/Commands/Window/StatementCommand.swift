@@ -94,13 +94,12 @@ struct ReconcileCommand: AsyncParsableCommand {
 
     func run() async throws {
         let data = try contents()
-        // Here the exit code 1 says that there are differences.
-        let participant = try await failingAsUnknown {
+        let participant = try await fromCluster {
             try await self.participant.id(in: options.location.workspace, flag: "--participant")
         }
-        let currency = try await failingAsUnknown { try await self.currency(of: participant) }
+        let currency = try await fromCluster { try await self.currency(of: participant) }
         let own = try ownPayments(data, of: participant, in: currency)
-        let result = Reconciliation(own, try await failingAsUnknown { try await options.statement(of: participant) })
+        let result = Reconciliation(own, try await fromCluster { try await options.statement(of: participant) })
         let counts = Reconciliation.Finding.Kind.allCases.map { (kind: $0.rawValue, count: result.count($0)) }
         let differences = counts.reduce(0) { $0 + $1.count }
         if json {
@@ -147,6 +146,22 @@ struct ReconcileCommand: AsyncParsableCommand {
         throw LaunchError.failed("participant \(participant) has the currency \(number), which is not in ISO 4217")
     }
 
+    private func fromCluster<Value>(_ query: () async throws -> Value) async throws -> Value {
+        do {
+            return try await query()
+        } catch let error where Self.isFailure(error) {
+            Terminal.note("suanpan: \(error)")
+            throw ExitCode(ExitStatus.unknown)
+        }
+    }
+
+    /// Whether other commands end with the exit code 1 after this error. Here, 1 says that there are differences.
+    private static func isFailure(_ error: any Error) -> Bool {
+        if let error = error as? LaunchError { return error.exitCode == ExitStatus.failed }
+        if case ClientError.misconfigured = error { return false }
+        return error is ClientError || error is SettlementError
+    }
+
     private func contents() throws -> Data {
         guard access("\(file)/", F_OK) != 0 else { throw FlagError("\(file) cannot be read: it is a directory") }
         do {
@@ -160,7 +175,9 @@ struct ReconcileCommand: AsyncParsableCommand {
         -> OwnPayments
     {
         do {
-            return try data.withUnsafeBytes { try OwnPayments(csv: $0, of: participant, currency: currency) }
+            return try data.withUnsafeBytes {
+                try OwnPayments(csv: $0, of: participant, currency: currency)
+            }
         } catch let errors as OwnPayments.Errors {
             let rest = errors.count - errors.list.count
             let lines =
