@@ -1,4 +1,3 @@
-import ClearingModel
 import Glibc
 import LocalCluster
 import Settlement

@@ -1,4 +1,3 @@
-import ClearingModel
 import Wire
 
 extension PositionReply {

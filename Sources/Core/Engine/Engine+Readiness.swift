@@ -1,5 +1,3 @@
-import ClearingModel
-
 extension Engine {
     /// Why no other node may stop yet, one line for each reason, with what to do. Empty = this node is ready: it has
     /// all its replicas, and each of them votes, has heard from a leader in this process, and has caught up.

@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// Divides a stream of bytes into frames. Only a frame that arrives in several pieces is copied.
 public struct FrameDecoder {
     @usableFromInline var pending: [UInt8] = []

@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// Appends values to an array of bytes, little endian. `WireReader` reads them back.
 public struct WireWriter: ByteSink {
     public var bytes: [UInt8] = []

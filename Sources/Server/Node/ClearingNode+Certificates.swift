@@ -1,4 +1,3 @@
-import ClearingModel
 import Dispatch
 import Engine
 import Glibc

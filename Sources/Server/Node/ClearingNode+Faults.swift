@@ -2,7 +2,6 @@ import ClearingModel
 import Engine
 import Foundation
 import NIOCore
-import TLS
 import Wire
 
 /// Injected faults, which the node reads from a file, and emulated latency between cities.

@@ -1,6 +1,5 @@
 import ClearingModel
 import Engine
-import TLS
 
 /// The page `/metrics`: what only the process knows, and then the metrics of its engine.
 extension ClearingNode {

@@ -1,7 +1,6 @@
 import ClearingModel
 import CommandSupport
 import SuanpanClient
-import TLS
 import Wire
 
 /// Makes clients for the tools. Each one uses the certificate that its work needs, from the workspace.

@@ -3,7 +3,6 @@ import ClearingModel
 import Client
 import CommandSupport
 import SuanpanClient
-import Text
 
 extension SuanpanClient {
     /// Replays the notifications of shards, from the oldest payment that they keep to where their logs end now. That

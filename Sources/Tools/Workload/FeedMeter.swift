@@ -1,4 +1,3 @@
-import ClearingModel
 import Client
 import Histogram
 import SuanpanClient

@@ -1,5 +1,4 @@
 import ClearingModel
-import Client
 import NIOCore
 import SuanpanClient
 

@@ -1,4 +1,3 @@
-import ClearingModel
 import Text
 
 /// How many payments per second a load sends, and for how long.

@@ -1,4 +1,3 @@
-import ClearingModel
 import Configuration
 import Faults
 import FoundationEssentials

@@ -1,5 +1,4 @@
 import ClearingModel
-import Raft
 
 /// How a leader ends the payments whose authorisation has timed out.
 ///

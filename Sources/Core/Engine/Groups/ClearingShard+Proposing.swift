@@ -1,5 +1,4 @@
 import ClearingModel
-import Ledger
 
 /// How a leader closes its open entry and proposes it to Raft.
 ///

@@ -1,5 +1,4 @@
 import ClearingModel
-import Ledger
 import Wire
 
 /// Settlement windows. The directory decides which window is open, and which one was settled last. Every leader writes

@@ -1,5 +1,4 @@
 import ClearingModel
-import Raft
 import Wire
 
 /// When a leader may use its clock (docs/internals/decisions/0019-timeouts-and-clocks.md).

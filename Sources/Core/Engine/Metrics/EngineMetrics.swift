@@ -1,5 +1,4 @@
 import ClearingModel
-import Ledger
 import Wire
 
 /// Counters since the start of the engine. They only grow. Values that can also fall are read from the engine itself.

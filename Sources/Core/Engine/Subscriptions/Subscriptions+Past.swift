@@ -1,6 +1,5 @@
 import ClearingModel
 import Ledger
-import LogStore
 import Raft
 import Wire
 

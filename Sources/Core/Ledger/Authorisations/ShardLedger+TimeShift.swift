@@ -1,5 +1,3 @@
-import ClearingModel
-
 extension ShardLedger {
     /// Moves every running timeout by so many microseconds (`EntryHeader.timeShift`). O(reservations + participants),
     /// but an entry has a shift only if a clock was corrected.

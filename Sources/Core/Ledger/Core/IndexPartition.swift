@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// The transaction index of one business day: extendible hashing (Fagin, Nievergelt, Pippenger, Strong, TODS 1979).
 ///
 ///     fingerprint ── top 12 bits ──► one of 64 regions ── low bits ──► page ── bits 32…37 ──► line of 4 slots

@@ -1,5 +1,3 @@
-import ClearingModel
-
 extension ShardLedger {
     /// Reconciles the available liquidity of this shard's participants with its books, in each currency:
     ///

@@ -1,4 +1,3 @@
-import ClearingModel
 import Wire
 
 /// The balance of a participant of this shard at the settlement agent. Payments never read this.

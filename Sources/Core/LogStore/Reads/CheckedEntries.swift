@@ -1,4 +1,3 @@
-import ClearingModel
 import Wire
 
 /// The whole entries that were read and checked last. Banks resubmit many payments together, so many reads may want

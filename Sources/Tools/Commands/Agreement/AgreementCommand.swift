@@ -3,7 +3,6 @@ import ClearingModel
 import CommandSupport
 import LocalCluster
 import Participants
-import SuanpanClient
 import Text
 
 struct AgreementCommand: ParsableCommand {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import Audit
-import ClearingModel
 import CommandSupport
 import Experiments
 import Glibc

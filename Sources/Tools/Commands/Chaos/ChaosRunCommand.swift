@@ -5,7 +5,6 @@ import Faults
 import Glibc
 import LocalCluster
 import ServiceLifecycle
-import Text
 
 struct ChaosRunCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

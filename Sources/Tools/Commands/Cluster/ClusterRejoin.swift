@@ -3,7 +3,6 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
-import SuanpanClient
 
 struct ClusterRejoin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

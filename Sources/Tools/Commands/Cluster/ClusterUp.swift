@@ -1,5 +1,4 @@
 import ArgumentParser
-import ClearingModel
 import CommandSupport
 import LocalCluster
 import ServiceLifecycle

@@ -1,6 +1,5 @@
 import ClearingModel
 import CommandSupport
-import Experiments
 import Foundation
 import LocalCluster
 import SuanpanClient

@@ -1,11 +1,9 @@
 import Audit
-import ClearingModel
 import CommandSupport
 import Experiments
 import Glibc
 import LocalCluster
 import Text
-import Workload
 
 extension Demo {
     /// Stops the cluster, audits its logs, and prints the result. Returns the exit code of the audit.

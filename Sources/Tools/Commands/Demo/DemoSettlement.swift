@@ -1,10 +1,8 @@
 import ClearingModel
 import CommandSupport
-import Experiments
 import LocalCluster
 import Participants
 import Settlement
-import SuanpanClient
 import Text
 import Wire
 

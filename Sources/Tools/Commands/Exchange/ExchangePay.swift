@@ -1,9 +1,7 @@
 import ArgumentParser
 import ClearingModel
-import Client
 import CommandSupport
 import LocalCluster
-import SuanpanClient
 import Text
 
 struct ExchangePay: PaymentRetry {

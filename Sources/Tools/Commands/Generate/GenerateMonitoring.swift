@@ -1,5 +1,4 @@
 import ArgumentParser
-import ClearingModel
 import Configuration
 import LocalCluster
 

@@ -1,7 +1,6 @@
 import ArgumentParser
 import ClearingModel
 import LocalCluster
-import SuanpanClient
 import Wire
 
 /// A participant on the command line: its id, name, BIC, or member id as in `CNAPS:102100099996`.

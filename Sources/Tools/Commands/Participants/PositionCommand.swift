@@ -2,7 +2,6 @@ import ArgumentParser
 import ClearingModel
 import LocalCluster
 import Settlement
-import SuanpanClient
 import Text
 import Wire
 

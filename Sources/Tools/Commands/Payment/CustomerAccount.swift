@@ -1,6 +1,4 @@
 import ArgumentParser
-import ClearingModel
-import LocalCluster
 
 /// An account of a bank's customer, as in `17:9001`. The bank is a `ParticipantOption`, so it may have a colon too.
 struct CustomerAccount: ExpressibleByArgument {

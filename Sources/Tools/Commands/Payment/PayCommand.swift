@@ -2,7 +2,6 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
-import SuanpanClient
 import Text
 
 struct PayCommand: PaymentRetry {

@@ -1,5 +1,4 @@
 import ArgumentParser
-import ClearingModel
 import LocalCluster
 import Workload
 

@@ -3,7 +3,6 @@ import ClearingModel
 import Client
 import CommandSupport
 import LocalCluster
-import SuanpanClient
 import Text
 import Wire
 

@@ -1,6 +1,5 @@
 import ArgumentParser
 import ClearingModel
-import Client
 import CommandSupport
 import LocalCluster
 import SuanpanClient

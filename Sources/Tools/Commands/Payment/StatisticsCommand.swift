@@ -3,7 +3,6 @@ import ClearingModel
 import CommandSupport
 import LocalCluster
 import Settlement
-import SuanpanClient
 import Text
 
 struct StatisticsCommand: AsyncParsableCommand {

@@ -1,6 +1,5 @@
 import ArgumentParser
 import ClearingModel
-import Client
 import Codes
 import CommandSupport
 import LocalCluster

@@ -3,7 +3,6 @@ import ClearingModel
 import CommandSupport
 import LocalCluster
 import Participants
-import SuanpanClient
 
 struct BankCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,10 +1,8 @@
 import ArgumentParser
 import ClearingModel
-import CommandSupport
 import LocalCluster
 import Participants
 import Settlement
-import SuanpanClient
 import Text
 
 struct CentralBankCommand: AsyncParsableCommand {

@@ -4,7 +4,6 @@ import Client
 import CommandSupport
 import LocalCluster
 import Participants
-import SuanpanClient
 import Text
 
 struct FXProviderCommand: AsyncParsableCommand {

@@ -1,4 +1,3 @@
-import ClearingModel
 import Reports
 import Settlement
 import Text

@@ -1,6 +1,5 @@
 import HTTP
 import LocalCluster
-import Reports
 import SuanpanClient
 import Text
 

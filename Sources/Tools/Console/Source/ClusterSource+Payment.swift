@@ -3,8 +3,6 @@ import ClearingModel
 import Client
 import CommandSupport
 import LocalCluster
-import Reports
-import SuanpanClient
 import Text
 import Wire
 

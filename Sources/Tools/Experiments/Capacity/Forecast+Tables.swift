@@ -1,6 +1,5 @@
 import ClearingModel
 import Text
-import Workload
 
 extension Forecast {
     /// A table of the forecast, for the terminal and for the report. Its title says where the figures come from.

@@ -1,6 +1,4 @@
 import Reports
-import Text
-import Workload
 
 /// What two plans are compared by.
 extension PlanRecord {

@@ -2,7 +2,6 @@ import ClearingModel
 import Faults
 import LocalCluster
 import Reports
-import Workload
 
 /// Measures a cluster's capacity.
 ///

@@ -1,4 +1,3 @@
-import ClearingModel
 import Faults
 import Glibc
 import LocalCluster

@@ -1,5 +1,4 @@
 import ClearingModel
-import Client
 import Faults
 import LocalCluster
 import SuanpanClient

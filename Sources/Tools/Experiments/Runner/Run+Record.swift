@@ -2,7 +2,6 @@ import ClearingModel
 import LocalCluster
 import ServiceLifecycle
 import SuanpanClient
-import Workload
 
 /// The end of a run.
 extension Run {

@@ -1,4 +1,3 @@
-import ClearingModel
 import LocalCluster
 
 /// Measures what the processes of a testbed, this process and the whole machine use.

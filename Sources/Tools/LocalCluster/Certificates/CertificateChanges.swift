@@ -1,7 +1,6 @@
 import ClearingModel
 import Configuration
 import Glibc
-import TLS
 import Wire
 
 /// Changes certificates while the cluster runs. After each change, the nodes reload their files.

@@ -1,4 +1,3 @@
-import ClearingModel
 import Foundation
 
 /// Serves the socket. Each connection has a thread that waits for it, and a task that does its request.

@@ -1,5 +1,4 @@
 import ClearingModel
-import SuanpanClient
 import Wire
 
 /// Starts a cluster, and waits for it.

@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// Finds out whether the logs of one shard belong to one history. They do not if some disks were lost or restored from
 /// an old image, and their nodes then continued without entries that others still have. In that case the history on a
 /// quorum is authoritative, because it answers the clients.

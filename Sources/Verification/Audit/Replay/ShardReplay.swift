@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// Replays the committed log of one shard with its model.
 final class ShardReplay {
     let log: ShardLog

@@ -1,5 +1,3 @@
-import ClearingModel
-
 extension ShardModel {
     /// docs/reference/entries.md, "The time shift".
     func shiftTimeouts(by shift: Int64) {

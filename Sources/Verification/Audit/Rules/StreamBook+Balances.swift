@@ -1,5 +1,3 @@
-import ClearingModel
-
 extension StreamBook {
     /// The money of all shards, by window and currency. Windows that some replay does not know are left out. Windows
     /// that restarts have joined have one sum.

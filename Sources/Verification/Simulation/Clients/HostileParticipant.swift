@@ -1,5 +1,4 @@
 import ClearingModel
-import Client
 
 /// An institution with a certificate of its own that tries what it must not do.
 ///

@@ -1,6 +1,5 @@
 import ClearingModel
 import Client
-import Wire
 
 /// Responds to the authorisation requests to some or all participants. How it does that changes every few seconds.
 struct SimulatedBank {

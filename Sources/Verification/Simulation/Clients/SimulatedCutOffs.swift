@@ -1,5 +1,4 @@
 import ClearingModel
-import Settlement
 import Wire
 
 /// Operators who cut off settlement windows: by hand, or by giving the cluster a schedule. They look at the state, and

@@ -1,4 +1,3 @@
-import Audit
 import ClearingModel
 
 // Checks what the log has decided about payments.

@@ -1,5 +1,3 @@
-import ClearingModel
-
 struct IndexOrder: Invariant {
     static let rule = "snapshot ≤ applied ≤ committed ≤ last"
     private(set) var tally = Tally()

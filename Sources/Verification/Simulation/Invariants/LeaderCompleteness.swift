@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// Raft figure 3. Because of log matching it is enough to check the last entry that the leader must have.
 struct LeaderCompleteness: Invariant {
     static let rule =

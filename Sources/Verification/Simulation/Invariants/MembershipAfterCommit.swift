@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// Without this rule, two leaders could change the membership independently. Their quorums might then not overlap.
 struct MembershipAfterCommit: Invariant {
     static let rule =

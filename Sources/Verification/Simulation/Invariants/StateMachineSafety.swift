@@ -1,5 +1,3 @@
-import ClearingModel
-
 /// Raft figure 3.
 struct StateMachineSafety: Invariant {
     static let rule = "all replicas apply the same entry at an index (Raft §5.4.3)"
