@@ -30,7 +30,7 @@ extension RealProcesses {
         #expect(events.contains(" 200 ") && events.contains("text/event-stream"), "\(events.prefix(300))")
 
         try eventually("the trace of the payment") {
-            let trace = try page.fetch("GET", "/payment/\(payment.id)") { $0.contains("credited") }
+            let trace = try page.fetch("GET", "/payment/\(payment.id)") { $0.contains("</table>") }
             return trace.contains("accepted") && trace.contains("nodes 1, 2, 3") && !trace.contains("unknown")
         }
 

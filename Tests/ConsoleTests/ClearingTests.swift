@@ -1,4 +1,5 @@
 import ClearingModel
+import Client
 import Console
 import LocalCluster
 import Reports
@@ -15,9 +16,15 @@ struct ClearingTests {
         var totals = [Self.cny, Self.jpy].map { SettlementRow(participant: .none, currency: $0) }
         (totals[0].debitCount, totals[0].debits, totals[0].due) = (14_870, 123_456_789, 520_000)
         (totals[1].debitCount, totals[1].debits) = (3, 7_750)
-        snapshot.windows = [.init(number: 12, state: "open"), .init(number: 11, state: "settled", totals: totals)]
+        snapshot.windows = [(WindowID(12), "open"), (WindowID(11), "settled")]
+        snapshot.totals = [WindowID(11): totals]
         snapshot.nets = [net(1_017, Self.cny, -520_000), net(2, Self.cny, 520_000)]
-        snapshot.liquidity = [.init(participant: 1_017, currency: Self.cny, available: 100_000, opening: 500_000)]
+        snapshot.positions = [
+            PositionReply(
+                participant: ParticipantID(1_017), shard: ShardID(1), status: nil, currency: Self.cny, applied: .zero,
+                directoryVersion: DirectoryVersion(1), settled: -50_000, prefunded: 150_000, netDebitCap: 400_000,
+                available: 100_000, rows: [])
+        ]
         return snapshot
     }
 
@@ -47,7 +54,7 @@ struct ClearingTests {
             net(5, Self.cny, -400), net(6, Self.jpy, 0),
         ]
         var snapshot = snapshot
-        snapshot.liquidity = []
+        snapshot.positions = []
         snapshot.nets = all.extremes(count: 1)
         #expect(snapshot.nets.map(\.participant.rawValue) == [3, 2, 4, 1])
         let html = snapshot.markup.html
@@ -58,7 +65,7 @@ struct ClearingTests {
 
     @Test func namesAreEscaped() {
         var snapshot = snapshot
-        snapshot.names = [1_017: "杭州银行", 2: "<script>'&"]
+        snapshot.names = [ParticipantID(1_017): "杭州银行", ParticipantID(2): "<script>'&"]
         let html = snapshot.markup.html
         #expect(PageTags(html).problems == [])
         #expect(html.contains("<bdi>杭州银行</bdi>") && html.contains("<bdi>&lt;script&gt;&#39;&amp;</bdi>"))
@@ -81,13 +88,18 @@ struct ClearingTests {
 }
 
 struct TraceTests {
-    @Test func aTraceSaysWhatToDo() {
-        let trace = PaymentTrace(
-            headline: "insufficientFunds (AM04)", mark: .bad, advice: "Pay less, or later.",
-            facts: [("debtor", "<17>")])
-        let html = trace.markup.html
-        #expect(PageTags(html).problems == [])
-        #expect(html.contains("<span class='bad'>✕ insufficientFunds (AM04)</span>"))
-        #expect(html.contains("Pay less, or later.") && html.contains("&lt;17&gt;"))
+    @Test func aTraceSaysWhatToDo() throws {
+        let id = try #require(TransactionID("104-7-20261123-42"))
+        func html(_ result: RecordResult) -> String {
+            PaymentReport(id, result, isRepeated: true, in: Workspace()).markup(facts: [("debtor", "<17>")]).html
+        }
+        let decision = Decision(
+            outcome: .insufficientFunds, status: .decided, slot: 0, window: WindowID(1), index: LogIndex(7),
+            shard: ShardID(1), ledgerTime: WallTime(1))
+        let rejected = html(.decided(decision))
+        #expect(PageTags(rejected).problems == [])
+        #expect(rejected.contains("<span class='bad'>✕ insufficientFunds (AM04") && rejected.contains("&lt;17&gt;"))
+        let unknown = html(.unknown)
+        #expect(unknown.contains("<span class='doubt'>? unknown") && unknown.contains("<p>it may have been accepted"))
     }
 }

@@ -87,8 +87,8 @@ final class ScriptedCluster: ConsoleSource {
 
     func clearing() throws -> ClearingSnapshot { try call("clearing") { _ in ClearingSnapshot() } }
 
-    func payment(_ id: TransactionID) throws -> PaymentTrace {
-        try call("payment") { _ in PaymentTrace(headline: "trace of \(id)", mark: .good, advice: nil, facts: []) }
+    func payment(_ id: TransactionID) throws -> Markup {
+        try call("payment") { _ in "trace of \(id.description)" }
     }
 
     func preview(_ fault: Fault) throws -> [String] { try call("preview") { _ in ["\(fault.kind) breaks shard 1"] } }

@@ -2,7 +2,7 @@ import Foundation
 import LocalCluster
 import Testing
 
-/// What `cluster status` shows, with and without `--watch`.
+/// What `cluster status` shows.
 struct ClusterTableTests {
     private let here = Workspace()
 
@@ -63,8 +63,6 @@ struct ClusterTableTests {
         let workspace = Workspace(path: "/srv/pay")
         #expect(status.table(in: workspace).hasSuffix("\nin sync  the directory and shards 1 2\nbanks    \(text)\n"))
         #expect(status.table(in: workspace, everyShard: true).hasSuffix("\nbanks  \(text)\n"))
-        var screen = ClusterScreen()
-        #expect(screen.text(status, at: 1, in: workspace).hasSuffix("\nbanks    \(text)\n"))
     }
 
     @Test func theCPULimitHasARow() throws {
@@ -85,40 +83,9 @@ struct ClusterTableTests {
         #expect(status.table(in: here).contains("Llanfairpwl…  Llanfairpwl…"))
     }
 
-    @Test func theScreenShowsWhatHappenedSinceTheLastPoll() throws {
-        var status = try ClusterStatus.sample(shards: 12)
-        var screen = ClusterScreen()
-        _ = screen.text(status, at: 1_000_000_000, in: here)
-        status.nodes[0].accepted = 24_000
-        status.nodes[1].accepted = 22_000
-        status.nodes[1].lag = 2
-        status.nodes[2].accepted = 26_892
-        let text = """
-            healthy: 39 of 39 replicas in sync
-
-            node  site        state      TPS  lag  free GiB  leads
-               1  Beijing-A   running  12000    0     100.0  directory 3 6 9 12
-               2  Shanghai-A  running  11000    2     100.0  1 4 7 10
-               3  Shenzhen-A  running  13446    0     100.0  2 5 8 11
-             all  3 nodes              36446
-
-            in sync  the directory and shards 1-12
-
-            """
-        let second = screen.text(status, at: 3_000_000_000, in: here)
-        #expect(second == text)
-        // A node that was started again counts from 0.
-        status.nodes[0].accepted = 500
-        let third = screen.text(status, at: 4_000_000_000, in: here)
-        #expect(third.contains("running  500 "), "\(third)")
-    }
-
     @Test func aLargeClusterFitsTheScreen() throws {
         var status = try ClusterStatus.sample(nodes: 12, shards: 256)
-        for node in [2, 3] {
-            status.stop(node)
-            status.nodes[node - 1].lag = 1_250_000
-        }
+        for node in [2, 3] { status.stop(node) }
         status.directory.leader = nil
         for place in status.shards.indices {
             switch status.shards[place].replicas[0] {
@@ -130,48 +97,20 @@ struct ClusterTableTests {
         let advice = "start the other nodes, or repair the network"
         try status.putOut(1, of: Array(stride(from: 0, to: 256, by: 12)), why: "it has no leader", advice: advice)
         try status.putOut(4, of: Array(stride(from: 1, to: 256, by: 12)), why: "it has no leader", advice: advice)
-        let text = """
+        let health = """
             down: the directory and 43 shards cannot clear payments
             nodes 2, 3 are stopped: suanpan cluster restart 2,3
             nodes 1, 4 are not voting in the directory and 43 shards
               it has no leader: start the other nodes, or repair the network
-
-            node  site        state    TPS      lag  free GiB  leads
-               1  Beijing-A   running    -        0     100.0  -
-               2  Shanghai-A  stopped    -  1250000         -  -
-               3  Shenzhen-A  stopped    -  1250000         -  -
-               4  Beijing-A   running    -        0     100.0  44 shards
-               5  Shanghai-A  running    -        0     100.0  22 shards
-               6  Shenzhen-A  running    -        0     100.0  21 shards
-               7  Beijing-A   running    -        0     100.0  21 shards
-               8  Shanghai-A  running    -        0     100.0  21 shards
-               9  Shenzhen-A  running    -        0     100.0  21 shards
-              10  Beijing-A   running    -        0     100.0  21 shards
-              11  Shanghai-A  running    -        0     100.0  21 shards
-              12  Shenzhen-A  running    -        0     100.0  21 shards
-             all  12 nodes               -
-
+            """
+        let states = """
             no leader         the directory and 43 shards
             under-replicated  43 shards
             in sync           170 shards
 
             """
-        var screen = ClusterScreen()
-        let shown = screen.text(status, at: 1, in: here)
-        #expect(shown == text)
+        let shown = status.table(in: here)
+        #expect(shown.hasPrefix(health) && shown.hasSuffix(states) && shown.contains("running  44 shards\n"))
         expectToFit(shown, rows: 24)
-    }
-
-    @Test func nodesWithAProblemComeFirstIfThereAreTooMany() throws {
-        var status = try ClusterStatus.sample(nodes: 64, shards: 256)
-        status.stop(50)
-        for node in 20..<30 {
-            try status.putOut(node, of: [node - 1], why: "its disk is full", advice: "free space on node \(node)")
-        }
-        var screen = ClusterScreen()
-        let text = screen.text(status, at: 1, in: here)
-        expectToFit(text, rows: 24)
-        #expect(text.contains("\n  50  Shanghai-A  stopped ") && text.contains("\n all  64 nodes "), "\(text)")
-        #expect(text.contains("\nmore: suanpan cluster status\n"), "\(text)")
     }
 }

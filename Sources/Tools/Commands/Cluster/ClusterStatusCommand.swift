@@ -2,16 +2,12 @@ import ArgumentParser
 import ClearingModel
 import CommandSupport
 import LocalCluster
-import SuanpanClient
 import Text
 
 struct ClusterStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status", abstract: "Show the health of the cluster, its nodes and its shards.",
         discussion: """
-            --watch shows each node's throughput (TPS) and free disk space. 'lag' is the replication lag of its \
-            slowest replica, in log entries.
-
             Exit codes: 0 healthy (all replicas in sync, no blocker), 4 degraded (a replica is not voting, or some \
             money cannot move), 5 down (some shards cannot clear payments).
 
@@ -49,7 +45,7 @@ struct ClusterStatusCommand: AsyncParsableCommand {
                 return false
             }
         }
-        output.render(status, text: Self.coloured(status.table(in: workspace, everyShard: shards)))
+        output.render(status, text: table(status))
         switch status.health.level {
         case .healthy: break
         case .degraded: throw ExitCode(ExitStatus.degraded)
@@ -58,16 +54,10 @@ struct ClusterStatusCommand: AsyncParsableCommand {
     }
 
     private func showEverySecond(_ topology: ClusterTopology) async throws {
-        var screen = ClusterScreen()
         do {
             while !Terminal.isReaderGone {
                 let status = try await location.workspace.status(topology)
-                if output.json {
-                    Terminal.out(JSON.text(status))
-                } else {
-                    Terminal.redraw(
-                        Self.coloured(screen.text(status, at: Clocks.monotonic().rawValue, in: location.workspace)))
-                }
+                if output.json { Terminal.out(JSON.text(status)) } else { Terminal.redraw(table(status)) }
                 try await Task.sleep(for: .seconds(1))
             }
         } catch is CancellationError {
@@ -75,5 +65,8 @@ struct ClusterStatusCommand: AsyncParsableCommand {
         }
     }
 
-    private static func coloured(_ text: String) -> String { Terminal.hasColours ? text.coloured(colours) : text }
+    private func table(_ status: ClusterStatus) -> String {
+        let text = status.table(in: location.workspace, everyShard: shards)
+        return Terminal.hasColours ? text.coloured(Self.colours) : text
+    }
 }

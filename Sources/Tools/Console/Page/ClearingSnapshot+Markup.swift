@@ -1,3 +1,4 @@
+import ClearingModel
 import Reports
 import Settlement
 import Text
@@ -7,14 +8,14 @@ extension ClearingSnapshot {
     /// The windows and the largest participants, without a heading. Each currency has its own tables and scales.
     package var markup: Markup {
         guard !windows.isEmpty else { return "<p class='soft'>No settlement window is known yet.</p>\n" }
-        let tables = liquidity.byCurrency(\.currency).map(liquidityTable) + nets.byCurrency(\.currency).map(netTable)
+        let tables = positions.byCurrency(\.currency).map(liquidityTable) + nets.byCurrency(\.currency).map(netTable)
         return "<div class='tables'>\n\(windowTable)\(tables)</div>\n"
     }
 
     private var windowTable: Markup {
         let rows = windows.flatMap { window -> [Markup] in
-            figures(of: window).enumerated().map { index, cells -> Markup in
-                let (number, state) = index == 0 ? (window.number.grouped, window.state) : ("", "")
+            figures(of: window.id).enumerated().map { index, cells -> Markup in
+                let (number, state) = index == 0 ? (window.id.rawValue.grouped, window.state) : ("", "")
                 return "<tr><td>\(number)</td><td>\(state)</td>\(cells)</tr>\n"
             }
         }
@@ -27,8 +28,8 @@ extension ClearingSnapshot {
     }
 
     /// The cells of one row for each currency.
-    private func figures(of window: Window) -> [Markup] {
-        guard let totals = window.totals else { return ["<td class='number' colspan='3'>not final</td>"] }
+    private func figures(of window: WindowID) -> [Markup] {
+        guard let totals = totals[window] else { return ["<td class='number' colspan='3'>not final</td>"] }
         guard !totals.isEmpty else { return ["<td class='number' colspan='3'>no payments</td>"] }
         return totals.map { total -> Markup in
             let amounts = [total.debits, total.due].map { Money($0, currency: total.currency).description }
@@ -38,9 +39,11 @@ extension ClearingSnapshot {
         }
     }
 
-    private func liquidityTable(_ group: [Liquidity]) -> Markup {
+    private func liquidityTable(_ group: [PositionReply]) -> Markup {
         let rows = group.map { one -> Markup in
-            let bar = Bars([(value: Double(one.available), look: .blue)], to: Double(one.opening))
+            // What it could pay if it had not paid or received anything since the last settlement.
+            let opening = one.settled + one.prefunded + Int128(one.netDebitCap)
+            let bar = Bars([(value: Double(one.available), look: .blue)], to: Double(opening))
             return row(one.participant, bar, Money(one.available, currency: one.currency).description)
         }
         return table("Available liquidity of the largest payers in \(Money.letters(group[0].currency))", rows)
@@ -52,16 +55,16 @@ extension ClearingSnapshot {
         let rows = group.map { one -> Markup in
             let bar = Bars([(value: Double(one.net), look: one.net < 0 ? .orange : .blue)], from: -end, to: end)
             let amount = Money(one.net.magnitude, currency: one.currency)
-            return row(one.participant.rawValue, bar, "\(one.net < 0 ? "owes" : "is owed") \(amount)")
+            return row(one.participant, bar, "\(one.net < 0 ? "owes" : "is owed") \(amount)")
         }
         return table("Net positions in \(Money.letters(group[0].currency)), last closed window", rows)
     }
 
-    private func row(_ participant: UInt32, _ bar: Bars, _ text: String) -> Markup {
+    private func row(_ participant: ParticipantID, _ bar: Bars, _ text: String) -> Markup {
         // <bdi> keeps a name in a right-to-left script from reordering the text around it.
-        let name: Markup = names[participant].map { " <bdi>\($0)</bdi>" } ?? ""
+        let name: Markup = " <bdi>\(names[participant] ?? "")</bdi>"
         return """
-            <tr><td class='participant'><span class='soft'>\(String(participant))</span>\(name)</td>\
+            <tr><td class='participant'><span class='soft'>\(participant.description)</span>\(name)</td>\
             <td>\(bar.markup)</td><td class='number'>\(text)</td></tr>
 
             """

@@ -2,22 +2,6 @@ import LocalCluster
 import Reports
 import Wire
 
-/// The links with an injected partition.
-struct PartitionedLinks {
-    private let cut: Set<[UInt32]>
-    /// The nodes that reach no other node.
-    private(set) var isolated: Set<UInt32> = []
-
-    init(_ faults: [ActiveFault], between nodes: [UInt32]) {
-        cut = faults.partitionedLinks
-        guard !cut.isEmpty else { return }
-        let lost = nodes.filter { node in nodes.allSatisfy { $0 == node || isPartitioned(node, $0) } }
-        isolated = Set(lost)
-    }
-
-    func isPartitioned(_ one: UInt32, _ other: UInt32) -> Bool { cut.contains([one, other]) }
-}
-
 extension ClusterMap {
     /// The lines of more cities would hide the texts.
     private static let mostCitiesWithTexts = 6
@@ -33,25 +17,26 @@ extension ClusterMap {
         let count = layout.cities.count
         // Lines between cities that are no neighbours cross in the middle of the ring. Their texts stand elsewhere.
         let part = second - first == 1 || second - first == count - 1 ? 0.5 : 0.3
-        let (x, y) = (begin.x + (end.x - begin.x) * part, begin.y + (end.y - begin.y) * part)
-        let (cssClass, text) = state(one, other)
+        let place = begin + (end - begin) * part
+        let sides = [one, other].map { $0.nodes.map(\.id) }
+        let (cssClass, text) = state(sides[0], sides[1])
         let name = "\(one.name) and \(other.name)"
-        let nodes = [one, other].map { $0.nodes.map(String.init).joined(separator: ",") }.joined(separator: " ")
+        let nodes = sides.map { $0.map(String.init).joined(separator: ",") }.joined(separator: " ")
         let line: Markup = "x1='\(begin.x)' y1='\(begin.y)' x2='\(end.x)' y2='\(end.y)'"
-        let label: Markup = count > Self.mostCitiesWithTexts ? "" : "<text x='\(x)' y='\(y + 4)'>\(text)</text>"
+        let label: Markup = "<text x='\(place.x)' y='\(place.y + 4)'>\(text)</text>"
         return """
             <g class='\(cssClass)' data-key='link \(name)'\(button("data-link", nodes, name: name))>\
-            <title>\(name): \(text)</title><line class='hit' \(line)/><line \(line)/>\(label)</g>
+            <title>\(name): \(text)</title><line class='hit' \(line)/><line \(line)/>\
+            \(count > Self.mostCitiesWithTexts ? "" : label)</g>
 
             """
     }
 
-    private func state(_ one: MapLayout.City, _ other: MapLayout.City) -> (cssClass: String, text: String) {
-        let cut = one.nodes.reduce(0) { sum, node in sum + other.nodes.count { links.isPartitioned(node, $0) } }
-        let all = one.nodes.count * other.nodes.count
-        if cut == all { return (cssClass: "link partitioned", text: "partitioned") }
-        if cut > 0 { return (cssClass: "link partitioned", text: "\(cut) of \(all) links down") }
-        return (cssClass: "link", text: roundTrip(one.nodes, other.nodes).map(Readable.milliseconds) ?? "–")
+    private func state(_ ones: [UInt32], _ others: [UInt32]) -> (cssClass: String, text: String) {
+        let links = ones.flatMap { one in others.map { [one, $0] } }
+        let down = links.count(where: cut.contains)
+        guard down > 0 else { return ("link", roundTrip(ones, others).map(Readable.milliseconds) ?? "–") }
+        return ("link partitioned", down == links.count ? "partitioned" : "\(down) of \(links.count) links down")
     }
 
     /// The median over all pairs of nodes, in milliseconds. `nil` = no node knows it.
@@ -63,22 +48,20 @@ extension ClusterMap {
         return times.isEmpty ? nil : times[times.count / 2]
     }
 
+    /// Whether an injected partition leaves a node no other node to reach.
+    func isIsolated(_ node: UInt32) -> Bool {
+        !cut.isEmpty && snapshot.status.nodes.allSatisfy { $0.id == node || cut.contains([node, $0.id]) }
+    }
+
     /// The partitioned links inside a city, as lines above the nodes. A node that reaches no other node has no lines,
     /// but the text "isolated" (`problem`).
     func partitions(in city: MapLayout.City) -> [Markup] {
-        let nodes = city.nodes.filter { !links.isolated.contains($0) }
-        let positions = nodes.compactMap { node -> (node: UInt32, position: MapLayout.Point)? in
-            layout.positions[node].map { (node: node, position: $0) }
-        }
-        return positions.indices.flatMap { second -> [Markup] in
-            let end = positions[second]
-            return positions[..<second].filter { links.isPartitioned($0.node, end.node) }.map { begin -> Markup in
-                let top = min(begin.position.y, end.position.y) - MapLayout.radius - 5
-                return """
-                    <path class='bridge' \
-                    d='M\(begin.position.x) \(begin.position.y)V\(top)H\(end.position.x)V\(end.position.y)'/>
-
-                    """
+        let nodes = city.nodes.map(\.id).filter { !isIsolated($0) }
+        return nodes.flatMap { one in
+            nodes.filter { one < $0 && cut.contains([one, $0]) }.map { other -> Markup in
+                let (begin, end) = (city.position(of: one), city.position(of: other))
+                let top = min(begin.y, end.y) - MapLayout.radius - 5
+                return "<path class='bridge' d='M\(begin.x) \(begin.y)V\(top)H\(end.x)V\(end.y)'/>\n"
             }
         }
     }

@@ -1,4 +1,3 @@
-import ClearingModel
 import LocalCluster
 import Reports
 import Text
@@ -15,7 +14,8 @@ struct ClusterMap {
 
     let snapshot: ClusterSnapshot
     let isReadOnly: Bool
-    let links: PartitionedLinks
+    /// The links with an injected partition.
+    let cut: Set<[UInt32]>
     let layout: MapLayout
     /// By leader; 0 = no leader.
     private let groups: [UInt32: [ClusterStatus.Group]]
@@ -24,7 +24,7 @@ struct ClusterMap {
     init(_ snapshot: ClusterSnapshot, isReadOnly: Bool) {
         self.snapshot = snapshot
         self.isReadOnly = isReadOnly
-        links = PartitionedLinks(snapshot.faults, between: snapshot.status.nodes.map(\.id))
+        cut = snapshot.faults.partitionedLinks
         groups = Dictionary(grouping: snapshot.status.groups) { $0.leader ?? 0 }
         hasSquares = snapshot.status.shards.count <= Self.mostSquares
         // One node may lead all shards.
@@ -35,7 +35,7 @@ struct ClusterMap {
     var markup: Markup {
         let cities = layout.cities.map(region)
         return """
-            <svg class='map' viewBox='0 0 \(layout.width) \(layout.height)' role='group' aria-label='Cities and nodes'>
+            <svg class='map' viewBox='0 0 \(layout.size.x) \(layout.size.y)' role='group' aria-label='Cities and nodes'>
             \(cities)\(cityLinks)</svg>
             \(hint)
             """
@@ -51,26 +51,24 @@ struct ClusterMap {
     }
 
     private func region(of city: MapLayout.City) -> Markup {
-        let nodes = city.dataCentres.flatMap(\.nodes)
-        let labels = city.dataCentres.count > 1 ? city.dataCentres.map(label) : []
-        let button = button("data-target", "site:\(city.name)", name: city.name)
+        let labels = city.labels.map { label(of: $0.nodes, at: city.corner + $0.offset) }
+        let circles = city.nodes.map { circle(of: $0, at: city.position(of: $0.id)) }
         return """
-            <g class='city' data-key='city \(city.name)'\(button)>\
-            \(title(of: city.name, nodes))\
-            <rect x='\(city.left)' y='\(city.top)' width='\(city.width)' height='\(city.height)' rx='14'/>\
-            <text x='\(city.middle.x)' y='\(city.top + 23)'>\(city.name.shortened(to: Int(city.width / 8)))\
+            <g class='city' data-key='city \(city.name)'\(button("data-target", "site:\(city.name)", name: city.name))>\
+            \(title(of: city.name, city.nodes))\
+            <rect x='\(city.corner.x)' y='\(city.corner.y)' width='\(city.size.x)' height='\(city.size.y)' rx='14'/>\
+            <text x='\(city.middle.x)' y='\(city.corner.y + 23)'>\(city.name.shortened(to: Int(city.size.x / 8)))\
             </text></g>
-            \(labels)\(partitions(in: city))\(nodes.map(circle))
+            \(labels)\(partitions(in: city))\(circles)
             """
     }
 
-    private func label(of dataCentre: MapLayout.DataCentre) -> Markup {
-        let name = dataCentre.name
-        let button = button("data-target", "site:\(name)", name: name)
+    /// The name of the data centre with these nodes.
+    private func label(of nodes: [ClusterStatus.Node], at position: MapLayout.Point) -> Markup {
+        let name = nodes[0].dataCentre
         return """
-            <g class='centre' data-key='centre \(name)'\(button)>\
-            \(title(of: name, dataCentre.nodes))\
-            <text x='\(dataCentre.label.x)' y='\(dataCentre.label.y)'>\(name.shortened(to: 13))</text></g>
+            <g class='centre' data-key='centre \(name)'\(button("data-target", "site:\(name)", name: name))>\
+            \(title(of: name, nodes))<text x='\(position.x)' y='\(position.y)'>\(name.shortened(to: 13))</text></g>
 
             """
     }
@@ -82,12 +80,10 @@ struct ClusterMap {
 
     // MARK: - Nodes
 
-    private func circle(of node: ClusterStatus.Node) -> Markup {
-        let position = layout.positions[node.id] ?? MapLayout.Point()
+    private func circle(of node: ClusterStatus.Node, at position: MapLayout.Point) -> Markup {
         let problem = problem(of: node)
         let led = groups[node.id] ?? []
-        let shards = led.map { ShardID($0.id) }
-        let task = shards.isEmpty ? "leads no shard" : "leads \(shards.named)"
+        let task = led.isEmpty ? "leads no shard" : "leads \(led.named)"
         let name = "node \(node.id)"
         let cssClass = node.state == .running && problem != nil ? "running degraded" : node.state.rawValue
         // The shape shows the state too, for people who do not see the colour.
@@ -113,7 +109,7 @@ struct ClusterMap {
             let cssClass = group.id == 0 ? "shard directory" : "shard"
             return """
                 <rect class='\(cssClass)' x='\(x)' y='\(y)' width='7' height='7'>\
-                <title>\([ShardID(group.id)].named)</title></rect>
+                <title>\([group].named)</title></rect>
                 """
         }
         return "\(squares)"
@@ -121,8 +117,7 @@ struct ClusterMap {
 
     private func number(_ led: [ClusterStatus.Group]) -> Markup {
         let count = led.count { $0.id != 0 }
-        let unit = count == 1 ? "shard" : "shards"
-        return count == 0 ? "" : "<text y='34'>\(count) \(unit)</text>"
+        return count == 0 ? "" : "<text y='34'>\(count.counted("shard"))</text>"
     }
 
     private func caption(_ problem: String?, below led: [ClusterStatus.Group]) -> Markup {
@@ -135,7 +130,7 @@ struct ClusterMap {
     /// What is wrong with a node, in a few words; `nil` = nothing.
     private func problem(of node: ClusterStatus.Node) -> String? {
         guard node.state == .running else { return node.state.rawValue }
-        if links.isolated.contains(node.id) { return "isolated" }
+        if isIsolated(node.id) { return "isolated" }
         let faults = snapshot.faults.faults(of: node.id)
         if faults.disk.stalls { return "stalled disk" }
         if !faults.disk.isClear { return "disk fault" }

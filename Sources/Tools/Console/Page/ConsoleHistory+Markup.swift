@@ -51,8 +51,8 @@ extension ConsoleHistory {
     }
 
     private func failoverChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
-        let points = failovers.map { Series.Point($0.time - now, $0.milliseconds) }
-        let longest = failovers.map(\.milliseconds).max()
+        let points = failovers.sorted { $0.key < $1.key }.map { Series.Point($0.key - now, $0.value) }
+        let longest = failovers.values.max()
         let name = "longest: \(longest.map(Readable.milliseconds) ?? "none")"
         return TimeChart(
             "Failover time", [.init(name, .spikes, points)], on: axis,
@@ -61,9 +61,7 @@ extension ConsoleHistory {
 
     private func queueChart(_ now: Double, _ axis: TimeAxis) -> TimeChart {
         let line = series("queued", .area, now, Readable.whole) { Double($0.queued) }
-        return TimeChart(
-            "Queued payments", [line], on: axis, scale: .steady(to: line.highest),
-            text: Readable.whole)
+        return TimeChart("Queued payments", [line], on: axis, scale: .steady(to: line.highest), text: Readable.whole)
     }
 
     /// A value of each slot. The name shows the latest one.

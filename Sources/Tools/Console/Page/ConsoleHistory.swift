@@ -15,18 +15,12 @@ package struct ConsoleHistory: Sendable {
         fileprivate(set) var time = 0.0
         fileprivate var seconds = 0.0
         fileprivate var accepted: UInt64 = 0
-        fileprivate(set) var commits = LatencyHistogram()
-        fileprivate(set) var syncs = LatencyHistogram()
+        fileprivate(set) var commits = LatencyHistogram(limits: [], counts: [])
+        fileprivate(set) var syncs = LatencyHistogram(limits: [], counts: [])
         /// The most payments that waited for their decision.
         fileprivate(set) var queued = 0
 
         var acceptedPerSecond: Double? { seconds > 0 ? Double(accepted) / seconds : nil }
-    }
-
-    /// The time until a shard had a new leader.
-    struct Failover: Sendable {
-        let time: Double
-        fileprivate(set) var milliseconds: Double
     }
 
     struct PastFault: Sendable {
@@ -42,8 +36,8 @@ package struct ConsoleHistory: Sendable {
     private static let nanosecondsInSlot: UInt64 = 2_000_000_000
 
     private(set) var slots: [Slot] = []
-    /// The longest failover of each second. An average would hide one of 40 ms.
-    private(set) var failovers: [Failover] = []
+    /// The longest failover of each second, in milliseconds. An average would hide one of 40 ms.
+    private(set) var failovers: [Double: Double] = [:]
     private(set) var faults: [PastFault] = []
     /// The last status of each node.
     private var lastStatus: [UInt32: ClusterStatus.Node] = [:]
@@ -92,12 +86,8 @@ package struct ConsoleHistory: Sendable {
         for group in status.groups {
             guard let milliseconds = group.failoverMs, failoverTerms[group.id] != group.term else { continue }
             failoverTerms[group.id] = group.term
-            if isFirst { continue }
-            if let latest = failovers.last, Int(latest.time) == Int(now) {
-                failovers[failovers.count - 1].milliseconds = max(latest.milliseconds, milliseconds)
-            } else {
-                failovers.append(Failover(time: now, milliseconds: milliseconds))
-            }
+            let second = now.rounded(.down)
+            if !isFirst { failovers[second] = max(failovers[second] ?? 0, milliseconds) }
         }
     }
 
@@ -115,7 +105,7 @@ package struct ConsoleHistory: Sendable {
 
     private mutating func forget(before time: Double) {
         slots.removeAll { $0.time < time }
-        failovers.removeAll { $0.time < time }
+        failovers = failovers.filter { $0.key >= time }
         faults.removeAll { fault in fault.end.map { $0 < time } ?? false }
     }
 }

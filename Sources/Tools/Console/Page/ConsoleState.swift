@@ -50,7 +50,7 @@ package struct ConsoleState: Sendable {
             (name: "health", markup: "\(top)\(news)"),
             (name: "faults", markup: FaultBar(faults: snapshot?.faults ?? [], isReadOnly: isReadOnly).markup),
             (name: "map", markup: draw { ClusterMap($0, isReadOnly: isReadOnly).markup }),
-            (name: "shards", markup: draw { ShardTable($0.status).markup }),
+            (name: "shards", markup: draw { ShardTable(status: $0.status).markup }),
             (name: "charts", markup: draw { _ in history.markup }),
             (name: "clearing", markup: windows),
         ]

@@ -1,13 +1,10 @@
 import Wire
 
-/// A histogram of latencies, such as those of syncs.
-struct LatencyHistogram: Sendable {
-    /// Upper bounds of the buckets, in milliseconds. One more bucket follows, without a bound.
-    private var limits: [Double] = []
-    private var counts: [UInt64] = []
+typealias LatencyHistogram = NodeStatus.Speed.Times
 
+extension LatencyHistogram {
     /// Adds the samples of a node between two polls. A node that was started in between counts from 0.
-    mutating func add(_ now: NodeStatus.Speed.Times, since earlier: NodeStatus.Speed.Times) {
+    mutating func add(_ now: Self, since earlier: Self) {
         if counts.isEmpty { (limits, counts) = (now.limits, now.counts.map { _ in 0 }) }
         // Nodes of different versions may have different buckets. Then the first node counts.
         guard now.limits == limits, now.counts.count == counts.count else { return }

@@ -7,155 +7,96 @@ import LocalCluster
 /// The places depend on what the cluster is made of, and not on its state. So nothing moves when a node fails.
 struct MapLayout {
     /// Lengths are pixels on a screen where the map is as wide as its drawing.
-    struct Point {
-        var x = 0.0
-        var y = 0.0
-    }
-
-    struct DataCentre {
-        let name: String
-        let nodes: [ClusterStatus.Node]
-        /// Where its name stands.
-        fileprivate(set) var label = Point()
-
-        fileprivate var columns: Int {
-            nodes.count <= 4 ? nodes.count : Int(Double(nodes.count).squareRoot().rounded(.up))
-        }
-        fileprivate var rows: Int { (nodes.count + columns - 1) / columns }
-    }
+    typealias Point = SIMD2<Double>
 
     struct City {
         let name: String
-        fileprivate(set) var dataCentres: [DataCentre]
-        fileprivate(set) var middle = Point()
-        fileprivate(set) var width = 0.0
-        fileprivate(set) var height = 0.0
+        let nodes: [ClusterStatus.Node]
+        /// Where the names of its data centres stand, from its corner. A single data centre is not named.
+        private(set) var labels: [(nodes: [ClusterStatus.Node], offset: Point)] = []
+        /// The middle of each node's circle, from its corner.
+        private var offsets: [UInt32: Point] = [:]
+        private(set) var size = Point.zero
+        fileprivate(set) var middle = Point.zero
 
-        var nodes: [UInt32] { dataCentres.flatMap(\.nodes).map(\.id) }
-        var left: Double { middle.x - width / 2 }
-        var top: Double { middle.y - height / 2 }
+        /// At the top left.
+        var corner: Point { middle - size / 2 }
+
+        fileprivate init(_ nodes: [ClusterStatus.Node], nodeHeight: Double) {
+            (name, self.nodes) = (nodes[0].city, nodes)
+            let dataCentres = nodes.grouped(by: \.dataCentre)
+            let top = titleHeight + (dataCentres.count > 1 ? labelHeight : 0)
+            var left = border
+            for nodes in dataCentres {
+                let columns = nodes.count <= 4 ? nodes.count : Int(Double(nodes.count).squareRoot().rounded(.up))
+                for (number, node) in nodes.enumerated() {
+                    let (column, row) = (Double(number % columns), Double(number / columns))
+                    offsets[node.id] = Point(left + (column + 0.5) * nodeWidth, top + row * nodeHeight + radius)
+                    size.y = max(size.y, top + (row + 1) * nodeHeight)
+                }
+                let width = Double(columns) * nodeWidth
+                if dataCentres.count > 1 { labels.append((nodes, Point(left + width / 2, top - 10))) }
+                size.x = left + width + border
+                left += width + gap
+            }
+        }
+
+        func position(of node: UInt32) -> Point { corner + offsets[node, default: .zero] }
 
         /// Where a line from the middle of the city to a point leaves the city.
         func edge(towards point: Point) -> Point {
-            let (x, y) = (point.x - middle.x, point.y - middle.y)
-            let part = min(width / 2 / max(abs(x), 1), height / 2 / max(abs(y), 1))
-            return Point(x: middle.x + x * part, y: middle.y + y * part)
+            let way = point - middle
+            return middle + way * min(size.x / 2 / max(abs(way.x), 1), size.y / 2 / max(abs(way.y), 1))
         }
-
-        fileprivate mutating func measure(nodeHeight: Double) {
-            let columns = dataCentres.reduce(0) { $0 + $1.columns }
-            let rows = dataCentres.map(\.rows).max() ?? 0
-            let gaps = Double(dataCentres.count - 1) * MapLayout.gap
-            width = Double(columns) * MapLayout.nodeWidth + gaps + 2 * MapLayout.border
-            height = MapLayout.titleHeight + labelRoom + Double(rows) * nodeHeight
-        }
-
-        /// A city with a single data centre does not name it.
-        fileprivate var labelRoom: Double { dataCentres.count > 1 ? 16 : 0 }
 
         /// Whether there is room for a link and its text between two cities.
         fileprivate func isClear(of other: City) -> Bool {
-            abs(middle.x - other.middle.x) >= (width + other.width) / 2 + 80
-                || abs(middle.y - other.middle.y) >= (height + other.height) / 2 + 48
+            let (way, touching) = (middle - other.middle, (size + other.size) / 2)
+            return abs(way.x) >= touching.x + 80 || abs(way.y) >= touching.y + 48
         }
     }
 
     /// Of the circle that stands for a node.
     static let radius = 17.0
     private static let nodeWidth = 84.0
-    private static let titleHeight = 36.0
+    private static let (titleHeight, labelHeight) = (36.0, 16.0)
     /// Between two data centres.
     private static let gap = 14.0
     private static let border = 10.0
-    /// A smaller drawing would become too large on the screen.
-    private static let least = 640.0
+    /// A narrower drawing would become too large on the screen.
+    private static let leastWidth = 640.0
 
     private(set) var cities: [City]
-    private(set) var width = 0.0
-    private(set) var height = 0.0
-    /// The middle of each node's circle.
-    private(set) var positions: [UInt32: Point] = [:]
+    private(set) var size = Point.zero
 
     /// - Parameter roomBelow: for what stands below the circle of each node.
     init(_ nodes: [ClusterStatus.Node], roomBelow: Double) {
-        cities = Self.groups(nodes, by: \.city).map { city -> City in
-            let dataCentres = Self.groups(city.nodes, by: \.dataCentre)
-            return City(name: city.name, dataCentres: dataCentres.map { DataCentre(name: $0.name, nodes: $0.nodes) })
-        }
-        let nodeHeight = 2 * Self.radius + roomBelow
-        for index in cities.indices { cities[index].measure(nodeHeight: nodeHeight) }
+        cities = nodes.grouped(by: \.city).map { City($0, nodeHeight: 2 * Self.radius + roomBelow) }
         spread()
-        centre()
-        for city in cities.indices { placeNodes(of: city, nodeHeight: nodeHeight) }
-    }
-
-    /// Groups the nodes by the name of their city or data centre. The groups are in the order of their first nodes.
-    private static func groups(
-        _ nodes: [ClusterStatus.Node], by name: (ClusterStatus.Node) -> String
-    ) -> [(name: String, nodes: [ClusterStatus.Node])] {
-        var groups: [(name: String, nodes: [ClusterStatus.Node])] = []
-        for node in nodes {
-            if let index = groups.firstIndex(where: { $0.name == name(node) }) {
-                groups[index].nodes.append(node)
-            } else {
-                groups.append((name: name(node), nodes: [node]))
-            }
-        }
-        return groups
+        // All cities move into the middle of the drawing.
+        let low = cities.map(\.corner).reduce(Point.zero, pointwiseMin)
+        let high = cities.map { $0.corner + $0.size }.reduce(Point.zero, pointwiseMax)
+        size = pointwiseMax(high - low, Point(Self.leastWidth, 0))
+        for index in cities.indices { cities[index].middle += (size - low - high) / 2 }
     }
 
     /// Puts the cities on the smallest ring on which they have room.
     private mutating func spread() {
-        let first: Double =
-            switch cities.count {
-            case 2: .pi
-            case 4: -0.75 * .pi
-            default: -0.5 * .pi
-            }
+        let first: Double = cities.count == 2 ? .pi : cities.count == 4 ? -0.75 * .pi : -0.5 * .pi
         var radius = 0.0
         repeat {
             for index in cities.indices {
                 let angle = first + 2 * .pi * Double(index) / Double(cities.count)
-                cities[index].middle = Point(x: 1.5 * radius * cos(angle), y: radius * sin(angle))
+                cities[index].middle = Point(1.5 * radius * cos(angle), radius * sin(angle))
             }
             radius += Double(5 + cities.count)
-        } while !haveRoom
+        } while !cities.indices.allSatisfy({ one in cities[..<one].allSatisfy { $0.isClear(of: cities[one]) } })
     }
+}
 
-    private var haveRoom: Bool {
-        cities.indices.allSatisfy { one in
-            cities[..<one].allSatisfy { $0.isClear(of: cities[one]) }
-        }
-    }
-
-    /// Moves all cities into the middle of the drawing.
-    private mutating func centre() {
-        let left = cities.map(\.left).min() ?? 0
-        let top = cities.map(\.top).min() ?? 0
-        let right = cities.map { $0.left + $0.width }.max() ?? 0
-        let bottom = cities.map { $0.top + $0.height }.max() ?? 0
-        width = max(right - left, Self.least)
-        height = bottom - top
-        for index in cities.indices {
-            cities[index].middle.x += (width - left - right) / 2
-            cities[index].middle.y -= top
-        }
-    }
-
-    private mutating func placeNodes(of city: Int, nodeHeight: Double) {
-        var left = cities[city].left + Self.border
-        let top = cities[city].top + Self.titleHeight + cities[city].labelRoom
-        for index in cities[city].dataCentres.indices {
-            let dataCentre = cities[city].dataCentres[index]
-            let width = Double(dataCentre.columns) * Self.nodeWidth
-            cities[city].dataCentres[index].label = Point(x: left + width / 2, y: top - 10)
-            for (number, node) in dataCentre.nodes.enumerated() {
-                let (row, column) = number.quotientAndRemainder(dividingBy: dataCentre.columns)
-                positions[node.id] = Point(
-                    x: left + (Double(column) + 0.5) * Self.nodeWidth,
-                    y: top + Double(row) * nodeHeight + Self.radius)
-            }
-            left += width + Self.gap
-        }
+extension [ClusterStatus.Node] {
+    /// The nodes of each city or data centre. The groups are in the order of their first nodes.
+    fileprivate func grouped(by name: (Element) -> String) -> [[Element]] {
+        Dictionary(grouping: self, by: name).values.sorted { $0[0].id < $1[0].id }
     }
 }

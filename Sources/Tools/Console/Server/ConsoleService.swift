@@ -62,7 +62,7 @@ struct ConsoleService: Sendable {
                     "'\(parameter)' is no transaction id: DEBTOR-INSTRUCTING-YYYYMMDD-SEQUENCE, as in 104-7-20261123-42"
                 )
             }
-            connection.send(HTTPResponse(try await source.payment(id).markup.html, as: "text/html"))
+            connection.send(HTTPResponse(try await source.payment(id).html, as: "text/html"))
         case .preview: connection.send(.json(["effects": try await source.preview(fault(of: request))]))
         case .inject:
             let before = await watch.status

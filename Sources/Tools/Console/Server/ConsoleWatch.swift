@@ -1,6 +1,6 @@
 import HTTP
 import LocalCluster
-import SuanpanClient
+import Reports
 import Text
 
 /// Polls the cluster, and sends the readers of `/events` what has changed.
@@ -19,7 +19,8 @@ actor ConsoleWatch {
     private var shown: [String: String] = [:]
     /// From the last poll. `nil` = there was none yet.
     private(set) var status: ClusterStatus?
-    private var injections: [FaultInjection] = []
+    /// The new faults, each with the last poll before it, and the time at which its effects are known.
+    private var injections: [(fault: ActiveFault, before: ClusterStatus, end: ContinuousClock.Instant)] = []
 
     init(_ source: any ConsoleSource, isReadOnly: Bool, limits: ConsoleLimits) {
         self.source = source
@@ -59,11 +60,14 @@ actor ConsoleWatch {
 
     private func poll() async {
         do {
+            let now = ContinuousClock.now
             let snapshot = try await source.snapshot()
             status = snapshot.status
             state.update(snapshot)
-            for text in injections.compactMap({ $0.text(at: snapshot) }) { state.note(text) }
-            injections.removeAll { $0.text(at: snapshot) != nil }
+            for (fault, before, end) in injections where end <= now {
+                state.note("\(fault.text): \(snapshot.status.changes(since: before))")
+            }
+            injections.removeAll { $0.end <= now }
         } catch {
             state.fail("\(error)")
         }
@@ -91,8 +95,7 @@ actor ConsoleWatch {
     ///
     /// - Parameter before: the last poll before the fault.
     func injected(_ fault: ActiveFault, before: ClusterStatus?) {
-        let end = Clocks.monotonic().rawValue + UInt64(limits.elections / .nanoseconds(1))
-        if let before { injections.append(FaultInjection(of: fault, before: before, end: end)) }
+        if let before { injections.append((fault, before, .now + limits.elections)) }
         polls.continuation.yield()
     }
 
@@ -101,5 +104,17 @@ actor ConsoleWatch {
         // The nodes come back, and the shards may change their leaders once more.
         injections.removeAll { injection in faults.contains { $0.number == injection.fault.number } }
         polls.continuation.yield()
+    }
+}
+
+extension ClusterStatus {
+    /// For people: which shards have failed over, and which have lost their leader and have none.
+    fileprivate func changes(since before: ClusterStatus) -> String {
+        let affected = zip(before.groups, groups).filter { $0.leader != nil && $0.leader != $1.leader }.map(\.1)
+        let (moved, halted) = (affected.filter { $0.leader != nil }, affected.filter { $0.leader == nil })
+        let time = moved.compactMap(\.failoverMs).max().map { " within \(Readable.milliseconds($0))" }
+        var effects = moved.isEmpty ? [] : ["\(moved.named) failed over\(time ?? "")"]
+        if !halted.isEmpty { effects.append("\(halted.named) lost quorum") }
+        return effects.isEmpty ? "no shard lost its leader" : effects.joined(separator: ", ")
     }
 }

@@ -1,48 +1,74 @@
+import ClearingModel
+import LocalCluster
 import Settlement
+import SuanpanClient
 import Wire
 
 /// The settlement windows and the largest participants. All amounts are minor units, each with its currency.
-package struct ClearingSnapshot: Sendable, Equatable {
-    package struct Window: Sendable, Equatable {
-        package var number: UInt32
-        /// `open`, `settled`, `closing: waits for credits of shard 3` …
-        package var state: String
-        /// One for each currency. `nil` = the totals are not final yet.
-        package var totals: [SettlementRow]?
+package struct ClearingSnapshot: Sendable {
+    private static let shownWindows: UInt32 = 6
+    private static let shownParticipants = 5
 
-        package init(number: UInt32, state: String, totals: [SettlementRow]? = nil) {
-            self.number = number
-            self.state = state
-            self.totals = totals
-        }
-    }
-
-    /// How much a participant can still pay.
-    package struct Liquidity: Sendable, Equatable {
-        package var participant: UInt32
-        package var currency: UInt16
-        package var available: Int128
-        /// What it could pay if it had not paid or received anything since the last settlement.
-        package var opening: Int128
-
-        package init(participant: UInt32, currency: UInt16, available: Int128, opening: Int128) {
-            self.participant = participant
-            self.currency = currency
-            self.available = available
-            self.opening = opening
-        }
-    }
-
-    /// The open window, and the last ones. The newest comes first.
-    package var windows: [Window] = []
+    /// The open window, and the last ones. The newest comes first. A state is a text for people, such as `settled`.
+    package var windows: [(id: WindowID, state: String)] = []
+    /// For each closed window, one row for each currency.
+    package var totals: [WindowID: [SettlementRow]] = [:]
     /// The largest net positions of the last closed window.
     package var nets: [NetPosition] = []
     /// Of the largest payers.
-    package var liquidity: [Liquidity] = []
-    /// The names of these participants, if they have one. They come from outside.
-    package var names: [UInt32: String] = [:]
+    package var positions: [PositionReply] = []
+    /// They come from outside. An empty name = the participant has none.
+    package var names: [ParticipantID: String] = [:]
+    /// In each currency, the direct participants that have paid most in the last closed window.
+    private var payers: [ParticipantID]?
+    private var cluster: ClusterID?
 
     package init() {}
+
+    /// The next snapshot. The totals of a closed window never change, so the shards are queried for them only once.
+    func updated(with client: SuanpanClient) async throws -> ClearingSnapshot {
+        var next = cluster == client.topology.cluster ? self : ClearingSnapshot()
+        next.cluster = client.topology.cluster
+        try await next.pollWindows(client)
+        await next.pollParticipants(client)
+        return next
+    }
+
+    private mutating func pollWindows(_ client: SuanpanClient) async throws {
+        let status = try await WindowStatusPoll(client)
+        let open = status.directory.windows.open.rawValue
+        let ids = (0..<min(open, Self.shownWindows)).map { WindowID(open - $0) }
+        windows = ids.map { ($0, status.text(of: $0)) }
+        let closed = ids.filter { [.closed, .settled].contains(status.state(of: $0)) }
+        totals = totals.filter { closed.contains($0.key) }
+        // Each poll queries one more window, the newest first. So no poll takes long.
+        guard let id = closed.first(where: { totals[$0] == nil }), let settlement = try? await client.settlement(of: id)
+        else { return }
+        totals[id] = settlement.sums.filter { $0.debitCount > 0 || $0.due > 0 }
+        guard id == closed.first else { return }
+        nets = settlement.positions.extremes(count: Self.shownParticipants)
+        let direct = settlement.rows.filter { $0.participant.sponsor == nil && $0.debits > 0 }
+        payers = direct.byCurrency(\.currency).flatMap { rows in
+            rows.sorted { $0.debits > $1.debits }.prefix(Self.shownParticipants).map(\.participant)
+        }
+        // A name can change, so it lasts only for one window.
+        names = [:]
+    }
+
+    private mutating func pollParticipants(_ client: SuanpanClient) async {
+        // Before the first window closes, the pinned participants are known to be large.
+        let pinned = client.topology.slots.pins.prefix(Self.shownParticipants).map(\.participant)
+        positions = []
+        for payer in payers ?? pinned {
+            // If one shard does not reply, the others may not either.
+            guard let reply = try? await client.position(of: payer) else { break }
+            if reply.status != nil { positions.append(reply) }
+        }
+        // Without a reply from the directory, the ids have to do.
+        for id in nets.map(\.participant) + positions.map(\.participant) where names[id] == nil {
+            do { names[id] = try await client.profile(of: id)?.name ?? "" } catch { break }
+        }
+    }
 }
 
 extension [NetPosition] {
@@ -57,7 +83,7 @@ extension [NetPosition] {
 
 extension Array {
     /// One group for each currency, ascending. Amounts can be compared only within a group.
-    package func byCurrency(_ currency: (Element) -> UInt16) -> [[Element]] {
+    func byCurrency(_ currency: (Element) -> UInt16) -> [[Element]] {
         Dictionary(grouping: self, by: currency).sorted { $0.key < $1.key }.map(\.value)
     }
 }

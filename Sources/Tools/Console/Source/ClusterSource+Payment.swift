@@ -1,27 +1,23 @@
-import Audit
 import ClearingModel
 import Client
 import CommandSupport
 import LocalCluster
+import Reports
 import Text
 import Wire
 
-/// The trace of one payment: what 'suanpan payment' says, and what the nodes and their logs know besides.
+/// The trace of one payment: what 'suanpan payment' says, and what the nodes know besides.
 extension ClusterSource {
-    package nonisolated func payment(_ id: TransactionID) async throws -> PaymentTrace {
-        var reply: FetchReply?
+    package nonisolated func payment(_ id: TransactionID) async throws -> Markup {
+        var payment: Instruction?
         let result = try await RecordResult {
-            let fetched = try await fetch(id)
-            reply = fetched
-            return fetched.decision
+            let reply = try await fetch(id)
+            payment = reply.payment
+            return reply.decision
         }
-        let report = PaymentReport(id, result, to: reply?.payment?.creditor, isRepeated: true, in: workspace)
-        var trace = PaymentTrace(headline: report.headline, mark: .doubt, advice: report.advice, facts: [])
-        guard case .decided(let decision) = result, decision.status != .notFound else { return trace }
-        trace.headline = decision.outcomeName + (decision.outcome?.isoReason.map { " (\($0))" } ?? "")
-        if report.exitStatus != ExitStatus.unknown { trace.mark = report.exitStatus == ExitStatus.ok ? .good : .bad }
-        trace.facts = await facts(decision, reply?.payment)
-        return trace
+        let report = PaymentReport(id, result, to: payment?.creditor, isRepeated: true, in: workspace)
+        guard case .decided(let decision) = result, decision.status != .notFound else { return report.markup() }
+        return report.markup(facts: await facts(decision, payment))
     }
 
     private func fetch(_ id: TransactionID) async throws -> FetchReply {
@@ -29,45 +25,29 @@ extension ClusterSource {
     }
 
     /// The outcome is known. So no error may hide it: a fact that cannot be found is left out.
-    private func facts(_ decision: Decision, _ payment: Instruction?) async -> [PaymentTrace.Fact] {
-        var facts: [PaymentTrace.Fact] = [
-            ("decided by", "shard \(decision.shard), index \(decision.index), slot \(decision.slot)"),
-            ("ledger time", Self.text(decision.ledgerTime)),
-        ]
-        let isAccepted = decision.outcome?.isAccepted == true
-        if isAccepted { facts.append(("window", "\(decision.window)")) }
-        guard let topology = try? topology(), let reports = try? await workspace.reports() else { return facts }
-        let replicas = (reports.leader(of: decision.shard)?.shard.replicas ?? []).filter { $0.match >= decision.index }
-        if !replicas.isEmpty { facts.append(("replicated on", replicas.map { NodeID($0.node) }.sorted().named)) }
-        guard let payment, payment.kind?.isPayment == true else { return facts }
-        let home = topology.slots.home(of: payment.creditor)
+    private func facts(_ decision: Decision, _ payment: Instruction?) async -> [(name: String, text: String)] {
+        let views = (try? await workspace.reports())?.flatMap(\.shards) ?? []
+        // An earlier leader may not know yet that it is replaced.
+        let leader = views.filter { $0.id == decision.shard.rawValue && $0.isLeader }.max { $0.term < $1.term }
+        let nodes = (leader?.replicas ?? []).filter { $0.match >= decision.index }.map { NodeID($0.node) }
+        let replicas = nodes.isEmpty ? [] : [("replicated on", nodes.sorted().named)]
+        guard let payment, payment.kind?.isPayment == true, let slots = try? topology().slots else { return replicas }
         let profile = try? await query { try await $0.profile(of: payment.creditor) }
         let creditor = ParticipantNames(profile.map { [$0] } ?? []).label(payment.creditor)
-        facts.append(("amount", Money(payment.amount, currency: payment.currency).description))
-        facts.append(("creditor", "participant \(creditor) in shard \(home)"))
-        guard isAccepted else { return facts }
-        guard home != decision.shard else { return facts + [("credited", "at the same time")] }
-        // Only the log of the creditor's shard shows when the money has arrived.
-        let credit = try? await onThread { [workspace] () -> RecentLog.Credit? in
-            guard let leader = reports.leader(of: home)?.node else { return nil }
-            let deadline = ContinuousClock.now + .seconds(1)
-            let log = RecentLog(node: leader, directory: workspace.dataDirectory(leader), cluster: topology.cluster) {
-                ContinuousClock.now >= deadline
-            }
-            return log?.credit(of: decision, to: payment.creditor, in: home)
-        }
-        let time = credit.map { "\(Self.text($0.ledgerTime)), with batch \($0.batch) of shard \(decision.shard)" }
-        return facts + [("credited", time ?? "unknown: it is not in the newest part of the log")]
+        return replicas + [
+            ("amount", Money(payment.amount, currency: payment.currency).description),
+            ("creditor", "participant \(creditor) in shard \(slots.home(of: payment.creditor))"),
+        ]
     }
-
-    private static func text(_ time: WallTime) -> String { "\(time.date) \(time.timeOfDay) UTC" }
 }
 
-extension [NodeStatus] {
-    /// The leader with the highest term. An earlier one may not know yet that it is replaced.
-    fileprivate func leader(of shard: ShardID) -> (node: NodeID, shard: NodeStatus.Shard)? {
-        flatMap { node in
-            node.shards.filter { $0.id == shard.rawValue && $0.isLeader }.map { (node: NodeID(node.node), shard: $0) }
-        }.max { $0.shard.term < $1.shard.term }
+extension PaymentReport {
+    /// The outcome, what to do next, and a table of more facts.
+    package func markup(facts: [(name: String, text: String)] = []) -> Markup {
+        let isFinal = outcome != nil && exitStatus != ExitStatus.unknown
+        let mark: Mark = !isFinal ? .doubt : exitStatus == ExitStatus.ok ? .good : .bad
+        let next: Markup = advice.map { "<p>\($0)</p>\n" } ?? ""
+        let rows: [Markup] = facts.map { "<tr><td class='soft'>\($0.name)</td><td>\($0.text)</td></tr>\n" }
+        return "<p class='lead'>\(mark.around(headline))</p>\n\(next)<table>\n\(rows)</table>\n"
     }
 }

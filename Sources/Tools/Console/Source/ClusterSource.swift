@@ -16,7 +16,7 @@ package actor ClusterSource: ConsoleSource {
     /// The last topology, and the text of its file.
     private var known: (text: String, topology: ClusterTopology)?
     private var client: SuanpanClient?
-    private var windows = WindowFigures()
+    private var windows = ClearingSnapshot()
 
     package init(_ workspace: Workspace) {
         self.workspace = workspace
@@ -28,7 +28,7 @@ package actor ClusterSource: ConsoleSource {
         let text = FileStore.read(workspace.topologyFile) ?? ""
         if let known, known.text == text { return known.topology }
         let topology = try workspace.topology()
-        (known, client, windows) = ((text, topology), nil, WindowFigures())
+        (known, client) = ((text, topology), nil)
         return topology
     }
 
@@ -51,7 +51,10 @@ package actor ClusterSource: ConsoleSource {
             faults: supervisor.faults(), allowsFaults: workspace.state().allowFaults)
     }
 
-    package func clearing() async throws -> ClearingSnapshot { try await query { try await windows.snapshot($0) } }
+    package func clearing() async throws -> ClearingSnapshot {
+        windows = try await query { try await windows.updated(with: $0) }
+        return windows
+    }
 
     // MARK: - Faults
 

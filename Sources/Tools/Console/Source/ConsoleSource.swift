@@ -12,7 +12,7 @@ package protocol ConsoleSource: Sendable {
     /// The settlement windows. Called every two seconds while somebody watches.
     func clearing() async throws -> ClearingSnapshot
     /// What became of a payment. An id that does not exist has a trace too, and no error.
-    func payment(_ id: TransactionID) async throws -> PaymentTrace
+    func payment(_ id: TransactionID) async throws -> Markup
     /// The expected effects of a fault: `shards 3, 7 and 9 get another leader`. Injects nothing.
     func preview(_ fault: Fault) async throws -> [String]
     /// Injects a fault. It lasts until `heal`.
@@ -41,31 +41,5 @@ package struct ClusterSnapshot: Sendable {
         self.status = status
         self.faults = faults
         self.allowsFaults = allowsFaults
-    }
-}
-
-/// What became of a payment.
-package struct PaymentTrace: Sendable {
-    package typealias Fact = (name: String, text: String)
-
-    /// `accepted`, or `insufficientFunds (AM04)`.
-    package var headline: String
-    package var mark: Mark
-    /// What to do next; `nil` = nothing.
-    package var advice: String?
-    /// Where it was decided, which replicas have it, when the creditor got the money …
-    package var facts: [Fact]
-
-    package init(headline: String, mark: Mark, advice: String?, facts: [Fact]) {
-        self.headline = headline
-        self.mark = mark
-        self.advice = advice
-        self.facts = facts
-    }
-
-    package var markup: Markup {
-        let next: Markup = advice.map { "<p>\($0)</p>\n" } ?? ""
-        let rows: [Markup] = facts.map { "<tr><td class='soft'>\($0.name)</td><td>\($0.text)</td></tr>\n" }
-        return "<p class='lead'>\(mark.around(headline))</p>\n\(next)<table>\n\(rows)</table>\n"
     }
 }

@@ -22,7 +22,7 @@ extension ClusterStatus {
             return fit.contains { $0 != leader } && (!fit.contains(leader) || fault.deposes(leader))
         }
         guard !shards.isEmpty else { return nil }
-        return "\(ShardList(shards.map(\.id)).named) \(shards.count == 1 ? "gets" : "get") another leader"
+        return "\(shards.named) \(shards.count == 1 ? "gets" : "get") another leader"
     }
 }
 

@@ -19,22 +19,16 @@ package struct ClusterHealth: Hashable, Sendable {
     package let reasons: [String]
 
     /// The level and its reasons, each with what to do. Lines fit 80 columns, unless a command alone is longer.
-    package func text(in workspace: Workspace) -> String { lines(in: workspace).map { "\($0)\n" }.joined() }
-
-    func lines(in workspace: Workspace) -> [String] {
-        (["\(level): \(reasons[0])"] + reasons.dropFirst()).flatMap { reason in
-            workspace.words(reason).wrapped(indent: "    ")
-        }
+    package func text(in workspace: Workspace) -> String {
+        (["\(level): \(reasons[0])"] + reasons.dropFirst())
+            .flatMap { workspace.words($0).wrapped(indent: "    ") }.map { "\($0)\n" }.joined()
     }
 }
 
 extension Workspace {
     /// The words of a text. A whole command is one word: no line break splits it, so that it can be pasted. It ends at
     /// a semicolon, or at the end of the text, and gets the flag that finds the cluster.
-    ///
-    /// - Parameter flag: `nil` = `self.flag`.
-    package func words(_ text: String, flag: String? = nil) -> [String] {
-        let flag = flag ?? self.flag
+    package func words(_ text: String) -> [String] {
         var words: [String] = []
         var isCommand = false
         for word in text.split(separator: " ", omittingEmptySubsequences: false) {
@@ -62,7 +56,7 @@ extension ClusterStatus {
     private var accepted: [Node] { nodes.filter { $0.certificate == nil } }
 
     /// The shards in which some replica is not voting.
-    var underReplicated: Set<UInt16> { Set(nodes.flatMap { lost($0) }) }
+    package var underReplicated: Set<UInt16> { Set(nodes.flatMap { lost($0) }) }
 
     package var health: ClusterHealth {
         let health = healthWithoutFaults
@@ -87,20 +81,16 @@ extension ClusterStatus {
         if nodes.allSatisfy({ $0.state == .stopped }) {
             return ClusterHealth(level: .down, reasons: ["no node is running: suanpan cluster up"])
         }
-        func isDown(_ node: Node, _ state: NodeState) -> Bool {
-            node.state == state && node.disk == nil && !lost(node).isEmpty
-        }
         var reasons = certificateReasons
-        reasons += line(("is stopped", "are stopped"), "restart") { isDown($0, .stopped) }
-        reasons += line(("is paused", "are paused"), "unpause") { isDown($0, .paused) }
-        reasons += line(("is unresponsive", "are unresponsive"), "restart") { isDown($0, .unresponsive) }
-        reasons += line(("is starting", "are starting")) { isDown($0, .starting) }
-        reasons += diskReasons
-        reasons += dayReasons
-        reasons += notVotingReasons
-        reasons += line(("is catching up", "are catching up")) { $0.notVoting.isEmpty && isBehind($0) }
-        reasons += creditReasons
-        reasons += blockerReasons
+        let cures: [(NodeState, String?)] = [
+            (.stopped, "restart"), (.paused, "unpause"), (.unresponsive, "restart"), (.starting, nil),
+        ]
+        for (state, command) in cures {
+            reasons += line(state.rawValue, command) { $0.state == state && $0.disk == nil && !lost($0).isEmpty }
+        }
+        reasons += diskReasons + dayReasons + notVotingReasons
+        reasons += line("catching up") { $0.notVoting.isEmpty && isBehind($0) }
+        reasons += creditReasons + blockerReasons
         let waiting = Set(leaderless.map(\.id) + blockedShards).sorted().map { ShardID($0) }
         if !waiting.isEmpty {
             if reasons.isEmpty { reasons = ["leader election in progress: wait"] }
@@ -121,7 +111,7 @@ extension ClusterStatus {
             (withoutDay.filter { !isNew($0) }, "compare the clocks of the nodes"),
         ]
         return causes.filter { !$0.0.isEmpty }.map { groups, cause in
-            "no business day is open in \(groups.map { ShardID($0.id) }.named): \(cause)"
+            "no business day is open in \(groups.named): \(cause)"
         }
     }
 
@@ -147,13 +137,11 @@ extension ClusterStatus {
 
     /// One line for all nodes with the same problem: the nodes, and the command that fixes it. Without a command, it
     /// resolves by itself.
-    private func line(
-        _ verb: (one: String, many: String), _ command: String? = nil, where hasProblem: (Node) -> Bool
-    ) -> [String] {
+    private func line(_ problem: String, _ command: String? = nil, where hasProblem: (Node) -> Bool) -> [String] {
         let ids = accepted.filter(hasProblem).map { NodeID($0.id) }
         guard !ids.isEmpty else { return [] }
         let advice = command.map { "suanpan cluster \($0) \(ids.target)" } ?? "wait"
-        return ["\(ids.named) \(ids.count == 1 ? verb.one : verb.many): \(advice)"]
+        return ["\(ids.named) \(ids.count == 1 ? "is" : "are") \(problem): \(advice)"]
     }
 
     /// One line for each node that its peers refuse.
@@ -202,15 +190,10 @@ extension ClusterStatus {
 
     /// - Parameter reaches: whether two nodes reach each other. A node that is gone does not even reach itself.
     func warning(until end: String, _ reaches: (UInt32, UInt32) -> Bool) -> String? {
-        let shards = quorumsLost(reaches)
-        guard !shards.isEmpty else { return nil }
-        return "\(ShardList(shards).named) will have no quorum: payments wait until \(end)"
-    }
-
-    private func quorumsLost(_ reaches: (UInt32, UInt32) -> Bool) -> [UInt16] {
-        groups.filter { group in
+        let lost = groups.filter { group in
             !candidates(for: group) { _, _ in true }.isEmpty && candidates(for: group, reaches).isEmpty
-        }.map(\.id)
+        }
+        return lost.isEmpty ? nil : "\(lost.named) will have no quorum: payments wait until \(end)"
     }
 
     /// The nodes that can lead a group: those that reach a quorum of its replicas.

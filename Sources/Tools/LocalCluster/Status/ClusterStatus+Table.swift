@@ -8,14 +8,20 @@ extension ClusterStatus {
     package func table(in workspace: Workspace, everyShard: Bool = false) -> String {
         let nodeRows = nodes.map { node -> [String] in
             [
-                String(node.id), node.city.cellText, node.dataCentre.cellText,
+                String(node.id), node.city.shortened(to: 12), node.dataCentre.shortened(to: 12),
                 String(node.admin.split(separator: ":").last ?? ""), node.pid.map(String.init) ?? "-",
-                node.state.rawValue, led(by: node),
+                node.state.rawValue, ShardList(groups.filter { $0.leader == node.id }.map(\.id)).short,
             ]
+        }
+        var states = everyShard ? [] : shardStates
+        if let banks { states.append(["banks", banks.text(in: workspace)]) }
+        if let cpuLimit {
+            let seconds = Fixed(cpuLimit.throttledSeconds, 1)
+            states.append(["CPU limit", "\(cpuLimit.cpus) cores per node, throttled for \(seconds) s"])
         }
         return health.text(in: workspace) + "\n"
             + Table(["node", "city", "data centre", "admin", "pid", "state", "leads"], rows: nodeRows).text + "\n"
-            + (everyShard ? shardRows.text : "") + states(in: workspace, withShards: !everyShard).text
+            + (everyShard ? shardRows.text : "") + Table(rows: states).text
     }
 
     private var shardRows: Table {
@@ -29,13 +35,7 @@ extension ClusterStatus {
         return Table(["shard", "leader", "term", "commit", "applied", "replicas", "directory"], rows: rows, right: [1])
     }
 
-    /// One row for all shards in the same state, one for the banks, and one for the CPU limit.
-    func states(in workspace: Workspace, withShards: Bool = true) -> Table {
-        let banks = banks.map { [["banks", $0.text(in: workspace)]] } ?? []
-        let cpuLimit = cpuLimit.map { [["CPU limit", $0.text]] } ?? []
-        return Table(rows: (withShards ? shardStates : []) + banks + cpuLimit)
-    }
-
+    /// One row for all shards in the same state.
     private var shardStates: [[String]] {
         let waiting = Set(leaderless.map(\.id))
         let blocked = Set((blockers ?? []).flatMap(\.shards))
@@ -46,9 +46,6 @@ extension ClusterStatus {
         ]
         return states.filter { !$0.1.isEmpty }.map { [$0.0, ShardList(Array($0.1)).named] }
     }
-
-    /// The shards that a node leads.
-    func led(by node: Node) -> String { ShardList(groups.filter { $0.leader == node.id }.map(\.id)).short }
 }
 
 extension ClusterStatus.Banks {
@@ -57,13 +54,4 @@ extension ClusterStatus.Banks {
         guard let authorising else { return "starting" }
         return authorising == 0 ? "waiting for participants" : "authorising for \(authorising) participants"
     }
-}
-
-extension ClusterStatus.CPULimit {
-    fileprivate var text: String { "\(cpus) cores per node, throttled for \(Fixed(throttledSeconds, 1)) s" }
-}
-
-extension String {
-    /// A name for a cell of a table. A topology file may have names of any length.
-    var cellText: String { count > 12 ? "\(prefix(11))…" : self }
 }

@@ -16,6 +16,10 @@ extension [ShardID] {
     package var named: String { ShardList(map(\.rawValue)).named }
 }
 
+extension [ClusterStatus.Group] {
+    package var named: String { ShardList(map(\.id)).named }
+}
+
 /// Shards as people read them: `directory 1-4 7`.
 struct ShardList {
     /// A longer list of numbers is only counted.
