@@ -34,7 +34,7 @@ extension RealProcesses {
             return restart
         }
         let restarted = try restart.wait()
-        let states = "started: node 1\nnot restarted yet: node 2\nto continue: suanpan cluster restart 2 "
+        let states = "node 1: started\nnot restarted: node 2\nto continue: suanpan cluster restart 2 "
         #expect(restarted.code == 130 && restarted.error.contains(states), "\(restarted)")
         try goOn(cluster, after: restarted)
         try eventually("all nodes run") { try cluster.status().nodes.allSatisfy { $0.state == "running" } }
@@ -47,8 +47,7 @@ extension RealProcesses {
             down.signal(SIGINT)
             return try down.wait()
         }
-        let halves = "stopped: nodes 1, 3\nstill stopping: node 2\n"
-        #expect(stopped.code == 130 && stopped.error.contains(halves), "\(stopped)")
+        #expect(stopped.code == 130 && stopped.error.contains("to continue: suanpan cluster down"), "\(stopped)")
         try goOn(cluster, after: stopped)
         try eventually("no process is left") { cluster.processes.isEmpty }
 

@@ -47,8 +47,7 @@ import Testing
         try await workspace.create(StandInCluster.new())
         // This cluster keeps the others away from its ports, but does not use them.
         let base = try await make("b").state().nodes[0].port - 1
-        let error = #expect(throws: LaunchError.self) { try workspace.changePorts(base: 80) }
-        #expect(error?.exitCode == 64)
+        #expect(throws: FlagError.self) { try workspace.changePorts(base: 80) }
         try workspace.changePorts(base: base)
         try await cluster.run { _ in }
         let node = try workspace.state().nodes[0]

@@ -89,6 +89,30 @@ import Wire
         }
     }
 
+    @Test func nobodyTakesAClusterWhoseNodesAFaultWillStartAgain() async throws {
+        try await cluster.run { supervisor in
+            for duration in [Duration.seconds(600), nil] {
+                let fault = try await supervisor.inject(.kill(.all), for: duration, endsWithCaller: duration == nil)
+                let error = await #expect(throws: LaunchError.self) { try await workspace.purge() }
+                #expect(error?.description.contains("runs already") == true)
+                try await supervisor.end(fault)
+                #expect(try cluster.running() == [1, 2, 3])
+            }
+        }
+    }
+
+    @Test func aRestartDoesNotCountANodeThatAFaultStopsMeanwhile() async throws {
+        try await cluster.run { supervisor in
+            // The other nodes never catch up, so the restart waits.
+            let (notes, sink) = AsyncStream.makeStream(of: String.self)
+            async let started = SupervisorClient(workspace) { sink.yield($0) }.restart([NodeID(1)])
+            for await _ in notes { break }
+            _ = try await supervisor.inject(.kill(one))
+            let nodes = try await started
+            #expect(nodes.isEmpty)
+        }
+    }
+
     @Test func noFaultOutlivesItsSupervisor() async throws {
         let file = workspace.nodeFaultFile(NodeID(1))
         try await cluster.run { supervisor in

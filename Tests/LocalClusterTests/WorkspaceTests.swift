@@ -19,6 +19,14 @@ struct WorkspaceTests {
         (try? FileManager.default.attributesOfItem(atPath: path))?[.posixPermissions] as? Int
     }
 
+    @Test func aLargeFileIsReadToItsEnd() throws {
+        let path = "\(temporary.path)/large"
+        try FileStore.replace(path, with: "")
+        #expect(truncate(path, 65 << 20) == 0)
+        #expect(try FileStore.bytes(path).count == 65 << 20)
+        #expect(FileStore.freeBytes(temporary.path) ?? 0 > 0)
+    }
+
     /// Of a data directory of node 3.
     private func incarnation(_ folder: String) -> UInt32? {
         let path = "\(workspace.nodeDirectory(three))/\(folder)"

@@ -29,11 +29,9 @@ package enum Access {
         guard workspace.hasCluster else { throw LaunchError.noCluster(workspace: workspace.root) }
         let certificates = workspace.certificates
         guard certificates.participants.contains(participant) else {
-            let known = certificates.participants.map(\.description).joined(separator: ", ")
             throw LaunchError.failed(
                 "there is no certificate of participant \(participant) in \(certificates.directory): "
-                    + (known.isEmpty ? "no participant has one" : "those of \(known) are there")
-                    + ". 'suanpan participants set \(participant) --certificate\(workspace.flag)' issues one")
+                    + "'suanpan participants set \(participant) --certificate\(workspace.flag)' issues one")
         }
         return try client(workspace, Certificates.name(of: participant), timeout)
     }
@@ -63,12 +61,6 @@ package enum Access {
             }
         }
         return identities
-    }
-
-    /// The same participants, but with one certificate for all of them.
-    package static func bureau(_ workspace: Workspace) throws -> [ClientIdentity] {
-        let participants = workspace.certificates.participants
-        return participants.isEmpty ? [] : [try bureau(for: participants, workspace)]
     }
 
     /// One certificate that names all these participants, like the certificate of a service bureau.

@@ -1,5 +1,4 @@
 import ClearingModel
-import Glibc
 
 /// What a simulated wallet remembers of a code that it has issued to a payer. The code itself is random.
 package struct IssuedCode: Hashable, Sendable {
@@ -32,11 +31,8 @@ extension Workspace {
     /// `nil` = no wallet has issued this code.
     package func issuedCode(_ digits: String) throws(LaunchError) -> IssuedCode? {
         let path = codeFile(digits)
-        guard let text = FileStore.read(path) else {
-            if errno == ENOENT { return nil }
-            throw .file(path: path, action: "read", code: errno)
-        }
-        let fields = text.split(whereSeparator: \.isWhitespace)
+        guard let bytes = try FileStore.bytesIfPresent(path) else { return nil }
+        let fields = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         guard fields.count == 3, let payment = TransactionID(String(fields[0])), let account = UInt64(fields[1]),
             let acceptBy = UInt32(fields[2])
         else { throw .configuration("\(path) is damaged: the payer's wallet must make another code") }

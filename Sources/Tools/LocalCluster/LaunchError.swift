@@ -17,7 +17,7 @@ package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {
     /// One error for each node.
     case several([LaunchError])
     /// Something did not happen in time.
-    case timeout(waitingFor: String, seconds: Int, state: String)
+    case timeout(waitingFor: String, Duration, state: String)
     case failed(String)
     /// The node cannot start with what is on its disk. The command brings it back with an empty one (exit code 78).
     case mustRejoin(NodeID, why: String, command: String)
@@ -38,12 +38,14 @@ package enum LaunchError: Error, Codable, Sendable, CustomStringConvertible {
             "node \(node) cannot start, because \(why): '\(command)' brings it back"
         case .several(let errors): errors.map(\.description).joined(separator: "\n")
         case .interrupted: "interrupted"
-        case .timeout(let what, let seconds, let state): "timed out after \(seconds) s waiting for \(what): \(state)"
+        case .timeout(let what, let time, let state):
+            "timed out after \(time.components.seconds) s waiting for \(what): \(state)"
         }
     }
 
-    package static func timeout(waitingFor what: String, _ time: Duration, state: String) -> LaunchError {
-        .timeout(waitingFor: what, seconds: Int(time.components.seconds), state: state)
+    /// Runs work that fails only if a file or a flag is wrong.
+    static func configuring<Value>(_ work: () throws -> Value) throws(LaunchError) -> Value {
+        do { return try work() } catch { throw .configuration("\(error)") }
     }
 
     private static func flag(_ workspace: String) -> String { Workspace(path: workspace).flag }

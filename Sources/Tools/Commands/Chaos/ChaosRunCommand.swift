@@ -2,7 +2,6 @@ import ArgumentParser
 import CommandSupport
 import Experiments
 import Faults
-import Glibc
 import LocalCluster
 import ServiceLifecycle
 
@@ -99,9 +98,7 @@ struct ChaosRunCommand: AsyncParsableCommand {
         } else if let text = FileStore.read(file) {
             scenario = try ScenarioFile.read(text, file: file)
         } else {
-            throw FlagError(
-                "\(file) cannot be read: \(String(cString: strerror(errno))). 'suanpan chaos list' shows the built-in "
-                    + "scenarios")
+            throw FlagError("\(file) cannot be read: 'suanpan chaos list' shows the built-in scenarios")
         }
         if let rate = draw.rate { scenario.load.rate = rate }
         if unlimited { scenario.limits = [:] }

@@ -32,7 +32,7 @@ struct ClusterBanks {
             {
                 (version, known) = (newest, participants.banks.sorted())
             }
-            if let error = shift?.error {
+            if let error = shift?.state.error {
                 // For example, a shard was recovered without payments of which these banks were notified.
                 Terminal.note("new banks begin, because these have ended: \(error)")
                 (shift, reported) = (nil, nil)
@@ -43,7 +43,7 @@ struct ClusterBanks {
                 let report = ChildReport(participants: banks.count, stoppedBanks: stopped)
                 if report != reported {
                     let next = banks.isEmpty ? nil : try await begin(banks)
-                    shift?.end()
+                    shift?.task.cancel()
                     (shift, reported) = (next, report)
                     Supervisor.report(report)
                 }
@@ -54,39 +54,34 @@ struct ClusterBanks {
 
     /// Starts banks, and waits until they are subscribed to all authorisation requests.
     private func begin(_ participants: [ParticipantID]) async throws -> BankShift {
-        let shift = BankShift(try configuration(participants))
+        let state = BankShift.State()
+        var banks = try configuration(participants)
+        banks.ready = { state.isReady.store(true, ordering: .relaxed) }
+        let task = Task { [banks] in
+            do { _ = try await BankRunner.run(banks) } catch { state.failure.withLock { $0 = error } }
+        }
         // If a shard has no leader, the banks receive its authorisation requests later.
         try await waitUntil(every: .milliseconds(20), for: .seconds(10)) {
-            if let error = shift.error { throw error }
-            return shift.isReady
+            if let error = state.error { throw error }
+            return state.isReady.load(ordering: .relaxed)
         }
         Terminal.note("\(Clocks.wall().timeOfDay) UTC: \(participants.count) participants authorise payments now")
         Terminal.note(BankResult.heading)
-        return shift
+        return BankShift(state: state, task: task)
     }
 }
 
 /// Banks that run until others take over.
-private final class BankShift: Sendable {
-    private let hasBegun = Atomic<Bool>(false)
-    private let failure = Mutex<(any Error)?>(nil)
-    private let task = Mutex<Task<Void, Never>?>(nil)
-
-    init(_ configuration: BankConfiguration) {
-        var watched = configuration
-        watched.ready = { [self] in hasBegun.store(true, ordering: .relaxed) }
-        let run = Task { [self, watched] in
-            do { _ = try await BankRunner.run(watched) } catch { failure.withLock { $0 = error } }
-        }
-        task.withLock { $0 = run }
+private struct BankShift {
+    final class State: Sendable {
+        /// Whether the banks are subscribed to all authorisation requests.
+        let isReady = Atomic(false)
+        let failure = Mutex<(any Error)?>(nil)
+        /// The error with which the banks have ended; `nil` if there was none.
+        var error: (any Error)? { failure.withLock { $0 } }
     }
 
-    /// Whether the banks are subscribed to all authorisation requests.
-    var isReady: Bool { hasBegun.load(ordering: .relaxed) }
-
-    /// The banks take no more authorisation requests, and end when their last responses have results.
-    func end() { task.withLock { $0?.cancel() } }
-
-    /// The error with which the banks have ended; `nil` if there was none.
-    var error: (any Error)? { failure.withLock { $0 } }
+    let state: State
+    /// If it is cancelled, the banks take no more requests, and end when their last responses have results.
+    let task: Task<Void, Never>
 }

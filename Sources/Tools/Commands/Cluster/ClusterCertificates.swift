@@ -38,12 +38,11 @@ struct ClusterCertificates: AsyncParsableCommand {
         let workspace = location.workspace
         let cluster = try workspace.topology().cluster
         let changes = CertificateChanges(workspace) { Terminal.note($0) }
-        let changed: [String]
-        do {
-            changed = try await untilInterrupted { try await change(changes) }
-        } catch is CancellationError {
-            Terminal.note(workspace.interruption(next: (["certificates", flag] + names).joined(separator: " ")))
-            throw CancellationError()
+        let changed = try await resumable { () -> [String] in
+            if renew { return try await changes.renew(names) }
+            if revoke { try await changes.revoke(names) }
+            if newAuthority { try await changes.replaceAuthority() }
+            return names
         }
         let entries = try workspace.certificates.entries(cluster: cluster)
         let rows = entries.filter { changed.isEmpty || changed.contains($0.name) }.map(Row.init)
@@ -52,16 +51,6 @@ struct ClusterCertificates: AsyncParsableCommand {
         // After a step on other machines, the command has just said how to continue.
         if !newAuthority, let advice = try changes.unfinishedReplacement() { Terminal.note(advice) }
     }
-
-    /// Returns the names of the certificates to show; empty = all.
-    private func change(_ changes: CertificateChanges) async throws -> [String] {
-        if renew { return try await changes.renew(names) }
-        if revoke { try await changes.revoke(names) }
-        if newAuthority { try await changes.replaceAuthority() }
-        return names
-    }
-
-    private var flag: String { renew ? "--renew" : revoke ? "--revoke" : "--new-authority" }
 
     private func checkFlags() throws(FlagError) {
         guard [renew, revoke, newAuthority].count(where: { $0 }) <= 1 else {

@@ -3,6 +3,7 @@ import ClearingModel
 import CommandSupport
 import Faults
 import LocalCluster
+import Text
 
 /// `suanpan cluster …`: operates a local cluster, and injects faults.
 struct ClusterCommand: ParsableCommand {
@@ -15,18 +16,28 @@ struct ClusterCommand: ParsableCommand {
         subcommands: [
             ClusterUp.self, ClusterCreate.self, ClusterList.self, ClusterStatusCommand.self, ClusterLogs.self,
             ClusterRestart.self, ClusterRejoin.self, ClusterRecover.self, ClusterCertificates.self,
-            GenerateCommand.self,
-            ClusterDown.self, ClusterPurge.self,
+            GenerateCommand.self, ClusterDown.self, ClusterPurge.self,
         ],
         groupedSubcommands: [
             CommandGroup(
                 name: "Fault",
                 subcommands: [
                     ClusterKill.self, ClusterPause.self, ClusterUnpause.self, ClusterPowerOff.self,
-                    ClusterPartition.self,
-                    ClusterSlow.self, ClusterDisk.self, ClusterClock.self, ClusterFaults.self, ClusterHeal.self,
+                    ClusterPartition.self, ClusterSlow.self, ClusterDisk.self, ClusterClock.self,
+                    ClusterFaults.self, ClusterHeal.self,
                 ])
         ])
+}
+
+/// Like `untilInterrupted`, for a command that continues where it has stopped if the user repeats it.
+func resumable<Result: Sendable>(_ work: @escaping @Sendable () async throws -> Result) async throws -> Result {
+    do {
+        return try await untilInterrupted(work)
+    } catch is CancellationError {
+        let words = CommandLine.arguments.dropFirst().map(\.shellWord)
+        Terminal.note("to continue: suanpan \(words.joined(separator: " "))")
+        throw CancellationError()
+    }
 }
 
 extension Target {
@@ -143,8 +154,8 @@ struct ClusterRestart: AsyncParsableCommand {
         }
         let nodes = try await options.nodes()
         if allowFaults { try workspace.allowFaults() }
-        try await untilInterrupted { try await supervisor.restart(nodes) }
-        Terminal.out("restarted: \(nodes.named)")
+        let started = try await untilInterrupted { try await supervisor.restart(nodes) }
+        Terminal.out("restarted: \(started.isEmpty ? "no node" : started.named)")
     }
 }
 
@@ -166,13 +177,8 @@ struct ClusterDown: AsyncParsableCommand {
             return Terminal.out("no node was running")
         }
         do {
-            let killed = try await untilInterrupted { try await SupervisorClient(workspace).down() }
+            let killed = try await resumable { try await SupervisorClient(workspace).down() }
             if !killed.isEmpty { Terminal.note("killed, because they did not stop in time: \(killed.named)") }
-        } catch is CancellationError {
-            let stopping = try workspace.supervision()?.runningNodes ?? []
-            let stopped = try workspace.state().nodes.map(\.nodeID).filter { !stopping.contains($0) }
-            Terminal.note(workspace.interruption([("stopped", stopped), ("still stopping", stopping)], next: "down"))
-            throw CancellationError()
         } catch LaunchError.notRunning {
             // Another command has been faster.
         }

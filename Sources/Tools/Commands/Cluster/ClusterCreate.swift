@@ -3,6 +3,7 @@ import ClearingModel
 import CommandSupport
 import Configuration
 import LocalCluster
+import Logging
 import Text
 
 struct ClusterCreate: AsyncParsableCommand {
@@ -38,6 +39,8 @@ struct ClusterCreate: AsyncParsableCommand {
     }
 }
 
+extension Logger.Level: @retroactive ExpressibleByArgument {}
+
 /// The flags that describe a new cluster. `cluster up` and `cluster create` share them.
 struct NewClusterOptions: ParsableArguments {
     @Option(help: "Node processes (default 6).") var nodes: Int?
@@ -52,19 +55,8 @@ struct NewClusterOptions: ParsableArguments {
     var ports: UInt16?
     @Flag(help: "No simulated banks, and no payment needs authorisation.") var noAuthorisation = false
     @Flag(help: "Enable the injection of network, disk and clock faults.") var allowFaults = false
-    @Option(help: "The level of the nodes' logs (default info).") var logLevel: LogLevel?
+    @Option(help: "The level of the nodes' logs (default info).") var logLevel: Logger.Level?
     @Option(help: "The format of the nodes' logs (default text).") var logFormat: LogFormat?
-
-    struct LogLevel: ExpressibleByArgument {
-        static var allValueStrings: [String] { NodeFile.logLevels }
-        static var defaultCompletionKind: CompletionKind { .list(NodeFile.logLevels) }
-        let name: String
-
-        init?(argument: String) {
-            guard NodeFile.logLevels.contains(argument) else { return nil }
-            name = argument
-        }
-    }
 
     /// Whether there is a flag that an existing cluster cannot take. It can take new ports, and enable fault injection.
     var isForNewOnly: Bool {
@@ -87,8 +79,7 @@ struct NewClusterOptions: ParsableArguments {
         }
         if let ports { try plan.setPorts(base: ports) }
         return try NewCluster(
-            plan: plan, allowFaults: allowFaults, logLevel: logLevel?.name ?? "info", logFormat: logFormat ?? .text,
-            participants: participants ?? 3_000,
-            banksAuthorise: !noAuthorisation)
+            plan: plan, allowFaults: allowFaults, logLevel: (logLevel ?? .info).rawValue,
+            logFormat: logFormat ?? .text, participants: participants ?? 3_000, banksAuthorise: !noAuthorisation)
     }
 }

@@ -14,9 +14,7 @@ struct ClusterPowerOff: AsyncParsableCommand {
     @OptionGroup var options: TargetOptions
     @OptionGroup var duration: FaultOptions
 
-    func run() async throws {
-        try await duration.inject(.powerOff(options.read()), in: options.workspace)
-    }
+    func run() async throws { try await duration.inject(.powerOff(options.read()), in: options.workspace) }
 }
 
 struct ClusterDisk: AsyncParsableCommand {
@@ -67,12 +65,10 @@ struct ClusterClock: AsyncParsableCommand {
     @OptionGroup var duration: FaultOptions
 
     func run() async throws {
-        let skew: Int64
-        switch (ahead, behind) {
-        case (let time?, nil): skew = Int64(time.wholeMilliseconds)
-        case (nil, let time?): skew = -Int64(time.wholeMilliseconds)
-        default: throw FlagError("no clock skew, or two: give --ahead 3s or --behind 3s")
+        guard let time = ahead ?? behind, ahead == nil || behind == nil else {
+            throw FlagError("no clock skew, or two: give --ahead 3s or --behind 3s")
         }
+        let skew = Int64(time.wholeMilliseconds) * (ahead == nil ? -1 : 1)
         try await duration.inject(.clock(options.read(), milliseconds: skew), in: options.workspace)
     }
 }

@@ -33,20 +33,12 @@ struct ClusterRecover: AsyncParsableCommand {
         let recovery = try Recovery(
             workspace, acceptsLoss: acceptLoss, lost: lost.map { NodeID($0) }, timeout: timeout.duration,
             report: { report($0) })
-        do {
-            try await untilInterrupted {
-                if credits {
-                    return try await recovery.restartCredits { if output.json { output.render($0, text: "") } }
-                }
-                Terminal.note("looking for shards without a leader; this takes up to \(Recovery.outageSeconds) s")
-                try await recovery.recoverShards {
-                    if output.json || !$0.isEmpty { output.render($0, text: Self.table($0)) }
-                }
+        try await resumable {
+            if credits { return try await recovery.restartCredits { if output.json { output.render($0, text: "") } } }
+            Terminal.note("looking for shards without a leader; this takes up to \(Recovery.outageSeconds) s")
+            try await recovery.recoverShards {
+                if output.json || !$0.isEmpty { output.render($0, text: Self.table($0)) }
             }
-        } catch is CancellationError {
-            let flags = (credits ? " --credits" : "") + (acceptLoss ? " --accept-loss" : "")
-            Terminal.note(workspace.interruption(next: "recover" + flags))
-            throw CancellationError()
         }
     }
 

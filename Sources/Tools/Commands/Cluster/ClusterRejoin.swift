@@ -23,16 +23,7 @@ struct ClusterRejoin: AsyncParsableCommand {
     var incarnation: UInt32?
     @Option(help: "How long the whole command may take.") var timeout = DurationOption(seconds: 120)
 
-    func run() async throws {
-        let workspace = location.workspace
-        do {
-            try await untilInterrupted { try await rejoin(in: workspace) }
-        } catch is CancellationError {
-            let flags = (wipe ? " --wipe" : "") + (incarnation.map { " --incarnation \($0)" } ?? "")
-            Terminal.note(workspace.interruption(next: "rejoin \(node)\(flags)"))
-            throw CancellationError()
-        }
-    }
+    func run() async throws { try await resumable { try await rejoin(in: location.workspace) } }
 
     private func rejoin(in workspace: Workspace) async throws {
         let topology = try workspace.topology()

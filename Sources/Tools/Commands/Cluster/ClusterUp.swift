@@ -100,17 +100,13 @@ struct ClusterUp: AsyncParsableCommand {
 
     /// Ends with the command that submits a payment. Each line works as printed, also if the program is not in PATH.
     private func nextCommands() throws -> String {
-        let (program, dir) = (CommandLine.arguments[0].shellWord, location.workspace.flag)
-        func line(_ command: String) -> String { "  \(program) \(command)\(dir)" }
+        func line(_ command: String) -> String { "  \(CommandLine.arguments[0].shellWord) \(command)\(workspace.flag)" }
         let useful = (page.console ? [] : ["console"]) + ["cluster status", "cluster kill leader:1 --for 5s"]
         let place = detach ? "" : ", in another terminal"
         let last =
-            try location.workspace.state().participants == 0
+            try workspace.state().participants == 0
             ? ["List the participants\(place) ('participants import' adds some):", line("participants list")]
-            : [
-                "Send a payment\(place):",
-                line("pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY"),
-            ]
+            : ["Send a payment\(place):", line("pay --debtor 17 --creditor 2 --amount 52.00 --currency CNY")]
         return (["Useful commands:"] + (useful + ["cluster down"]).map(line) + last).joined(separator: "\n")
     }
 }

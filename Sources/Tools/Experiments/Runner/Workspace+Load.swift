@@ -17,7 +17,8 @@ extension Workspace {
         let institutions = population.instructing.map(\.participant)
         var configuration = LoadConfiguration(
             topology: try topology(),
-            identities: try asBureau ? Access.bureau(self) : Access.identities(institutions, self),
+            identities: try asBureau
+                ? Access.bureaus(for: certificates.participants, self) : Access.identities(institutions, self),
             population: population, plan: plan)
         configuration.firstDay = try await client.payableDay(of: ShardID(1))
         let running = try supervision()?.children.filter(\.isRunning) ?? []

@@ -7,6 +7,7 @@ import Wire
 package struct CertificateChanges: Sendable {
     private let workspace: Workspace
     private let progress: @Sendable (String) -> Void
+    private var certificates: Certificates { workspace.certificates }
 
     package init(_ workspace: Workspace, progress: @escaping @Sendable (String) -> Void) {
         self.workspace = workspace
@@ -20,7 +21,7 @@ package struct CertificateChanges: Sendable {
     package func renew(_ names: [String]) async throws -> [String] {
         let lock = try lockCertificates()
         defer { close(lock) }
-        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
+        let cluster = try workspace.topology().cluster
         let entries =
             try names.isEmpty
             ? certificates.renewable(certificates.entries(cluster: cluster))
@@ -35,7 +36,7 @@ package struct CertificateChanges: Sendable {
         let lock = try lockCertificates()
         defer { close(lock) }
         try requireLists()
-        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
+        let cluster = try workspace.topology().cluster
         let entries = try certificates.entries(names, cluster: cluster)
         try certificates.revoke(entries)
         let all = try certificates.entries(cluster: cluster)
@@ -53,7 +54,7 @@ package struct CertificateChanges: Sendable {
     package func replaceAuthority() async throws {
         let lock = try lockCertificates()
         defer { close(lock) }
-        let (certificates, cluster) = (workspace.certificates, try workspace.topology().cluster)
+        let cluster = try workspace.topology().cluster
         var step = try workspace.state().newAuthority ?? .add
         while true {
             try workspace.update { $0.newAuthority = step }
@@ -72,14 +73,14 @@ package struct CertificateChanges: Sendable {
     /// Says which command continues a replacement of the authority that is half done. `nil` = there is none.
     package func unfinishedReplacement() throws(LaunchError) -> String? {
         guard let step = try workspace.state().newAuthority else { return nil }
-        return "the authority is only half replaced: '\(workspace.certificates.replacement)' continues with step "
+        return "the authority is only half replaced: '\(certificates.replacement)' continues with step "
             + step.progress
     }
 
     /// Only one command changes certificates at a time. That needs no supervisor: the nodes may be elsewhere.
     private func lockCertificates() throws(LaunchError) -> Int32 {
         guard workspace.hasCluster else { throw .noCluster(workspace: workspace.root) }
-        return try workspace.lock("\(workspace.certificates.directory)/lock")
+        return try workspace.lock("\(certificates.directory)/lock")
     }
 
     // MARK: - Revoked certificates
@@ -92,23 +93,16 @@ package struct CertificateChanges: Sendable {
         }
         guard !nodes.isEmpty else { return }
         // With the new line in its file, a node does not start without the list.
-        let certificates = workspace.certificates
         if try certificates.lists() == nil { try certificates.writeLists(of: certificates.issuer()) }
-        let advice =
-            try workspace.isElsewhere()
-            ? "Copy \(certificates.revoked) to their machines. Add this line to node.yaml of each, here and there, and "
-                + "restart them"
-            : "Add this line to node.yaml of each, then type 'suanpan cluster restart \(nodes.target)\(workspace.flag)'"
         throw .configuration(
-            "\(nodes.named) would not read the revocation list. \(advice):\nrevoked: ../certificates/revoked.pem")
+            "\(nodes.named) would not read the revocation list. Add this line to node.yaml of each, and restart them. "
+                + "On other machines they also need a copy of the list:\nrevoked: ../certificates/revoked.pem")
     }
 
     /// Says what the cluster cannot do without these certificates.
     ///
     /// - Parameter all: all certificates, as they are now.
-    private func reportConsequences(
-        of revoked: [Certificates.Entry], in all: [Certificates.Entry]
-    ) async throws {
+    private func reportConsequences(of revoked: [Certificates.Entry], in all: [Certificates.Entry]) async throws {
         func remedy(_ entries: [Certificates.Entry]) -> String {
             let names = entries.map(\.name).joined(separator: " ")
             return "'suanpan cluster certificates --renew \(names)\(workspace.flag)' changes this"
@@ -139,7 +133,7 @@ package struct CertificateChanges: Sendable {
     private func activate(files: String) async throws -> Bool {
         guard try !workspace.isElsewhere() else {
             progress(
-                "copy \(files) from \(workspace.certificates.directory) to the machines that use them, and have all "
+                "copy \(files) from \(certificates.directory) to the machines that use them, and have all "
                     + "nodes reload them: systemctl reload 'suanpan-node@*'")
             return true
         }
@@ -147,13 +141,11 @@ package struct CertificateChanges: Sendable {
         return false
     }
 
+    /// Nodes that do not run read the files when they start.
     private func reloadNodes() async throws {
-        let (nodes, running) = (try workspace.state().nodes.map(\.nodeID), try workspace.supervision()?.runningNodes)
-        var waiting = running ?? []
-        let stopped = nodes.filter { !waiting.contains($0) }
-        if !stopped.isEmpty { progress("not running: \(stopped.named). Every node reads the files when it starts") }
+        var waiting = try workspace.supervision()?.runningNodes ?? []
         // They refuse to load such a certificate.
-        let refused = nodes.filter { workspace.certificates.refusal(of: $0) != nil }
+        let refused = waiting.filter { certificates.refusal(of: $0) != nil }
         if !refused.isEmpty { progress("\(refused.named): nobody accepts the certificate, so the old files stay") }
         waiting.removeAll(where: refused.contains)
         var reloads: [NodeID: Int] = [:]
@@ -161,16 +153,16 @@ package struct CertificateChanges: Sendable {
         try await waitUntil(every: .milliseconds(5), for: Supervisor.startTimeout) {
             waiting = waiting.filter((try workspace.supervision()?.runningNodes ?? []).contains)
             for report in try await workspace.reports() where waiting.contains(NodeID(report.node)) {
-                guard let certificates = report.certificates else { continue }
+                guard let loaded = report.certificates else { continue }
                 let node = NodeID(report.node)
                 guard let before = reloads[node] else {
                     // A node that responds also handles the signal. It would end a node that has only begun to start.
-                    reloads[node] = certificates.reloads
+                    reloads[node] = loaded.reloads
                     try await SupervisorClient(workspace).reloadCertificates(on: node)
                     continue
                 }
-                guard certificates.reloads > before else { continue }
-                if let error = certificates.error { errors.append("node \(node) keeps the old files: \(error)") }
+                guard loaded.reloads > before else { continue }
+                if let error = loaded.error { errors.append("node \(node) keeps the old files: \(error)") }
                 waiting.removeAll { $0 == node }
             }
             return waiting.isEmpty

@@ -1,5 +1,4 @@
 import ClearingModel
-import Glibc
 import TLS
 import Text
 import Wire
@@ -24,23 +23,14 @@ extension Certificates {
 
     /// All certificates in this directory, the authorities first.
     package func entries(cluster: ClusterID) throws(LaunchError) -> [Entry] {
-        var entries: [Entry] = []
-        var file = "\(authority), \(revoked)"
-        do {
-            let trust = try Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists())
-            for stored in try trust.inspectAuthorities() {
-                entries.append(Entry(name: "ca", holders: [], stored: stored))
-            }
-            for name in names {
-                file = certificate(name)
-                let stored = try trust.inspect(FileStore.bytes(file))
-                let holders = stored.uris.compactMap { CertificateHolder(uri: $0, cluster: cluster) }
-                entries.append(Entry(name: name, holders: holders, stored: stored))
-            }
-        } catch let error as LaunchError {
-            throw error
-        } catch {
-            throw .failed("\(file): \(error)")
+        let files = "\(authority), \(revoked)"
+        let trust = try Self.attempt(files) { try Trust(authorityPEM: FileStore.bytes(authority), revokedPEM: lists()) }
+        let authorities = try Self.attempt(files) { try trust.inspectAuthorities() }
+        var entries = authorities.map { Entry(name: "ca", holders: [], stored: $0) }
+        for name in names {
+            let stored = try Self.attempt(certificate(name)) { try trust.inspect(FileStore.bytes(certificate(name))) }
+            let holders = stored.uris.compactMap { CertificateHolder(uri: $0, cluster: cluster) }
+            entries.append(Entry(name: name, holders: holders, stored: stored))
         }
         return entries
     }
@@ -64,20 +54,15 @@ extension Certificates {
     /// The certificates with these names.
     func entries(_ names: [String], cluster: ClusterID) throws(LaunchError) -> [Entry] {
         let known = try entries(cluster: cluster).filter { !$0.holders.isEmpty }
-        var chosen: [Entry] = []
-        for name in names {
-            guard let entry = known.first(where: { $0.name == name }) else {
-                if name == "ca" { throw .usage("'ca' is the authority: --new-authority replaces it") }
-                // Another number is no mistyped word, but another participant.
-                let similar = known.filter { $0.name.filter(\.isNumber) == name.filter(\.isNumber) }
-                let meant = Spelling(name).closest(of: similar) { $0.name }
-                throw .usage(
-                    "there is no certificate '\(name)'"
-                        + (meant.map { ": did you mean '\($0.name)'?" } ?? ": '\(listing)' lists all"))
-            }
-            chosen.append(entry)
+        return try names.map { name throws(LaunchError) in
+            if let entry = known.first(where: { $0.name == name }) { return entry }
+            if name == "ca" { throw .usage("'ca' is the authority: --new-authority replaces it") }
+            // Another number is no mistyped word, but another participant.
+            let similar = known.filter { $0.name.filter(\.isNumber) == name.filter(\.isNumber) }
+            let advice = Spelling(name).closest(of: similar) { $0.name }.map { "did you mean '\($0.name)'?" }
+            let listing = "'suanpan cluster certificates\(flag)' lists all"
+            throw .usage("there is no certificate '\(name)': \(advice ?? listing)")
         }
-        return chosen
     }
 
     /// Issues new certificates with new keys to the same holders.
@@ -112,15 +97,13 @@ extension Certificates {
 
     /// The former certificates as PEM text; empty if there are none.
     private func former(_ name: String) throws(LaunchError) -> [UInt8] {
-        let file = formerFile(name)
-        return try FileStore.exists(file) ? FileStore.bytes(file) : []
+        try FileStore.bytesIfPresent(formerFile(name)) ?? []
     }
 
     /// Call this before a new certificate replaces the current one.
     func keepFormer(_ name: String) throws(LaunchError) {
-        guard FileStore.exists(certificate(name)) else { return }
-        let all = try former(name) + FileStore.bytes(certificate(name))
-        try FileStore.replace(formerFile(name), with: all)
+        guard let current = try FileStore.bytesIfPresent(certificate(name)) else { return }
+        try FileStore.replace(formerFile(name), with: former(name) + current)
     }
 
     /// Forgets the former certificates of other authorities. Nobody accepts them any more.
@@ -137,7 +120,7 @@ extension Certificates {
 
 /// A step of rotating the certificate authority. After each step, all nodes reload their files. So no node ever refuses
 /// a peer's certificate.
-enum AuthorityStep: String, Codable, Hashable, Sendable {
+enum AuthorityStep: String, Codable, CaseIterable, Sendable {
     /// `ca.pem` gets the new authority beside the old one, so that everybody accepts the certificates of both.
     case add
     /// The new authority reissues all certificates.
@@ -146,13 +129,7 @@ enum AuthorityStep: String, Codable, Hashable, Sendable {
     case remove
 
     /// `nil` after the last step.
-    var next: AuthorityStep? {
-        switch self {
-        case .add: .issue
-        case .issue: .remove
-        case .remove: nil
-        }
-    }
+    var next: AuthorityStep? { Self.allCases.drop { $0 != self }.dropFirst().first }
 }
 
 extension Certificates {
@@ -166,13 +143,10 @@ extension Certificates {
             if FileStore.exists(key(Self.newKey)), (try? issuer(key: Self.newKey)) != nil { return }
             let new = try Self.newAuthority(of: cluster)
             let text = try FileStore.bytes(authority) + new.certificatePEM
-            try FileStore.replace(
-                key(Self.newKey), with: new.stored.keyPEM, mode: 0o600)
+            try FileStore.replace(key(Self.newKey), with: new.stored.keyPEM, mode: 0o600)
             try FileStore.replace(authority, with: text)
         case .issue:
-            if FileStore.exists(key(Self.newKey)), rename(key(Self.newKey), key("ca")) != 0 {
-                throw .file(path: key("ca"), action: "replace", code: errno)
-            }
+            if FileStore.exists(key(Self.newKey)) { try FileStore.move(key(Self.newKey), to: key("ca")) }
             try renew(renewable(entries(cluster: cluster)), cluster: cluster)
         case .remove:
             let issuer = try issuer()
@@ -193,9 +167,6 @@ extension Certificates {
     /// The certificates that are accepted now, or would be if they had not expired. A revoked certificate is renewed
     /// only if somebody names it.
     func renewable(_ entries: [Entry]) -> [Entry] {
-        entries.filter { entry in
-            let isRefused = entry.stored.status == .revoked || entry.stored.status == .refused
-            return !entry.holders.isEmpty && !isRefused
-        }
+        entries.filter { !$0.holders.isEmpty && $0.stored.status != .revoked && $0.stored.status != .refused }
     }
 }

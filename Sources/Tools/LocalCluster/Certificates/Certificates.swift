@@ -1,5 +1,5 @@
-import CPlatform
 import ClearingModel
+import SuanpanClient
 import TLS
 import Text
 
@@ -101,17 +101,15 @@ extension Certificates {
 
     /// The command that replaces the authority.
     var replacement: String { "suanpan cluster certificates --new-authority\(flag)" }
-    /// The command that lists all certificates.
-    var listing: String { "suanpan cluster certificates\(flag)" }
 
-    private var flag: String {
+    var flag: String {
         Workspace(path: String(directory[..<(directory.lastIndex(of: "/") ?? directory.endIndex)])).flag
     }
 
     func issue(
         _ roles: [CertificateHolder], by issuer: CertificateAuthority, cluster: ClusterID
     ) throws(LaunchError) -> IssuedCertificate {
-        guard issuer.end > Self.now else {
+        guard issuer.end > Clocks.wall() else {
             throw .configuration(
                 "the certificate authority expired on \(issuer.end.date), so nobody accepts its certificates: "
                     + "'\(replacement)' makes another one")
@@ -122,7 +120,7 @@ extension Certificates {
     }
 
     /// The revocation lists; `nil` if there is no such file.
-    func lists() throws(LaunchError) -> [UInt8]? { try FileStore.exists(revoked) ? FileStore.bytes(revoked) : nil }
+    func lists() throws(LaunchError) -> [UInt8]? { try FileStore.bytesIfPresent(revoked) }
 
     /// Writes the revocation lists, with a new one of `issuer`.
     ///
@@ -134,7 +132,7 @@ extension Certificates {
     ) throws(LaunchError) {
         let before = try lists()
         let after = try Self.attempt("\(revoked) cannot be made") {
-            try issuer.revoke(certificates, after: before, keepsOthers: keepsOthers, at: Self.now)
+            try issuer.revoke(certificates, after: before, keepsOthers: keepsOthers, at: Clocks.wall())
         }
         try FileStore.replace(revoked, with: after)
     }
@@ -152,7 +150,6 @@ extension Certificates {
         do { return try work() } catch { throw error as? LaunchError ?? .failed("\(subject()): \(error)") }
     }
 
-    private static var now: WallTime { WallTime(suanpan_wall_microseconds()) }
     /// From now on.
-    private static var validity: CertificateValidity { CertificateValidity(from: now, days: validDays) }
+    private static var validity: CertificateValidity { CertificateValidity(from: Clocks.wall(), days: validDays) }
 }

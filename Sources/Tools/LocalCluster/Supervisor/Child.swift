@@ -141,8 +141,12 @@ package struct Supervision: Codable, Sendable {
 
     /// The nodes that have a process, paused or not.
     package var runningNodes: [NodeID] { children.filter(\.isRunning).compactMap(\.node).sorted() }
-    /// Whether all nodes have ended, and none is about to start.
-    package var isIdle: Bool { phase == .running && changes == 0 && runningNodes.isEmpty }
+    /// Whether all nodes have ended, and none is about to start. A fault that ends in time, or with its experiment,
+    /// will start its nodes again.
+    package var isIdle: Bool {
+        phase == .running && changes == 0 && runningNodes.isEmpty
+            && faults.allSatisfy { $0.nodes.isEmpty || $0.until == nil && $0.keeper == nil }
+    }
     package var isStopping: Bool { phase == .stopping || phase == .stopped }
     /// The banks that must not respond now.
     package var stoppedBanks: Set<ParticipantID> { Set(faults.flatMap(\.banks)) }

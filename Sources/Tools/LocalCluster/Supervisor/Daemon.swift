@@ -72,9 +72,7 @@ package enum Daemon {
     /// `nil` = the other side has ended.
     private static func readByte(_ descriptor: Int32) -> UInt8? {
         var byte: UInt8 = 0
-        while true {
-            let count = read(descriptor, &byte, 1)
-            if count >= 0 || errno != EINTR { return count == 1 ? byte : nil }
-        }
+        let count = try? withUnsafeMutableBytes(of: &byte) { try FileDescriptor(rawValue: descriptor).read(into: $0) }
+        return count == 1 ? byte : nil
     }
 }

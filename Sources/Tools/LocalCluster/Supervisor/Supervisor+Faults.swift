@@ -60,7 +60,7 @@ extension Supervisor {
         case .pause, .powerOff: try await pause(fault.holds)
         case .restart:
             faultTasks[fault.number] = Task {
-                await report { try await restart(nodes, overridesFaults: false) { _ in } }
+                await report { _ = try await restart(nodes, overridesFaults: false) { _ in } }
                 now.faults.removeAll { $0.number == fault.number }
                 faultTasks[fault.number] = nil
             }

@@ -52,7 +52,7 @@ extension Supervisor {
         case .down(let onlyIfIdle): return try await down(onlyIfIdle: onlyIfIdle)
         case .start(let child): return try await start(child)
         case .stop(let name): try await change { await $0.kill([name]) }
-        case .restart(let nodes): try await restart(nodes, overridesFaults: true, progress: progress)
+        case .restart(let nodes): return try await restart(nodes, overridesFaults: true, progress: progress)
         case .unpause(let nodes): return try await change { $0.unpause(nodes, progress: progress) }
         case .rejoin(let node, let wipe, let overridesFaults, let timeout):
             return try await rejoin(node, wipe: wipe, overridesFaults: overridesFaults, timeout, progress: progress)

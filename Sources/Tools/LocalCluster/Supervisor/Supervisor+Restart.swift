@@ -16,8 +16,10 @@ extension Supervisor {
     /// A cancellation never leaves a node stopped that was running: a node that got SIGTERM is started first.
     ///
     /// - Parameter overridesFaults: otherwise nodes that a fault stops are left alone.
-    func restart(_ nodes: [NodeID], overridesFaults: Bool, progress: @escaping @Sendable (String) -> Void) async throws
-    {
+    /// - Returns: the nodes that were started.
+    func restart(
+        _ nodes: [NodeID], overridesFaults: Bool, progress: @escaping @Sendable (String) -> Void
+    ) async throws -> [NodeID] {
         now.changes += 1
         defer { now.changes -= 1 }
         if overridesFaults {
@@ -27,43 +29,32 @@ extension Supervisor {
         var left = nodes.filter { !running.contains($0) } + nodes.filter(running.contains)
         var started: [NodeID] = []
         var errors: [LaunchError] = []
-        do {
-            while let node = left.first {
-                try Task.checkCancellation()
-                let runs = now.runningNodes.contains(node)
-                if runs, !errors.isEmpty { break }
-                if runs { try await awaitTurn(of: node, progress: progress) }
-                defer { if runs { now.restarting = nil } }
-                left.removeFirst()
-                do {
-                    // A task of its own is not cancelled.
-                    if try await Task(operation: { try await self.replace(node, runs: runs, progress) }).value {
-                        started.append(node)
-                        progress("node \(node): started")
-                    }
-                } catch let error as LaunchError {
-                    try requireRunning()
-                    errors.append(error)
-                }
+        defer {
+            if !left.isEmpty, now.phase == .running {
+                progress("not restarted: \(left.named)")
+                progress("to continue: suanpan cluster restart \(left.target)\(workspace.flag)")
             }
-        } catch is CancellationError {
-            let running = left.filter(now.runningNodes.contains)
-            progress(
-                workspace.interruption(
-                    [
-                        ("stopped", left.filter { !running.contains($0) }), ("started", started),
-                        ("not restarted yet", running),
-                    ],
-                    next: "restart \(left.target)"))
-            throw CancellationError()
         }
-        guard !errors.isEmpty else { return }
-        if !left.isEmpty {
-            progress(
-                "not restarted, because another node is missing: \(left.named). To restart anyway: "
-                    + "suanpan cluster restart \(left.target)\(workspace.flag)")
+        while let node = left.first {
+            try Task.checkCancellation()
+            let runs = now.runningNodes.contains(node)
+            if runs, !errors.isEmpty { break }
+            if runs { try await awaitTurn(of: node, progress: progress) }
+            defer { if runs { now.restarting = nil } }
+            left.removeFirst()
+            do {
+                // A task of its own is not cancelled.
+                if try await Task(operation: { try await self.replace(node, runs: runs, progress) }).value {
+                    started.append(node)
+                    progress("node \(node): started")
+                }
+            } catch let error as LaunchError {
+                try requireRunning()
+                errors.append(error)
+            }
         }
-        throw LaunchError.several(errors)
+        guard errors.isEmpty else { throw LaunchError.several(errors) }
+        return started.sorted()
     }
 
     /// Waits until no other node restarts, and all others have caught up. Then it is this node that restarts.
@@ -146,13 +137,5 @@ extension Supervisor {
             throw LaunchError.failed("node \(node) has to wait until that fault ends: then the same command continues")
         }
         return replica.incarnation
-    }
-}
-
-extension Workspace {
-    /// Says in which state an interrupted command leaves the nodes, and which command continues.
-    package func interruption(_ groups: [(state: String, nodes: [NodeID])] = [], next: String) -> String {
-        let states = groups.filter { !$0.nodes.isEmpty }.map { "\($0.state): \($0.nodes.named)" }
-        return (states + ["to continue: suanpan cluster \(next)\(flag)"]).joined(separator: "\n")
     }
 }

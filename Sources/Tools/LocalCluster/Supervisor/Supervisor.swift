@@ -1,4 +1,5 @@
 import ClearingModel
+import FoundationEssentials
 import Glibc
 import Synchronization
 
@@ -33,7 +34,7 @@ package actor Supervisor {
     private var stop: Task<[NodeID], Never>?
     /// Whether a command has told the supervisor to end.
     private(set) var isDown = false
-    private let downs = AsyncStream.makeStream(of: Never.self)
+    private var cancelBody = {}
 
     /// The program that the children run.
     package struct Program: Sendable {
@@ -45,10 +46,8 @@ package actor Supervisor {
 
         /// The path of this program. If it is built again, the children that start afterwards run the new one.
         package static let own: Program = {
-            var buffer = [UInt8](repeating: 0, count: Int(PATH_MAX))
-            let count = readlink("/proc/self/exe", &buffer, buffer.count)
-            let path = count > 0 ? String(decoding: buffer[..<count], as: UTF8.self) : CommandLine.arguments[0]
-            return Program(path: path.replacing(#/ \(deleted\)$/#, with: ""))
+            let path = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+            return Program(path: path?.replacing(#/ \(deleted\)$/#, with: "") ?? CommandLine.arguments[0])
         }()
     }
 
@@ -94,30 +93,18 @@ package actor Supervisor {
 
     private func supervise<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value
     {
-        let downs = downs.stream
-        let result = await withThrowingTaskGroup(of: Value.self) { group in
-            group.addTask(operation: body)
-            group.addTask {
-                for await _ in downs {}
-                // Only the body knows what its own cancellation means.
-                guard await self.isDown else { throw BodyDecides() }
-                throw LaunchError.takenOver(workspace: self.workspace.root)
-            }
-            defer { group.cancelAll() }
-            let first = await group.nextResult()!
-            guard case .failure(is BodyDecides) = first else { return first }
-            return await group.nextResult()!
-        }
+        let task = Task(operation: body)
+        cancelBody = { task.cancel() }
+        if isDown { task.cancel() }
+        let result = await withTaskCancellationHandler(operation: { await task.result }, onCancel: { task.cancel() })
         let wasDown = isDown
         isDown = true
         await stopAll()
         await kill([Child.consoleName])
         await cpuLimits?.remove()
-        if wasDown, case .failure = result { throw LaunchError.takenOver(workspace: workspace.root) }
+        if wasDown { throw LaunchError.takenOver(workspace: workspace.root) }
         return try result.get()
     }
-
-    private struct BodyDecides: Error {}
 
     /// Runs a change after all earlier ones. Nothing cancels it, so a caller that dies leaves no change half done.
     func change<Value: Sendable>(
@@ -190,7 +177,7 @@ package actor Supervisor {
         if onlyIfIdle, !now.isIdle { return [] }
         isDown = true
         now.phase = .stopping
-        downs.continuation.finish()
+        cancelBody()
         let stop = Task { await stopAll() }
         // The caller may stop waiting. The stop goes on.
         try await waitUntil(every: .milliseconds(10), for: program.stopTimeout * 2) { now.phase == .stopped }

@@ -65,20 +65,9 @@ extension SupervisorClient {
         changes += population.permissions.map { .permission($0) }
         changes += population.profiles.map { .profile($0) }
         changes += Population.merchants.map { .merchant($0) }
-        let client = try Access.asOperator(workspace, timeout: .seconds(20))
-        defer { client.close() }
-        let reply: DirectoryChangeReply
-        do {
-            reply = try await client.change(changes).reply
-        } catch {
-            try Task.checkCancellation()
-            throw error
-        }
-        if let failure = reply.failures.first {
-            throw LaunchError.failed("the directory refused a generated participant: \(failure.error.message)")
-        }
-        try await awaitStatus("directory version \(reply.version) on every shard", timeout) { status in
-            status.groups(behind: reply.version).map { "shard \($0.id) has version \($0.directoryVersion)" }
+        let version = try await workspace.change(changes)
+        try await awaitStatus("directory version \(version) on every shard", timeout) { status in
+            status.groups(behind: version).map { "shard \($0.id) has version \($0.directoryVersion)" }
         }
         try workspace.update { $0.isImported = true }
     }

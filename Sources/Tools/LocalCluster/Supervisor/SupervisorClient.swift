@@ -41,7 +41,8 @@ package struct SupervisorClient: Sendable {
     package func stop(_ name: String) async throws { try await send(.stop(name: name)) }
 
     /// Starts the nodes that do not run, and restarts the others one at a time. Faults do not hold them any more.
-    package func restart(_ nodes: [NodeID]) async throws { try await send(.restart(nodes)) }
+    /// Returns the nodes that it has started: it leaves those alone that a new fault stops meanwhile.
+    package func restart(_ nodes: [NodeID]) async throws -> [NodeID] { try await call(.restart(nodes)).value }
 
     /// Lets paused nodes continue, whatever fault has paused them. Returns the nodes that have a process.
     package func unpause(_ nodes: [NodeID]) async throws -> [NodeID] { try await call(.unpause(nodes)).value }

@@ -7,7 +7,7 @@ struct WorkspaceLock: Sendable {
     /// The folder, if it was made for this lock.
     private let madeFolder: String?
 
-    /// Ends a supervisor whose nodes have all ended. Throws an error if nodes run.
+    /// Ends a supervisor that is idle. Throws an error if nodes run, or will run again when a fault ends.
     init(_ workspace: Workspace, makesFolder: Bool = false) async throws {
         madeFolder = makesFolder && !FileStore.exists(workspace.root) ? workspace.root : nil
         let timeout = Supervisor.startTimeout
@@ -25,10 +25,10 @@ struct WorkspaceLock: Sendable {
             guard let other = try workspace.supervision() else { return nil }
             if other.isIdle {
                 _ = try? await SupervisorClient(workspace).down(onlyIfIdle: true)
-            } else if other.phase == .running, !other.runningNodes.isEmpty {
+            } else if other.phase == .running, other.changes == 0 || !other.runningNodes.isEmpty {
                 let dir = workspace.flag
                 throw LaunchError.failed(
-                    "the cluster in \(workspace.root) runs already (\(other.runningNodes.named)): 'suanpan cluster "
+                    "the cluster in \(workspace.root) runs already (process \(other.pid)): 'suanpan cluster "
                         + "status\(dir)' shows it, 'suanpan cluster restart N\(dir)' starts a node that is down, and "
                         + "'suanpan cluster down\(dir)' stops it")
             }

@@ -1,6 +1,5 @@
 import ClearingModel
 import Configuration
-import Text
 
 /// The content of `DIR/cluster.json`: what must be known about a cluster also while it does not run. Mode 0600.
 package struct ClusterState: Codable, Hashable, Sendable {
@@ -72,20 +71,5 @@ package struct ClusterState: Codable, Hashable, Sendable {
     package mutating func update(_ id: NodeID, _ change: (inout Node) -> Void) {
         guard let index = nodes.firstIndex(where: { $0.nodeID == id }) else { return }
         change(&nodes[index])
-    }
-
-    static func decode(_ text: String, file: String) throws(LaunchError) -> ClusterState {
-        struct Head: Decodable { var version: Int }
-        if let version = try? JSON.decode(Head.self, from: text.utf8).version, version != currentVersion {
-            throw .configuration(
-                "\(file) has version \(version), and this program reads version \(currentVersion): use the program "
-                    + "that made it")
-        }
-        do {
-            return try JSON.decode(from: text.utf8)
-        } catch {
-            throw .configuration(
-                "\(file) is damaged (\(error)): restore it, or remove the workspace once none of its nodes run")
-        }
     }
 }

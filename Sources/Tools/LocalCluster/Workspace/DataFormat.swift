@@ -13,37 +13,25 @@ package enum DataFormat {
     {
         mkdir(directory, 0o700)
         let path = path(directory)
-        // The identity comes last, because it marks the directory as complete.
-        if access(path, F_OK) != 0 { try OriginalTopology(in: directory).keep(topology, from: "the topology") }
-        let bytes = NodeIdentity(cluster: topology.cluster, replica: replica).encoded
-        // With O_EXCL an existing identity is never overwritten.
-        let file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard file >= 0 else {
-            guard errno == EEXIST else { throw LaunchError.file(path: path, action: "create", code: errno) }
+        guard !FileStore.exists(path) else {
             let owner = (try? FileStore.bytes(path)).flatMap { NodeIdentity($0) }?.replica
-            throw LaunchError.configuration(
+            throw .configuration(
                 "\(directory) belongs to "
                     + (owner.map { "node \($0.node), incarnation \($0.incarnation)" } ?? "some node")
                     + " already. If nothing in it is needed, move it away and format again")
         }
-        defer { close(file) }
-        guard Glibc.write(file, bytes, bytes.count) == bytes.count, fsync(file) == 0 else {
-            let code = errno
-            unlink(path)
-            throw LaunchError.file(path: path, action: "write", code: code)
-        }
-        let parent = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        defer { close(parent) }
-        guard parent >= 0, fsync(parent) == 0 else {
-            throw LaunchError.file(path: directory, action: "sync", code: errno)
-        }
+        try OriginalTopology(in: directory).keep(topology, from: "the topology")
+        // The identity comes last, because it marks the directory as complete. With O_EXCL it replaces no other one.
+        let identity = NodeIdentity(cluster: topology.cluster, replica: replica)
+        try FileStore.write(path, identity.encoded, flags: O_EXCL, mode: 0o600)
+        try FileStore.sync(directory: directory)
     }
 
     /// Reads the identity and checks that the directory belongs to this node. Returns the replica with the incarnation
     /// from the file.
     package static func read(_ directory: String, cluster: ClusterID, node: NodeID) throws -> ReplicaID {
         let path = path(directory)
-        guard access(path, F_OK) == 0 || errno != ENOENT else {
+        guard let bytes = try FileStore.bytesIfPresent(path) else {
             let isEmpty = (FileStore.names(directory) ?? []).isEmpty
             let state = isEmpty ? "is empty" : "has no file 'identity'"
             throw LaunchError.configuration(
@@ -51,7 +39,7 @@ package enum DataFormat {
                     + "node promised to its shards. It must not start as the same replica again. "
                     + rejoin(node, directory, wipe: !isEmpty))
         }
-        guard let identity = NodeIdentity(try FileStore.bytes(path)) else {
+        guard let identity = NodeIdentity(bytes) else {
             throw LaunchError.configuration(
                 "\(path) is damaged: check the disk, and move \(directory) away. "
                     + rejoin(node, directory, wipe: false))

@@ -1,45 +1,45 @@
-import CPlatform
 import FoundationEssentials
 import Glibc
 import SystemPackage
 
 /// Reads and writes small files of the cluster's directory as a whole.
 package enum FileStore {
-    /// Returns the file's text. Returns `nil` and sets `errno` if the file cannot be read.
-    package static func read(_ path: String) -> String? { readBytes(path).map { String(decoding: $0, as: UTF8.self) } }
-
-    package static func bytes(_ path: String) throws(LaunchError) -> [UInt8] {
-        guard let bytes = readBytes(path) else { throw .file(path: path, action: "read", code: errno) }
-        return bytes
+    /// The file's text; `nil` if it cannot be read.
+    package static func read(_ path: String) -> String? {
+        (try? bytes(path)).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// Reads only about 64 MiB of a larger file. Returns `nil` and sets `errno` if the file cannot be read.
-    private static func readBytes(_ path: String) -> [UInt8]? {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
-        defer { close(descriptor) }
-        var bytes: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 64 << 10)
-        while bytes.count < 64 << 20 {
-            let count = Glibc.read(descriptor, &buffer, buffer.count)
-            if count == 0 { break }
-            if count < 0 {
-                if errno == EINTR { continue }
-                return nil
+    /// All bytes of a file, or of a pipe. More than 1 GiB is an error, because a device may have no end.
+    package static func bytes(_ path: String) throws(LaunchError) -> [UInt8] {
+        try withFile(path, O_RDONLY, to: "read") { file in
+            var bytes: [UInt8] = []
+            var buffer = [UInt8](repeating: 0, count: 64 << 10)
+            while bytes.count <= 1 << 30 {
+                let count = try buffer.withUnsafeMutableBytes { try file.read(into: $0) }
+                if count == 0 { return bytes }
+                bytes += buffer[..<count]
             }
-            bytes.append(contentsOf: buffer[..<count])
+            throw Errno.fileTooLarge
         }
-        return bytes
+    }
+
+    /// Like `bytes`; `nil` = there is no such file.
+    static func bytesIfPresent(_ path: String) throws(LaunchError) -> [UInt8]? {
+        do {
+            return try bytes(path)
+        } catch {
+            guard case .file(_, _, let code) = error, code == ENOENT || code == ENOTDIR else { throw error }
+            return nil
+        }
     }
 
     /// The last lines of a log, for an error. Those before the offset are left out.
     static func lastLines(of path: String, after offset: Int) -> [Substring] {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return [] }
-        defer { close(descriptor) }
-        let size = lseek(descriptor, 0, SEEK_END)
-        let end = bytes(of: descriptor, from: max(offset, size - 16_384), to: size)
-        return String(decoding: end, as: UTF8.self).split(separator: "\n").suffix(12)
+        let end = try? withFile(path, O_RDONLY, to: "read") { file in
+            let size = Int(try file.seek(offset: 0, from: .end))
+            return bytes(of: file.rawValue, from: max(offset, size - 16_384), to: size)
+        }
+        return String(decoding: end ?? [], as: UTF8.self).split(separator: "\n").suffix(12)
     }
 
     /// A part of an open file. It is shorter if the file is, or if the rest cannot be read.
@@ -57,22 +57,44 @@ package enum FileStore {
 
     static func replace(_ path: String, with content: [UInt8], mode: mode_t = 0o644) throws(LaunchError) {
         let temporary = "\(path).\(getpid()).tmp"
-        let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode)
-        guard descriptor >= 0 else { throw .file(path: temporary, action: "create", code: errno) }
-        defer { close(descriptor) }
-        do {
-            try FileDescriptor(rawValue: descriptor).writeAll(content)
-            guard fsync(descriptor) == 0 else { throw Errno(rawValue: errno) }
-        } catch {
-            unlink(temporary)
-            throw .file(path: path, action: "write", code: (error as? Errno)?.rawValue ?? EIO)
+        try write(temporary, content, flags: O_TRUNC, mode: mode)
+        try move(temporary, to: path)
+        try? sync(directory: FilePath(path).removingLastComponent().appending(".").string)
+    }
+
+    /// Creates a file, and syncs it. Leaves no file that is half written.
+    static func write(_ path: String, _ content: [UInt8], flags: Int32, mode: mode_t) throws(LaunchError) {
+        try withFile(path, O_WRONLY | O_CREAT | flags, mode: mode, to: "write") { file in
+            do {
+                try file.writeAll(content)
+                guard fsync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
+            } catch {
+                unlink(path)
+                throw error
+            }
         }
-        guard rename(temporary, path) == 0 else { throw .file(path: path, action: "replace", code: errno) }
-        let parent = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-        let folder = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard folder >= 0 else { return }
-        fsync(folder)
-        close(folder)
+    }
+
+    static func sync(directory: String) throws(LaunchError) {
+        try withFile(directory, O_RDONLY | O_DIRECTORY, to: "sync") {
+            guard fsync($0.rawValue) == 0 else { throw Errno(rawValue: errno) }
+        }
+    }
+
+    static func move(_ path: String, to new: String) throws(LaunchError) {
+        guard rename(path, new) == 0 else { throw .file(path: new, action: "move \(path) to", code: errno) }
+    }
+
+    private static func withFile<Value>(
+        _ path: String, _ flags: Int32, mode: mode_t = 0, to action: String, _ body: (FileDescriptor) throws -> Value
+    ) throws(LaunchError) -> Value {
+        let file = FileDescriptor(rawValue: open(path, flags | O_CLOEXEC, mode))
+        guard file.rawValue >= 0 else { throw .file(path: path, action: action, code: errno) }
+        do {
+            return try file.closeAfter { try body(file) }
+        } catch {
+            throw .file(path: path, action: action, code: (error as? Errno)?.rawValue ?? EIO)
+        }
     }
 
     /// Makes a directory and its missing parent directories. An existing directory is not an error.
@@ -104,11 +126,7 @@ package enum FileStore {
 
     /// The free bytes of the disk with this directory; `nil` if the disk does not tell them.
     package static func freeBytes(_ path: String) -> UInt64? {
-        let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
-        defer { close(descriptor) }
-        var bytes: UInt64 = 0
-        return suanpan_free_bytes(descriptor, &bytes) == 0 ? bytes : nil
+        (try? FileManager.default.attributesOfFileSystem(forPath: path))?[.systemFreeSize] as? UInt64
     }
 
     package static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }

@@ -17,8 +17,7 @@ package struct NewCluster: Sendable {
 
     package init(
         plan: TopologyPlan, allowFaults: Bool = false, logLevel: String = "info", logFormat: LogFormat = .text,
-        participants: Int,
-        banksAuthorise: Bool = false
+        participants: Int, banksAuthorise: Bool = false
     ) throws(FlagError) {
         let possible = Population.minimumCount...Limits.maximumParticipants
         guard participants == 0 || possible.contains(participants) else {
@@ -39,16 +38,13 @@ package struct NewCluster: Sendable {
     ///   cluster.
     package func topology(base: UInt16? = nil) throws(LaunchError) -> ClusterTopology {
         var random = SystemRandomNumberGenerator()
-        let topology: ClusterTopology
-        do {
-            // The participants with the most payments are spread over different shards.
-            topology = try plan.complete(
+        // The participants with the most payments are spread over different shards.
+        let topology = try LaunchError.configuring {
+            try plan.complete(
                 cluster: ClusterID(high: random.next(), low: random.next()), base: base ?? PortBlock.firstBase,
                 largest: population?.largest ?? [])
-            try topology.check(participants: population?.participants.count ?? 0)
-        } catch {
-            throw .configuration("\(error)")
         }
+        try LaunchError.configuring { try topology.check(participants: population?.participants.count ?? 0) }
         if let conflict = topology.portConflict {
             throw .configuration("\(conflict): give one of them another port")
         }

@@ -21,27 +21,9 @@ package struct OriginalTopology {
 
     /// Throws an error if the file cannot be read, or if `topology` has changed a key that must never change.
     package func check(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
-        let original: ClusterTopology
-        do {
-            original = try TopologyFile.topology(path: path)
-        } catch {
-            throw .configuration(
-                "\(path) is missing or damaged (\(error.problem)): copy it from the data directory of another node")
+        guard let original = try? TopologyFile.topology(path: path) else {
+            throw .configuration("\(path) is missing or damaged: copy it from the data directory of another node")
         }
-        try compare(topology, from: file, with: original)
-    }
-
-    /// Like `check`, for those who also read damaged or foreign directories, and report them in their own way.
-    package func checkIfReadable(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
-        guard let original = try? TopologyFile.topology(path: path), original.cluster == topology.cluster else {
-            return
-        }
-        try compare(topology, from: file, with: original)
-    }
-
-    private func compare(
-        _ topology: ClusterTopology, from file: String, with original: ClusterTopology
-    ) throws(LaunchError) {
         let keys =
             topology.cluster == original.cluster
             ? TopologyDigest(topology).difference(from: TopologyDigest(original)) : "'cluster'"
@@ -49,5 +31,10 @@ package struct OriginalTopology {
         throw .configuration(
             "\(file) has changed \(keys), which must never change: put back what \(path) says. If that copy is the "
                 + "wrong one, the node needs an empty data directory")
+    }
+
+    /// Like `check`, for those who also read damaged or foreign directories, and report them in their own way.
+    package func checkIfReadable(_ topology: ClusterTopology, from file: String) throws(LaunchError) {
+        if (try? TopologyFile.topology(path: path))?.cluster == topology.cluster { try check(topology, from: file) }
     }
 }

@@ -16,18 +16,11 @@ extension TopologyPlan {
             guard let wanted = SiteGrid(sites) else { throw FlagError("--sites '\(sites)': \(SiteGrid.form)") }
             grid = wanted
         }
-        guard (1...Limits.maximumNodes).contains(nodes) else {
-            throw FlagError("--nodes \(nodes): give 1 to \(Limits.maximumNodes)")
-        }
-        guard (1...Limits.maximumShards).contains(shards) else {
-            throw FlagError("--shards \(shards): give 1 to \(Limits.maximumShards)")
-        }
+        try FlagError.require("--nodes", nodes, in: 1...Limits.maximumNodes)
+        try FlagError.require("--shards", shards, in: 1...Limits.maximumShards)
+        try FlagError.require("--retained-days", retainedDays, in: Limits.retainedDays)
         guard replicas % 2 == 1, (1...Limits.maximumReplicas).contains(replicas) else {
             throw FlagError("--replicas \(replicas): give an odd number from 1 to \(Limits.maximumReplicas)")
-        }
-        guard Limits.retainedDays.contains(retainedDays) else {
-            let (least, most) = (Limits.retainedDays.lowerBound, Limits.retainedDays.upperBound)
-            throw FlagError("--retained-days \(retainedDays): give \(least) to \(most)")
         }
         guard nodes >= grid.count else {
             throw FlagError(
@@ -44,9 +37,7 @@ extension TopologyPlan {
         self.init(shards: shards, replicas: replicas, nodes: planned)
         self.retainedDays = retainedDays
     }
-}
 
-extension TopologyPlan {
     /// Gives every node the ports that follow from `--ports BASE`, also if the topology file names others.
     package mutating func setPorts(base: UInt16) throws(FlagError) {
         let block = try PortBlock(flag: base, nodes: nodes.count)
@@ -61,8 +52,7 @@ extension PortBlock {
     /// The block that the user asks for with `--ports`.
     init(flag base: UInt16, nodes: Int) throws(FlagError) {
         self.init(base: base, nodes: nodes)
-        let last = Int(UInt16.max) - length
-        guard (1_024...last).contains(Int(base)) else { throw FlagError("--ports \(base): give 1024 to \(last)") }
+        try FlagError.require("--ports", Int(base), in: 1_024...Int(UInt16.max) - length)
     }
 }
 
@@ -70,4 +60,8 @@ extension PortBlock {
 package struct FlagError: Error, Hashable, Sendable, CustomStringConvertible {
     package let description: String
     package init(_ description: String) { self.description = description }
+
+    static func require(_ flag: String, _ value: Int, in range: ClosedRange<Int>) throws(FlagError) {
+        if !range.contains(value) { throw Self("\(flag) \(value): give \(range.lowerBound) to \(range.upperBound)") }
+    }
 }

@@ -6,26 +6,26 @@ import Glibc
 extension Workspace {
     /// Throws an error that names every node whose ports cannot be used.
     func checkPorts(of nodes: [ClusterState.Node]) throws(LaunchError) {
-        var errors: [String] = []
-        var elsewhere: [String] = []
-        var taken: [(node: UInt32, listener: Listener)] = []
+        var (errors, elsewhere, isTaken) = ([String](), [String](), false)
         for node in nodes {
             for listener in node.listeners where !listener.address.contains(":") {
+                let problem = "node \(node.id) cannot listen on \(listener)"
                 // A name may lead to another machine at any moment.
-                guard TopologyFile.isNumericAddress(listener.address) else {
-                    elsewhere.append("\(listener.address) of node \(node.id)")
-                    continue
-                }
-                switch PortProbe.blocker(listener.address, listener.port) {
+                let isNumeric = TopologyFile.isNumericAddress(listener.address)
+                switch isNumeric ? PortProbe.blocker(listener.address, listener.port) : EADDRNOTAVAIL {
                 case 0: continue
                 case EADDRNOTAVAIL: elsewhere.append("\(listener.address) of node \(node.id)")
-                case EADDRINUSE: taken.append((node.id, listener))
-                case let code:
-                    errors.append("node \(node.id) cannot listen on \(listener): \(String(cString: strerror(code)))")
+                case EADDRINUSE:
+                    let reason = user(of: listener)
+                    if !errors.contains(where: { $0.hasSuffix(reason) }) { errors.append("\(problem): \(reason)") }
+                    isTaken = true
+                case let code: errors.append("\(problem): \(String(cString: strerror(code)))")
                 }
             }
         }
-        if !taken.isEmpty { errors += explain(taken, nodes: nodes.count) }
+        if isTaken, let base = try? PortReservation().reserveBlock(nodes: nodes.count) {
+            errors.append("or take other ports: add --ports \(base) to your command")
+        }
         if !elsewhere.isEmpty {
             errors.append(
                 "not IP addresses of this machine: \(elsewhere.joined(separator: ", ")). 'suanpan cluster create' "
@@ -34,27 +34,14 @@ extension Workspace {
         if !errors.isEmpty { throw .configuration(errors.joined(separator: "\n")) }
     }
 
-    /// Says who uses these ports, and what to type.
-    private func explain(_ taken: [(node: UInt32, listener: Listener)], nodes: Int) -> [String] {
-        var lines: [String] = []
-        var unexplained = taken
-        for other in KnownClusters.all where other != self && other.isRunning {
-            let listeners = ((try? other.state())?.nodes ?? []).flatMap { $0.listeners }
-            guard let first = unexplained.first(where: { listeners.contains($0.listener) }) else { continue }
-            unexplained.removeAll { listeners.contains($0.listener) }
-            lines.append(
-                "node \(first.node) cannot listen on \(first.listener): the cluster in \(other.root) uses its ports. "
-                    + "'suanpan cluster down\(other.flag)' stops that cluster")
+    /// Says who uses a port, and what to type.
+    private func user(of listener: Listener) -> String {
+        for other in KnownClusters.all where other != self {
+            guard (try? other.state())?.nodes.flatMap(\.listeners).contains(listener) == true, other.isRunning
+            else { continue }
+            return "the cluster in \(other.root) uses its ports. 'suanpan cluster down\(other.flag)' stops that cluster"
         }
-        for one in unexplained {
-            lines.append(
-                "node \(one.node) cannot listen on \(one.listener), another process does: end it "
-                    + "('ss -ltnp sport = :\(one.listener.port)' shows it)")
-        }
-        if let base = try? PortReservation().reserveBlock(nodes: nodes) {
-            lines.append("or take other ports: add --ports \(base) to your command")
-        }
-        return lines
+        return "end the process that does ('ss -ltnp sport = :\(listener.port)' shows it)"
     }
 
     /// Throws an error if a node runs on one of these disks. No supervisor knows of a node that systemd or the user has
@@ -84,16 +71,13 @@ extension Workspace {
             var status = stat()
             if stat(dataDirectory(node), &status) == 0 { disks[status.st_dev, default: []].append(node) }
         }
-        var errors: [String] = []
         for nodes in disks.values {
             // Each log begins with one segment, and one in reserve.
             let needed = UInt64(Limits.diskReserveBytes + 2 * Limits.segmentBytes * nodes.count)
             guard let free = FileStore.freeBytes(dataDirectory(nodes[0])), free < needed else { continue }
-            errors.append(
-                "the disk of \(nodes.named) is too small: \(free >> 20) MiB are free, \(needed >> 20) MiB are needed")
+            throw .configuration(
+                "the disk of \(nodes.named) is too small: \(free >> 20) MiB are free, \(needed >> 20) MiB are needed\n"
+                    + "free space, then start the cluster with 'suanpan cluster up\(flag)'")
         }
-        guard !errors.isEmpty else { return }
-        errors.append("free space, then start the cluster with 'suanpan cluster up\(flag)'")
-        throw .configuration(errors.joined(separator: "\n"))
     }
 }

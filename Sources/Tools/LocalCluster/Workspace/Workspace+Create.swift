@@ -20,8 +20,7 @@ extension Workspace {
         _ new: NewCluster, isForHere: Bool = true, ports: PortReservation, progress: (String) -> Void
     ) throws(LaunchError) {
         guard !hasCluster else {
-            throw .configuration(
-                "there is a cluster in \(root) already: 'suanpan cluster purge\(flag)' removes it")
+            throw .configuration("there is a cluster in \(root) already: 'suanpan cluster purge\(flag)' removes it")
         }
         try removeUnfinished()
         let names = FileStore.names(root) ?? []
@@ -72,8 +71,7 @@ extension Workspace {
         try FileStore.replace(unfinishedFile, with: JSON.text(state), mode: 0o600)
         let participants = new.population?.certified ?? []
         progress("issuing certificates for every node and \(participants.count) participants")
-        try certificates.make(
-            cluster: topology.cluster, nodes: topology.nodes.map(\.id), participants: participants)
+        try certificates.make(cluster: topology.cluster, nodes: topology.nodes.map(\.id), participants: participants)
         try FileStore.replace(topologyFile, with: TopologyFile.text(topology))
         for node in topology.nodes {
             try FileStore.makeDirectory(nodeDirectory(node.id))
@@ -86,9 +84,7 @@ extension Workspace {
                 dataDirectory(node.id), topology, ReplicaID(node: node.id, incarnation: Incarnation(1)))
         }
         // Do this last. It marks the cluster as complete.
-        guard rename(unfinishedFile, stateFile) == 0 else {
-            throw .file(path: stateFile, action: "create", code: errno)
-        }
+        try FileStore.move(unfinishedFile, to: stateFile)
         KnownClusters.add(self, topology.cluster)
     }
 
@@ -114,13 +110,11 @@ extension Workspace {
 
     /// Writes nothing, because the disk may be full.
     private func removeFiles() throws(LaunchError) {
-        for node in try state().nodes { try FileStore.removeAll(nodeDirectory(node.nodeID)) }
-        for path in [
+        let paths = [
             certificates.directory, topologyFile, logDirectory, centralBankFile, targetFile, agreementFile,
             codeDirectory, settlementRefusalFile, centralBankRevisionFile,
-        ] {
-            try FileStore.removeAll(path)
-        }
+        ]
+        for path in try state().nodes.map({ nodeDirectory($0.nodeID) }) + paths { try FileStore.removeAll(path) }
         // What killed commands have half written.
         let temporary = #/((cluster|central-bank|prometheus-targets)\.json|topology\.yaml)\.[0-9]+\.tmp/#
         for name in FileStore.names(root) ?? [] where name.wholeMatch(of: temporary) != nil {

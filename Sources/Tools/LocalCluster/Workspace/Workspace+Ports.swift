@@ -8,14 +8,9 @@ extension Workspace {
     /// of the ports is in use.
     ///
     /// - Parameter base: the value of `--ports`.
-    package func changePorts(base: UInt16) throws(LaunchError) {
+    package func changePorts(base: UInt16) throws {
         var topology = try topology()
-        let block: PortBlock
-        do {
-            block = try PortBlock(flag: base, nodes: topology.nodes.count)
-        } catch {
-            throw .usage("\(error)")
-        }
+        let block = try PortBlock(flag: base, nodes: topology.nodes.count)
         for index in topology.nodes.indices {
             topology.nodes[index].port = block.port(index)
             topology.nodes[index].adminPort = block.adminPort(index)
@@ -32,11 +27,7 @@ extension Workspace {
         KnownClusters.add(self, topology.cluster)
         try update { state in
             for node in topology.nodes where !running.contains(node.id) {
-                state.update(node.id) { entry in
-                    entry.address = node.address
-                    entry.port = node.port
-                    entry.admin = node.adminPort
-                }
+                state.update(node.id) { ($0.address, $0.port, $0.admin) = (node.address, node.port, node.adminPort) }
             }
         }
         try FileStore.replace(targetFile, with: JSON.text(topology.metricTargets(isHere: true)) + "\n")

@@ -1,5 +1,4 @@
 import ClearingModel
-import Glibc
 import SuanpanClient
 import Wire
 
@@ -23,32 +22,21 @@ extension Workspace {
                 + "\(maximumWait.components.seconds) s")
         let topology = try topology()
         let shards = topology.shards(on: node)
-        var since: [ShardID: (term: UInt64, at: MonotonicTime)] = [:]
-        var waiting: [ShardID] = []
-        try await waitUntil(for: maximumWait) {
-            let status = try await survey(topology)
+        var since: [UInt16: (term: UInt64, at: MonotonicTime)] = [:]
+        var waiting = shards
+        let hasQuorum = try await waitUntil(for: maximumWait) {
+            let led = try await survey(topology).groups.filter { $0.leader != nil && $0.leader != node.rawValue }
             let now = Clocks.monotonic()
-            waiting = []
-            for group in status.groups where shards.contains(ShardID(group.id)) {
-                let shard = ShardID(group.id)
-                guard let leader = group.leader, leader != node.rawValue else {
-                    since[shard] = nil
-                    waiting.append(shard)
-                    continue
-                }
-                if since[shard]?.term != group.term { since[shard] = (group.term, now) }
-                if now <= since[shard]!.at + Limits.electionTimeoutMaximum * 2 { waiting.append(shard) }
-            }
+            since = since.filter { id, first in led.contains { $0.id == id && $0.term == first.term } }
+            since.merge(led.map { ($0.id, ($0.term, now)) }) { first, _ in first }
+            waiting = shards.filter { now <= (since[$0.rawValue]?.at ?? now) + Limits.electionTimeoutMaximum * 2 }
             return waiting.isEmpty
         }
-        guard !waiting.isEmpty else { return }
-        let down = try await survey(topology).nodes.filter { $0.state != .running && $0.id != node.rawValue }
-            .map { "node \($0.id) is \($0.state.rawValue)" }
+        if hasQuorum { return }
         throw LaunchError.failed(
-            "no quorum for \(waiting.named) without node \(node)"
-                + (down.isEmpty ? "" : " (\(down.joined(separator: ", ")))")
-                + ". Nothing was changed. Bring the other nodes back first. If their data is lost for good, "
-                + "see 'suanpan cluster recover\(flag)'")
+            "no quorum for \(waiting.named) without node \(node). Nothing was changed. Bring the other nodes back "
+                + "first: see 'suanpan cluster status\(flag)'. If their data is lost for good, see 'suanpan cluster "
+                + "recover\(flag)'")
     }
 
     /// Checks whether a node may get an empty disk. Changes nothing. Every error names a command that works.
@@ -61,7 +49,6 @@ extension Workspace {
         guard let entry = state.node(node) else {
             throw LaunchError.usage("there is no node \(node): nodes are 1 to \(state.nodes.count)")
         }
-        let (hasData, hasIdentity) = (hasData(node), hasIdentity(node))
         if isReturning(entry) { return true }
         guard !running.contains(node) else {
             let number = await NodeStatus.fetch(entry)?.incarnation ?? entry.incarnation
@@ -70,19 +57,15 @@ extension Workspace {
                     + "rejoin \(node) --incarnation \(number)\(flag)' adds it to its shards. If its disk is lost "
                     + "or useless, type 'suanpan cluster kill \(node)\(flag)', then this command again")
         }
-        guard wipe || !hasData else {
+        guard wipe || !hasData(node) else {
             let remedy =
-                if entry.rejoin == .needed {
-                    "its shards were recovered without this data, and cannot use it any more. Add --wipe to delete it"
-                } else if hasIdentity {
-                    "'suanpan cluster restart \(node)\(flag)' starts the node with this data. To delete it, add --wipe"
-                } else {
-                    "the file 'identity' is lost, so the node cannot start with this data. Add --wipe to delete it"
-                }
+                mustRejoin(entry) == nil
+                ? "'suanpan cluster restart \(node)\(flag)' starts the node with this data. To delete it, add --wipe"
+                : "the node cannot start with it any more. Add --wipe to delete it"
             throw LaunchError.configuration("\(dataDirectory(node)) holds data: \(remedy)")
         }
         let others = state.nodes.filter { $0.nodeID != node }
-        guard others.contains(where: { running.contains($0.nodeID) || self.hasIdentity($0.nodeID) }) else {
+        guard others.contains(where: { running.contains($0.nodeID) || hasIdentity($0.nodeID) }) else {
             throw LaunchError.failed(
                 "no other node has data that could fill the new disk of node \(node). If no disk can be brought back, "
                     + "the payments are lost, and 'suanpan cluster purge\(flag)' removes the cluster")
@@ -100,8 +83,7 @@ extension Workspace {
         // The new disk would keep a changed topology for good.
         let topology = try topology()
         for other in state.nodes where other.nodeID != node {
-            try OriginalTopology(in: dataDirectory(other.nodeID))
-                .checkIfReadable(topology, from: topologyFile)
+            try OriginalTopology(in: dataDirectory(other.nodeID)).checkIfReadable(topology, from: topologyFile)
         }
         // The other nodes may know a higher incarnation than the state, if an operator has prepared a disk by hand.
         let members = try await reports().flatMap(\.shards).flatMap(\.replicas).filter { $0.node == entry.id }
@@ -127,17 +109,13 @@ extension Workspace {
 
     /// Moves the data of a node away. It is kept until the node is back.
     func setAside(_ node: NodeID) throws(LaunchError) {
-        let data = dataDirectory(node)
         try FileStore.removeAll(formerData(node))
-        guard rename(data, formerData(node)) == 0 else { throw .file(path: data, action: "set aside", code: errno) }
+        try FileStore.move(dataDirectory(node), to: formerData(node))
     }
 
     private func note(_ step: ClusterState.Node.Rejoin, of replica: ReplicaID) throws(LaunchError) {
         try update { state in
-            state.update(replica.node) {
-                $0.incarnation = replica.incarnation.rawValue
-                $0.rejoin = step
-            }
+            state.update(replica.node) { ($0.incarnation, $0.rejoin) = (replica.incarnation.rawValue, step) }
         }
     }
 

@@ -50,20 +50,19 @@ package struct Workspace: Hashable, Sendable {
     package var hasCluster: Bool { FileStore.exists(stateFile) }
 
     package func state() throws(LaunchError) -> ClusterState {
-        guard let text = FileStore.read(stateFile) else {
-            if errno == ENOENT || errno == ENOTDIR { throw .noCluster(workspace: root) }
-            throw .file(path: stateFile, action: "read", code: errno)
+        guard let bytes = try FileStore.bytesIfPresent(stateFile) else { throw .noCluster(workspace: root) }
+        guard let state = try? JSON.decode(ClusterState.self, from: bytes), state.version == ClusterState.currentVersion
+        else {
+            throw .configuration(
+                "\(stateFile) is damaged, or of another version: restore it, use the program that made it, or remove "
+                    + "the workspace once none of its nodes run")
         }
-        return try ClusterState.decode(text, file: stateFile)
+        return state
     }
 
     package func topology() throws(LaunchError) -> ClusterTopology {
         guard hasCluster else { throw .noCluster(workspace: root) }
-        do {
-            return try TopologyFile.topology(path: topologyFile)
-        } catch {
-            throw .configuration("\(error)")
-        }
+        return try LaunchError.configuring { try TopologyFile.topology(path: topologyFile) }
     }
 
     /// Whether the nodes run on other machines. Then this machine knows them only through their replies
