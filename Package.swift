@@ -117,7 +117,7 @@ let package = Package(
                 "ServiceLifecycle", "Subprocess", "SystemPackage",
             ]),
         library("Tools/Admin", ["LocalCluster"]),
-        library("Tools/Console", ["Audit", "Embedded", "LocalCluster", "Reports"]),
+        library("Tools/Console", ["Embedded", "LocalCluster", "Reports"]),
         library("Tools/Experiments", ["Audit", "Embedded", "LocalCluster", "Reports", "Workload"]),
         library(
             "Tools/Commands",

@@ -71,6 +71,10 @@ extension RealProcesses {
         try expectRefusal("lacks window 1", of: fund)
         try cluster.put(name, newest)
         try cluster.mustRun(fund)
+        for file in [name, "central-bank.revision"] {
+            try FileManager.default.removeItem(atPath: "\(cluster.path)/\(file)")
+        }
+        try expectRefusal("is lost or damaged", of: fund)
     }
 }
 

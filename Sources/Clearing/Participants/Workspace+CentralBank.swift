@@ -21,7 +21,9 @@ extension Workspace {
     private func stored() throws(LaunchError) -> Stored {
         let state = try state()
         // The books are written first, so they are read last.
-        let expected = FileStore.read(centralBankRevisionFile).flatMap { Int($0.dropLast()) } ?? 0
+        guard let expected = FileStore.read(centralBankRevisionFile).flatMap({ Int($0.dropLast()) }) else {
+            throw .configuration("\(centralBankRevisionFile) is lost or damaged: restore it with the newest books")
+        }
         guard FileStore.exists(centralBankFile) else {
             if expected == 0 { return Stored(cluster: state.cluster) }
             throw .configuration("\(centralBankFile) is missing, but the central bank has booked money: restore it")

@@ -83,6 +83,7 @@ extension Workspace {
             try DataFormat.write(
                 dataDirectory(node.id), topology, ReplicaID(node: node.id, incarnation: Incarnation(1)))
         }
+        try FileStore.replace(centralBankRevisionFile, with: "0\n", mode: 0o600)
         // Do this last. It marks the cluster as complete.
         try FileStore.move(unfinishedFile, to: stateFile)
         KnownClusters.add(self, topology.cluster)
