@@ -365,9 +365,8 @@ final class AuditedCluster {
         var directories: [NodeID: String] = [:]
         for at in nodes.indices where !missing.contains(at) { directories[nodes[at].log.me.node] = path(of: at) }
         return Auditor.run(
-            AuditInput(
-                topology: topology, directories: directories, journal: withJournal ? write(journal, "journal") : nil,
-                notifications: notifications.map { write($0, "heard") }, progress: progress))
+            topology: topology, directories: directories, journal: withJournal ? write(journal, "journal") : nil,
+            notifications: notifications.map { write($0, "heard") }, progress: progress)
     }
 
     /// Audits, and expects this verdict.

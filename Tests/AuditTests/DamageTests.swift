@@ -84,7 +84,7 @@ struct DamageTests {
         cluster.settle()
         cluster.save()
         let directories = [NodeID(1): cluster.path(of: 0), NodeID(2): cluster.path(of: 0)]
-        let report = Auditor.run(AuditInput(topology: cluster.topology, directories: directories))
+        let report = Auditor.run(topology: cluster.topology, directories: directories)
         #expect(report.verdict == .unknown)
         #expect(report.notes.contains { $0.contains("belongs to node 1") })
     }

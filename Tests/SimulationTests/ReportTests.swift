@@ -58,9 +58,9 @@ struct ReportTests {
     @Test("is a large sweep that left out an invariant, a rare event or a kind of fault, and a small one is not")
     func coverage() {
         var world = SweepCoverage()
-        world.checks = [("VoteOnce", 3), ("LogMatching", 0)]
-        world.rareEvents = [("tornTailCut", 0), ("voteFenced", 1)]
-        world.faults = [("kill", 1), ("wipe", 0)]
+        world.checks = ["VoteOnce": 3, "LogMatching": 0]
+        world.rareEvents = ["tornTailCut": 0, "voteFenced": 1]
+        world.faults = ["kill": 1, "wipe": 0]
         var sum = SweepCoverage()
         sum.add(world)
         #expect(sum.missed.count == 3)
@@ -69,10 +69,10 @@ struct ReportTests {
         for list in [\SweepCoverage.checks, \.rareEvents, \.faults] {
             #expect(sum.isTooLittle(for: SweepCoverage.completeFrom))
             var more = SweepCoverage()
-            more[keyPath: list] = sum[keyPath: list].filter { $0.count == 0 }.map { ($0.name, 1) }
+            more[keyPath: list] = sum[keyPath: list].filter { $0.value == 0 }.mapValues { _ in 1 }
             sum.add(more)
         }
         #expect(sum.missed.isEmpty && !sum.isTooLittle(for: SweepCoverage.completeFrom))
-        #expect(sum.checks.map(\.count) == [3, 1])
+        #expect(sum.checks == ["VoteOnce": 3, "LogMatching": 1])
     }
 }

@@ -41,7 +41,7 @@ struct SimScenarioTests {
         #expect(run.hash != nil)
         #expect(try self.run(text, ["--seed", "1"]).hash == run.hash)
         let without = try self.run(text, ["--without", "1,3"])
-        #expect(without.status == 0 && without.text.contains("faults injected: kill 0,"), "\(without.text)")
+        #expect(without.status == 0 && without.text.contains(", kill 0,"), "\(without.text)")
     }
 
     @Test("names a fault that cannot be simulated")
@@ -61,7 +61,7 @@ struct SimScenarioTests {
         #expect(missing.status == 78 && missing.text.contains("the usual one has no '7'"), "\(missing.text)")
         let nowhere = try Simulator().run(["--scenario", "\(directory.path)/nowhere.yaml"])
         #expect(nowhere.status == 78 && nowhere.text.contains("check the path"), "\(nowhere.text)")
-        let twice = try run(Self.faults, ["--nodes", "3"])
-        #expect(twice.status == 64 && twice.text.contains("Leave out --standard, --nodes"), "\(twice.text)")
+        let twice = try run(Self.faults, ["--standard"])
+        #expect(twice.status == 64 && twice.text.contains("Leave out --standard"), "\(twice.text)")
     }
 }

@@ -49,21 +49,14 @@ struct SimCommand: ParsableCommand {
     @Flag(help: "Three nodes, four shards, 200 TPS: the world in which speed is measured.")
     var standard = false
 
-    @Option(help: "Instead of what the seed says.")
-    var nodes: Int?
-    @Option(help: "Instead of what the seed says.")
-    var shards: Int?
-    @Option(help: "Instead of what the seed says: 1, 3 or 5.")
-    var replicas: Int?
-    @Option(help: "Payments, repetitions and queries a simulated second, instead of what the seed says.")
-    var rate: Int?
     @Option(help: "Simulated time with faults, as in 20s or 5m.")
     var duration = "60s"
     /// 0 if `duration` is no duration.
     var seconds: Int { Int(min(Double(seconds: duration) ?? 0, 1e9)) }
 
-    @Option(help: "Numbers of planned faults to leave out, as in 3,7.")
-    var without: String?
+    @Option(
+        name: .customLong("without"), help: "Numbers of planned faults to leave out, as in 3,7.", transform: numbers)
+    var omitted: [Int] = []
 
     @Flag(help: "Find a smaller set of faults with which this seed still fails.")
     var shrink = false
@@ -75,51 +68,22 @@ struct SimCommand: ParsableCommand {
         guard isSweep ? seed == nil : seed != nil || scenario != nil else {
             throw ValidationError("say --seed S for one world, or --count N or --forever for a sweep")
         }
-        guard !isSweep || !verbose && !shrink && without == nil else {
+        guard !isSweep || !verbose && !shrink && omitted.isEmpty else {
             throw ValidationError("--verbose, --shrink and --without are for one world: say --seed S")
         }
-        let isShaped = standard || nodes != nil || shards != nil || replicas != nil || rate != nil || seconds != 60
-        guard scenario == nil || !isShaped else {
-            throw ValidationError(
-                "--scenario: the file decides on the cluster, the load and the time. Leave out --standard, --nodes, "
-                    + "--shards, --replicas, --rate and --duration")
+        guard scenario == nil || !standard && seconds == 60 else {
+            throw ValidationError("--scenario: the file decides on the world. Leave out --standard and --duration")
         }
         guard (1...64).contains(workers) else { throw ValidationError("--workers: 1 to 64") }
         guard seconds >= 1, seconds <= 86_400 else { throw ValidationError("--duration: give 1s to 24h") }
-        _ = try omitted
         #if SUANPAN_MUTATIONS
             guard mutation.map({ Mutation(rawValue: $0) != nil }) ?? true else {
                 throw ValidationError("--mutation: \(Mutation.allCases.map(\.rawValue).joined(separator: ", "))")
             }
         #endif
-        if let nodes, !(1...Self.mostNodes).contains(nodes) { throw ValidationError("--nodes: 1 to \(Self.mostNodes)") }
-        if let shards, !(1...Self.mostShards).contains(shards) {
-            throw ValidationError("--shards: 1 to \(Self.mostShards)")
-        }
-        if let replicas, ![1, 3, 5].contains(replicas) { throw ValidationError("--replicas: 1, 3 or 5") }
-        if let rate, !(0...10_000).contains(rate) { throw ValidationError("--rate: 0 to 10000") }
-        let world = SimWorlds(command: self, scenario: nil).parameters(seed: seed ?? from)
-        guard world.replicas <= world.nodes else {
-            throw ValidationError("\(world.replicas) replicas do not fit on \(world.nodes) nodes: give --replicas too")
-        }
     }
-
-    /// Larger clusters are too slow to simulate.
-    static let mostNodes = 9
-    static let mostShards = 16
 
     private var isSweep: Bool { count != nil || forever }
-
-    var omitted: [Int] {
-        get throws {
-            try (without ?? "").split(separator: ",").map { part in
-                guard let number = Int(part), number >= 0 else {
-                    throw ValidationError("--without: '\(part)' is no number of a fault")
-                }
-                return number
-            }
-        }
-    }
 
     func run() throws {
         #if SUANPAN_MUTATIONS
@@ -130,9 +94,9 @@ struct SimCommand: ParsableCommand {
         if isSweep {
             code = SimSweep(command: self, worlds: worlds).run()
         } else if shrink {
-            code = SimShrink(worlds: worlds, seed: seed ?? 1, omitted: try omitted).run()
+            code = SimShrink(worlds: worlds, seed: seed ?? 1, omitted: omitted).run()
         } else {
-            code = try one(seed ?? 1, of: worlds)
+            code = one(seed ?? 1, of: worlds)
         }
         if code != ExitStatus.ok { throw ExitCode(code) }
     }
@@ -150,13 +114,12 @@ struct SimCommand: ParsableCommand {
         }
     }
 
-    private func one(_ seed: UInt64, of worlds: SimWorlds) throws -> Int32 {
-        let omitted = try omitted
+    private func one(_ seed: UInt64, of worlds: SimWorlds) -> Int32 {
         let parameters = worlds.parameters(seed: seed)
         Terminal.note("seed \(seed): \(parameters.summary)")
         // Run the simulation in a child process. If the simulated system crashes, this command can still report the
         // crash.
-        guard let outcome = SimRun.start([parameters], omitting: omitted, verbose: verbose, follow: true)?.finish()
+        guard let outcome = SimRun.start([parameters], omitting: omitted, verbose: verbose)?.finish(follow: true)
         else {
             Terminal.note("simulator: no process can be started for the simulation")
             return ExitStatus.failed
@@ -174,5 +137,12 @@ struct SimCommand: ParsableCommand {
         }
         if let hash = outcome.hash { Terminal.out("hash \(hash)") }
         return outcome.exitCode
+    }
+}
+
+private func numbers(_ text: String) throws -> [Int] {
+    try text.split(separator: ",").map { part in
+        guard let number = Int(part), number >= 0 else { throw ValidationError("'\(part)' is no number of a fault") }
+        return number
     }
 }

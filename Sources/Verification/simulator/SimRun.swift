@@ -2,6 +2,7 @@ import CPlatform
 import CommandSupport
 import Glibc
 import Simulation
+import Text
 
 /// Runs simulated clusters (worlds) one after the other in a child process, and reads their results.
 ///
@@ -11,11 +12,10 @@ struct SimRun {
     /// The seeds, in the order in which their worlds run.
     let seeds: [UInt64]
     let forked: ForkedRun
-    private let follow: Bool
 
-    /// The result of one world, read from the output of the child process.
-    struct Outcome {
-        struct Finding {
+    /// The result of one world. The child process prints it as a line of JSON.
+    struct Outcome: Codable {
+        struct Finding: Codable {
             var invariant: String
             var details: String
             /// If the process crashed, what it printed about the crash.
@@ -48,46 +48,37 @@ struct SimRun {
     /// A world hangs if it needs more than this many seconds of CPU time. A paused process or a busy machine uses no
     /// CPU time for the world, so neither is mistaken for a hanging world.
     private static let timeout: UInt32 = 300
-    private static let mark = "\u{1}"
+    /// The first characters of the lines with an outcome and with an event.
+    private static let outcomeMark: Character = "\u{1}"
+    private static let eventMark: Character = "\u{2}"
     /// A world keeps the same number of events.
     private static let lastEvents = 50
 
-    /// - Parameters:
-    ///   - verbose: reports every event when it happens.
-    ///   - follow: prints the output of the child process during the run. Otherwise only the last events are kept.
-    static func start(
-        _ worlds: [WorldParameters], omitting omitted: [Int] = [], verbose: Bool = false, follow: Bool = false
-    ) -> SimRun? {
+    /// - Parameter verbose: reports every event when it happens.
+    static func start(_ worlds: [WorldParameters], omitting omitted: [Int] = [], verbose: Bool = false) -> SimRun? {
         let forked = ForkedRun(limit: timeout) {
             suanpan_keep_large_allocations()
             for parameters in worlds {
                 suanpan_limit_processor_time(timeout)
-                Terminal.out("\(mark)seed \(parameters.seed)")
-                let begun = suanpan_process_cpu_nanoseconds()
-                let world = World(parameters: parameters, omitting: omitted)
-                if verbose { world.watch { Terminal.note(follow ? $0 : "\(mark)event \($0)") } }
-                let result = world.run()
-                tell(result, cpu: suanpan_process_cpu_nanoseconds() - begun)
+                Terminal.out("\(outcomeMark)" + JSON.text(run(parameters, omitting: omitted, verbose: verbose)))
             }
             return 0
         }
-        return forked.map { SimRun(seeds: worlds.map(\.seed), forked: $0, follow: follow) }
+        return forked.map { SimRun(seeds: worlds.map(\.seed), forked: $0) }
     }
 
-    private static func tell(_ result: SimulationResult, cpu: UInt64) {
-        var lines = [
-            "hash \(String(result.hash, radix: 16))", "simulated \(result.simulated)", "steps \(result.steps)",
-            "cpu \(cpu)", "verdict \(result.verdict.rawValue)",
-        ]
-        lines += result.coverage.rows.map { "check \($0.invariant) \($0.checks)" }
-        lines += result.rareEvents.map { "rare \($0.name) \($0.count)" }
-        lines += result.faults.map { "fault \($0.name) \($0.count)" }
-        lines += result.idle.map { "idle \($0)" }
-        if let violation = result.violation {
-            lines.append("violation \(violation.invariant) \(violation.details) [\(violation.rule)]")
-            lines += result.latest.map { "event \($0)" }
-        }
-        Terminal.out(lines.map { mark + $0 }.joined(separator: "\n"))
+    private static func run(_ parameters: WorldParameters, omitting omitted: [Int], verbose: Bool) -> Outcome {
+        let begun = suanpan_process_cpu_nanoseconds()
+        let world = World(parameters: parameters, omitting: omitted)
+        if verbose { world.watch { Terminal.note("\(eventMark)\($0)") } }
+        let result = world.run()
+        return Outcome(
+            seed: parameters.seed, hash: String(result.hash, radix: 16), simulated: result.simulated,
+            steps: result.steps, cpuNanoseconds: suanpan_process_cpu_nanoseconds() - begun,
+            isUnknown: result.verdict == .unknown,
+            violation: result.violation.map {
+                .init(invariant: "\($0.invariant)", details: "\($0.details) [\($0.rule)]", events: result.latest)
+            }, coverage: SweepCoverage(result), idle: result.idle)
     }
 
     // MARK: In the parent
@@ -101,14 +92,16 @@ struct SimRun {
         return start([world], omitting: omitted, verbose: true)?.finish().violation ?? finding
     }
 
-    /// Waits until the run of one world is over. Prints its output during the run, if `follow` was set.
-    func finish() -> Outcome {
+    /// Waits until the run of one world is over. Prints its output during the run, if `follow` is set.
+    func finish(follow: Bool = false) -> Outcome {
         var shown = 0
         while true {
             let ended = ForkedRun.wait([forked], milliseconds: 200)
             if follow {
                 let lines = forked.text.split(separator: "\n").dropLast(ended.isEmpty ? 1 : 0)
-                for line in lines.dropFirst(shown) where !line.hasPrefix(Self.mark) { Terminal.note(String(line)) }
+                for line in lines.dropFirst(shown) where line.first != Self.outcomeMark {
+                    Terminal.note(String(line.drop { $0 == Self.eventMark }))
+                }
                 shown = max(shown, lines.count)
             }
             if let first = ended.first { return outcomes(first.end)[0] }
@@ -124,66 +117,38 @@ struct SimRun {
     }
 
     private func outcomes(_ end: ForkedRun.End) -> [Outcome] {
-        var texts: [[Substring]] = []
+        var outcomes: [Outcome] = []
+        var rest: [Substring] = []
         for line in forked.text.split(separator: "\n") {
-            if line.hasPrefix(Self.mark + "seed ") {
-                texts.append([])
-            } else if !texts.isEmpty {
-                texts[texts.count - 1].append(line)
+            if line.first == Self.outcomeMark, let outcome: Outcome = try? JSON.decode(from: line.dropFirst().utf8) {
+                outcomes.append(outcome)
+                rest = []
+            } else {
+                rest.append(line)
             }
         }
-        if texts.isEmpty { texts = [[]] }
-        return texts.enumerated().map { place, lines in
-            // All worlds before the last one have ended normally. Only the last one can have ended the process.
-            outcome(of: seeds[place], lines, place + 1 < texts.count ? .exited(0) : end)
-        }
+        if outcomes.count == seeds.count, end == .exited(0) { return outcomes }
+        // The first world without an outcome has ended the process. If all have one, the last world gets the blame.
+        if outcomes.count < seeds.count { outcomes.append(Outcome(seed: seeds[outcomes.count])) }
+        var finding = Self.finding(end, said: rest.filter { $0.first != Self.eventMark }.map(String.init))
+        let events = rest.filter { $0.first == Self.eventMark }
+        finding.events = events.suffix(Self.lastEvents).map { String($0.dropFirst()) }
+        outcomes[outcomes.count - 1].violation = finding
+        return outcomes
     }
 
-    private func outcome(of seed: UInt64, _ lines: [Substring], _ end: ForkedRun.End) -> Outcome {
-        var outcome = Outcome(seed: seed)
-        var other: [String] = []
-        var events: [String] = []
-        for line in lines {
-            guard line.hasPrefix(Self.mark) else {
-                other.append(String(line))
-                continue
-            }
-            let words = line.dropFirst(Self.mark.count).split(separator: " ", maxSplits: 2).map(String.init)
-            guard words.count >= 2 else { continue }
-            let number = UInt64(words[words.count - 1]) ?? 0
-            switch words[0] {
-            case "hash": outcome.hash = words[1]
-            case "simulated": outcome.simulated = number
-            case "steps": outcome.steps = number
-            case "cpu": outcome.cpuNanoseconds = number
-            case "verdict": outcome.isUnknown = words[1] == Verdict.unknown.rawValue
-            case "check": outcome.coverage.checks.append((words[1], number))
-            case "rare": outcome.coverage.rareEvents.append((words[1], number))
-            case "fault": outcome.coverage.faults.append((words[1], number))
-            case "idle": outcome.idle.append(Int(number))
-            case "violation":
-                outcome.violation = .init(invariant: words[1], details: words.count > 2 ? words[2] : "")
-                events = []
-            case "event": events.append(words.dropFirst().joined(separator: " "))
-            default: break
-            }
-        }
+    private static func finding(_ end: ForkedRun.End, said lines: [String]) -> Outcome.Finding {
         switch end {
-        case .exited(0) where outcome.hash != nil: break
         case .signalled(SIGPROF):
-            outcome.violation = .init(
-                invariant: "Progress", details: "still running after \(Self.timeout) s of processor time")
+            return .init(invariant: "Progress", details: "still running after \(timeout) s of processor time")
         case .exited(let code):
-            outcome.violation = .init(
-                invariant: "NoTrap", details: "the process ended with \(code)", trap: other.suffix(Self.lastEvents))
+            return .init(invariant: "NoTrap", details: "the process ended with \(code)", trap: lines.suffix(lastEvents))
         case .signalled(let number):
             // Keep only the useful lines of the crash report, without registers and program files.
-            let frames = other.filter { $0.contains(" in ") && $0.contains(".swift:") || $0.contains("rror") }
-            outcome.violation = .init(
+            let frames = lines.filter { $0.contains(" in ") && $0.contains(".swift:") || $0.contains("rror") }
+            return .init(
                 invariant: "NoTrap", details: "the process trapped (signal \(number)): a precondition does not hold",
-                trap: frames.isEmpty ? other.suffix(Self.lastEvents) : Array(frames.prefix(30)))
+                trap: frames.isEmpty ? lines.suffix(lastEvents) : Array(frames.prefix(30)))
         }
-        outcome.violation?.events = events.suffix(Self.lastEvents)
-        return outcome
     }
 }

@@ -6,6 +6,10 @@ import Simulation
 
 /// A scenario for real processes, as a simulated world.
 struct SimScenario {
+    /// Larger clusters are too slow to simulate.
+    private static let mostNodes = 9
+    private static let mostShards = 16
+
     let file: String
     let cluster: Scenario.Cluster
     /// The cluster and its faults. Only the seed is still to be chosen.
@@ -50,10 +54,10 @@ struct SimScenario {
 
     private mutating func setCluster(isGiven: Bool) throws(ConfigurationError) {
         let shape = "\(cluster.nodes) nodes, \(cluster.shards) shards and \(cluster.replicas) replicas"
-        guard cluster.nodes <= SimCommand.mostNodes, cluster.shards <= SimCommand.mostShards else {
+        guard cluster.nodes <= Self.mostNodes, cluster.shards <= Self.mostShards else {
             throw ConfigurationError(
                 file: file, problem: "a cluster with \(shape) is too large for the simulator",
-                remedy: "give 'cluster' at most \(SimCommand.mostNodes) nodes and \(SimCommand.mostShards) shards")
+                remedy: "give 'cluster' at most \(Self.mostNodes) nodes and \(Self.mostShards) shards")
         }
         if !isGiven { differences.append("cluster: the file has none. The simulated one has \(shape)") }
         world.nodes = cluster.nodes

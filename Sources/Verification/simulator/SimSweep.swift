@@ -110,7 +110,7 @@ struct SimSweep {
                 + "\(sum.stepsPerSecond) steps a second")
         Terminal.out("faults injected      " + SweepCoverage.text(sum.coverage.faults))
         Terminal.out("checks               " + SweepCoverage.text(sum.coverage.checks))
-        Terminal.out("rare events          " + SweepCoverage.text(sum.coverage.rareEvents.filter { $0.count > 0 }))
+        Terminal.out("rare events          " + SweepCoverage.text(sum.coverage.rareEvents.filter { $0.value > 0 }))
         for line in sum.coverage.missed { Terminal.out(line) }
         for outcome in sum.failed {
             let again = worlds.repeating(seed: outcome.seed)

@@ -12,11 +12,8 @@ struct SimWorlds {
             return world
         }
         var world = command.standard ? WorldParameters(seed: seed) : WorldParameters.drawn(seed: seed)
-        world.nodes = command.nodes ?? world.nodes
-        world.shards = command.shards ?? world.shards
-        let mostReplicas = world.nodes % 2 == 0 ? world.nodes - 1 : world.nodes
-        world.replicas = command.replicas ?? min(world.replicas, mostReplicas)
-        world.rate = command.rate ?? (command.standard ? Self.usualRate : world.rate)
+        world.replicas = min(world.replicas, world.nodes % 2 == 0 ? world.nodes - 1 : world.nodes)
+        if command.standard { world.rate = Self.usualRate }
         world.seconds = command.seconds
         return world
     }
@@ -30,10 +27,6 @@ struct SimWorlds {
         if let path = command.scenario { words.append("--scenario \(path.shellWord)") }
         words.append("--seed \(seed)")
         if command.standard { words.append("--standard") }
-        if let nodes = command.nodes { words.append("--nodes \(nodes)") }
-        if let shards = command.shards { words.append("--shards \(shards)") }
-        if let replicas = command.replicas { words.append("--replicas \(replicas)") }
-        if let rate = command.rate { words.append("--rate \(rate)") }
         if command.seconds != 60 { words.append("--duration \(command.seconds)s") }
         #if SUANPAN_MUTATIONS
             if let mutation = command.mutation { words.append("--mutation \(mutation)") }

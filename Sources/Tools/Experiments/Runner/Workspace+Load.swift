@@ -63,9 +63,8 @@ extension Workspace {
         }
         return try await onThread {
             Auditor.run(
-                AuditInput(
-                    topology: topology, directories: directories, journal: journal, notifications: notifications,
-                    progress: progress))
+                topology: topology, directories: directories, journal: journal, notifications: notifications,
+                progress: progress)
         }
     }
 }

@@ -40,29 +40,25 @@ struct ByteReader {
 
     var left: Int { bytes.count - offset }
 
-    mutating func take<T: FixedWidthInteger & BitwiseCopyable>(
-        _ what: StaticString, _: T.Type = T.self
-    ) throws(DecodeError) -> T {
-        guard left >= MemoryLayout<T>.size else { throw DecodeError("\(what) is cut off") }
-        defer { offset += MemoryLayout<T>.size }
-        return bytes.little(offset)
+    mutating func take<T: FixedWidthInteger & BitwiseCopyable>(_: T.Type = T.self) throws(DecodeError) -> T {
+        try take(MemoryLayout<T>.size, "a number").little(0)
     }
 
     mutating func take(_ count: Int, _ what: StaticString) throws(DecodeError) -> UnsafeRawBufferPointer {
-        guard count >= 0, left >= count else { throw DecodeError("\(what) is cut off") }
+        guard count >= 0, left >= count else { throw DecodeError("\(what) at offset \(offset) is cut off") }
         defer { offset += count }
         return bytes.slice(offset, count)
     }
 
     /// Reads a count, which must not exceed `limit`.
     mutating func count(_ what: StaticString, atMost limit: Int) throws(DecodeError) -> Int {
-        let value = Int(try take(what, UInt32.self))
+        let value = Int(try take(UInt32.self))
         guard value <= limit else { throw DecodeError("\(what) is \(value), above \(limit)") }
         return value
     }
 
     mutating func zero<T: FixedWidthInteger & BitwiseCopyable>(_: T.Type, _ what: StaticString) throws(DecodeError) {
-        let value = try take(what, T.self)
+        let value = try take(T.self)
         guard value == 0 else { throw DecodeError("\(what) is \(value), not zero") }
     }
 

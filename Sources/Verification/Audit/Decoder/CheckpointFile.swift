@@ -10,13 +10,7 @@ struct CheckpointFile {
     /// The checkpoint whose index this one continues; 0 if it is complete in itself.
     var previous: UInt64
     /// Section 0 is the ledger's whole state. Section 1 is this checkpoint's part of the index.
-    var sections: [Section]
-
-    struct Section {
-        var offset: Int
-        var length: Int
-        var crc: UInt32
-    }
+    var sections: [(offset: Int, length: Int, crc: UInt32)]
 
     /// The bytes of a section; `nil` if they are damaged. A missing section is empty.
     func section(_ at: Int) -> [UInt8]? {
@@ -40,14 +34,11 @@ struct CheckpointFile {
         index = bytes.little(32)
         term = bytes.little(40)
         previous = bytes.little(48)
-        sections = (0..<Int(bytes.little(56, UInt32.self))).map { at in
-            Section(
-                offset: Int(truncatingIfNeeded: bytes.little(64 + at * 24, UInt64.self)),
-                length: Int(truncatingIfNeeded: bytes.little(72 + at * 24, UInt64.self)),
-                crc: bytes.little(80 + at * 24))
-        }
-        guard sections.allSatisfy({ (0...1 << 40).contains($0.offset) && (0...1 << 40).contains($0.length) }) else {
-            return nil
+        sections = []
+        for at in 0..<Int(bytes.little(56, UInt32.self)) {
+            let (offset, length): (UInt64, UInt64) = (bytes.little(64 + at * 24), bytes.little(72 + at * 24))
+            guard max(offset, length) <= 1 << 40 else { return nil }
+            sections.append((Int(offset), Int(length), bytes.little(80 + at * 24)))
         }
     }
 }

@@ -33,33 +33,27 @@ enum DirectoryItem: Hashable {
 
 extension ByteReader {
     private mutating func flag(_ what: StaticString) throws(DecodeError) -> Bool {
-        let value: UInt8 = try take(what)
+        let value: UInt8 = try take()
         guard value <= 1 else { throw DecodeError("\(what) is \(value)") }
         return value == 1
     }
 
     /// Reads 19 bytes.
     mutating func participant() throws(DecodeError) -> Participant {
-        let id: UInt32 = try take("a participant")
-        let kind: UInt8 = try take("a participant's kind")
-        let status: UInt8 = try take("a participant's status")
+        let (id, kind, status) = try (take(UInt32.self), take(UInt8.self), take(UInt8.self))
         guard let kind = ParticipantKind(rawValue: kind), let status = ParticipantStatus(rawValue: status) else {
             throw DecodeError("participant \(id) has kind \(kind) and status \(status)")
         }
         return Participant(
-            id: ParticipantID(id), kind: kind, status: status, currency: try take("a participant's currency"),
-            netDebitCap: try take("a participant's net debit cap"),
-            responseTimeout: try take("a participant's response timeout"),
-            isInDefault: try flag("a participant's default"))
+            id: ParticipantID(id), kind: kind, status: status, currency: try take(), netDebitCap: try take(),
+            responseTimeout: try take(), isInDefault: try flag("a participant's default"))
     }
 
     /// Reads 52 bytes.
     mutating func permission() throws(DecodeError) -> Permission {
-        let instructing: UInt32 = try take("a permission")
-        let scope: UInt8 = try take("a permission's scope")
-        let status: UInt8 = try take("a permission's status")
+        let (instructing, scope, status) = try (take(UInt32.self), take(UInt8.self), take(UInt8.self))
         try zero(UInt16.self, "a permission's reserved field")
-        let value: UInt32 = try take("a permission's debtor")
+        let value: UInt32 = try take()
         let debtors: Permission.Debtors
         switch (scope, UInt8(exactly: value).flatMap(ParticipantKind.init(rawValue:))) {
         case (1, _): debtors = .one(ParticipantID(value))
@@ -70,19 +64,15 @@ extension ByteReader {
             throw DecodeError("a permission's status is \(status)")
         }
         return Permission(
-            instructing: ParticipantID(instructing), debtors: debtors,
-            kinds: InstructionKinds(rawValue: try take("a permission's kinds")),
-            maximumAmount: try take("a permission's maximum"), floorLimit: try take("a permission's amount"),
-            dailyCap: try take("a permission's cap"), reservedCap: try take("a permission's cap"), status: status)
+            instructing: ParticipantID(instructing), debtors: debtors, kinds: InstructionKinds(rawValue: try take()),
+            maximumAmount: try take(), floorLimit: try take(), dailyCap: try take(), reservedCap: try take(),
+            status: status)
     }
 
     /// Reads 23 bytes and two texts.
     mutating func merchant() throws(DecodeError) -> Merchant {
-        let id: UInt64 = try take("a merchant")
-        let acquirer: UInt32 = try take("a merchant's acquirer")
-        let account: UInt64 = try take("a merchant's account")
-        let category: UInt16 = try take("a merchant's category")
-        let status: UInt8 = try take("a merchant's status")
+        let (id, acquirer, account) = try (take(UInt64.self), take(UInt32.self), take(UInt64.self))
+        let (category, status) = try (take(UInt16.self), take(UInt8.self))
         guard let status = MerchantStatus(rawValue: status) else {
             throw DecodeError("merchant \(id) has the status \(status)")
         }
@@ -94,30 +84,27 @@ extension ByteReader {
     /// Reads 4 bytes and four texts.
     mutating func profile() throws(DecodeError) -> ParticipantProfile {
         ParticipantProfile(
-            participant: ParticipantID(try take("a profile")), name: try text("a profile's name"),
-            bic: try text("a BIC"), clearingSystem: try text("a clearing system"), memberID: try text("a member id"))
+            participant: ParticipantID(try take()), name: try text("a profile's name"), bic: try text("a BIC"),
+            clearingSystem: try text("a clearing system"), memberID: try text("a member id"))
     }
 
     /// Reads a length of 16 bits, and then a text in UTF-8.
     mutating func text(_ what: StaticString) throws(DecodeError) -> String {
-        let length: UInt16 = try take(what)
+        let length: UInt16 = try take()
         return String(decoding: try take(Int(length), what), as: UTF8.self)
     }
 
     /// Reads the body of a `directoryChange` section.
     mutating func directoryChanges() throws(DecodeError) -> [DirectoryItem] {
         let count = try count("directory changes", atMost: 2_000)
-        var items: [DirectoryItem] = []
-        for _ in 0..<count { items.append(try directoryItem()) }
+        let items = try (0..<count).map { _ throws(DecodeError) in try directoryItem() }
         try end("a directory change")
         return items
     }
 
     /// Reads 12 bytes.
     mutating func calendar() throws(DecodeError) -> ClearingCalendar {
-        let zone: Int32 = try take("a calendar")
-        let opens: UInt16 = try take("a calendar")
-        let closes: UInt16 = try take("a calendar")
+        let (zone, opens, closes) = try (take(Int32.self), take(UInt16.self), take(UInt16.self))
         guard (-840...840).contains(zone), opens < 1_440, closes < opens else {
             throw DecodeError("a calendar out of bounds")
         }
@@ -127,24 +114,22 @@ extension ByteReader {
 
     /// Reads 16 bytes.
     mutating func secret() throws(DecodeError) -> ClusterSecret {
-        ClusterSecret(high: try take("a secret"), low: try take("a secret"))
+        ClusterSecret(high: try take(), low: try take())
     }
 
     mutating func calendarOverrides() throws(DecodeError) -> CalendarOverrides {
-        CalendarOverrides(
-            heldFrom: BusinessDay(try take("a day that is held")),
-            openedThrough: BusinessDay(try take("a day that was opened early")))
+        CalendarOverrides(heldFrom: BusinessDay(try take()), openedThrough: BusinessDay(try take()))
     }
 
     /// Reads a tag and what follows it.
     mutating func directoryItem() throws(DecodeError) -> DirectoryItem {
-        let tag: UInt8 = try take("a directory change")
+        let tag: UInt8 = try take()
         switch tag {
         case 1: return .participant(try participant())
         case 2: return .permission(try permission())
         case 3: return .calendar(try calendarOverrides())
         case 4: return .merchant(try merchant())
-        case 5: return .defaulted(ParticipantID(try take("a default")), try flag("a default"))
+        case 5: return .defaulted(ParticipantID(try take()), try flag("a default"))
         case 6: return .profile(try profile())
         default: throw DecodeError("a directory change with tag \(tag)")
         }
@@ -163,9 +148,9 @@ struct DirectoryPage {
 
     init(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
-        after = try reader.take("a directory page")
-        through = try reader.take("a directory page")
-        newest = try reader.take("a directory page")
+        after = try reader.take()
+        through = try reader.take()
+        newest = try reader.take()
         let participants = try reader.count("participants of a page", atMost: Limits.maximumParticipants)
         let permissions = try reader.count("permissions of a page", atMost: Limits.maximumPermissions)
         guard after <= through, through <= newest else {
@@ -177,7 +162,7 @@ struct DirectoryPage {
         var last = after
         let through = through
         func version() throws(DecodeError) -> UInt64 {
-            let version: UInt64 = try reader.take("a directory version")
+            let version: UInt64 = try reader.take()
             guard version > last, version <= through else {
                 throw DecodeError("directory version \(version) out of order")
             }

@@ -49,7 +49,7 @@ struct EntryHead {
         }
         var reader = ByteReader(payload.slice(start, sectionBytes))
         while reader.left > 0 {
-            let type: UInt16 = try reader.take("a section's type")
+            let type: UInt16 = try reader.take()
             try reader.zero(UInt16.self, "a section's reserved field")
             let length = try reader.count("a section's length", atMost: Limits.maximumSectionBytes)
             sections.append((type, try reader.take(length, "a section")))
@@ -85,10 +85,10 @@ extension StreamCursor {
     var name: String { restart == 0 ? "\(batch)" : "\(batch) of restart \(restart)" }
 
     init(_ reader: inout ByteReader) throws(DecodeError) {
-        number = try reader.take("a cursor")
-        sourceIndex = try reader.take("a cursor")
-        sourceTerm = try reader.take("a cursor")
-        hash = try reader.take("a cursor")
+        number = try reader.take()
+        sourceIndex = try reader.take()
+        sourceTerm = try reader.take()
+        hash = try reader.take()
     }
 }
 
@@ -99,6 +99,11 @@ struct CreditRow: Equatable {
     var window: WindowID
     var amount: UInt128
     var payments: UInt64
+
+    mutating func takeAll() -> CreditRow {
+        defer { (amount, payments) = (0, 0) }
+        return self
+    }
 
     /// Takes out what one line of a batch has room for.
     mutating func takeLine() -> CreditRow {
@@ -132,14 +137,14 @@ struct BatchBytes {
 
     init(_ body: UnsafeRawBufferPointer, key: SipKey) throws(DecodeError) {
         var reader = ByteReader(body)
-        source = Int(try reader.take("a batch's source", UInt16.self))
-        destination = Int(try reader.take("a batch's destination", UInt16.self))
+        source = Int(try reader.take(UInt16.self))
+        destination = Int(try reader.take(UInt16.self))
         let lines = try reader.count("a batch's lines", atMost: Self.maximumLines)
         cursor = StreamCursor(
-            number: try reader.take("a batch's number"), sourceIndex: try reader.take("a batch's source index"),
-            sourceTerm: try reader.take("a batch's source term"), hash: key.hash(body))
-        directoryVersion = try reader.take("a batch's directory version")
-        previousHash = try reader.take("a batch's previous hash")
+            number: try reader.take(), sourceIndex: try reader.take(), sourceTerm: try reader.take(),
+            hash: key.hash(body))
+        directoryVersion = try reader.take()
+        previousHash = try reader.take()
         window = try reader.window()
         completeThrough = try reader.window()
         guard !cursor.isStart, cursor.restart <= StreamCursor.maximumRestart, source != destination else {

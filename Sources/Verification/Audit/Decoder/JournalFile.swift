@@ -9,8 +9,6 @@ final class JournalFile {
     private let file: DataFile
     private let size: Int
     private let findings: Findings
-    private var parser = JournalParser()
-    private var lines = 0
 
     /// `nil` if there is no path, or if the file cannot be read.
     init?(_ path: String?, findings: Findings) {
@@ -30,46 +28,40 @@ final class JournalFile {
     func name(_ line: JournalLine) -> String { "\(path), line \(line.number), \(TransactionID(line.id))" }
 
     func forEachLine(_ body: (JournalLine) -> Void) {
-        var carried: [UInt8] = []
-        var offset = 0
+        var parser = JournalParser()
+        var (offset, number) = (0, 0)
         while offset < size {
             guard let bytes = file.bytes(offset, min(Self.chunkBytes, size - offset)) else {
                 return findings.unchecked("\(path): \(String(cString: strerror(errno))) at offset \(offset)")
             }
-            offset += bytes.count
-            bytes.withUnsafeBytes { bytes in
-                var start = 0
-                while let newline = Self.newline(bytes, from: start) {
-                    if carried.isEmpty {
-                        read(UnsafeRawBufferPointer(rebasing: bytes[start..<newline]), body)
-                    } else {
-                        carried.append(contentsOf: bytes[start..<newline])
-                        carried.withUnsafeBytes { read($0, body) }
-                        carried.removeAll(keepingCapacity: true)
+            // The next chunk begins with the first line that is not whole in this one.
+            let start = offset
+            bytes.withUnsafeBytes { chunk in
+                while let text = Self.line(in: chunk, at: offset - start) {
+                    offset += text.count + 1
+                    number += 1
+                    if var line = parser.parse(text) {
+                        line.number = number
+                        body(line)
+                    } else if !text.isEmpty {
+                        findings.unchecked("\(path), line \(number): not a journal line")
                     }
-                    start = newline + 1
                 }
-                if carried.count < Self.chunkBytes { carried.append(contentsOf: bytes[start...]) }
+            }
+            guard offset == start else { continue }
+            offset += bytes.count
+            if offset < size {
+                findings.unchecked("\(path), line \(number + 1): too long for a journal line")
+            } else {
+                // Its writer was killed or is still writing.
+                findings.note("\(path): the last line is incomplete and was ignored")
             }
         }
-        // The last line is incomplete if its writer was killed or is still writing.
-        if !carried.isEmpty { findings.note("\(path): the last line is incomplete and was ignored") }
     }
 
-    private static func newline(_ bytes: UnsafeRawBufferPointer, from start: Int) -> Int? {
-        guard start < bytes.count, let base = bytes.baseAddress,
-            let found = memchr(base + start, 0x0A, bytes.count - start)
-        else { return nil }
-        return UnsafeRawPointer(found) - base
-    }
-
-    private func read(_ text: UnsafeRawBufferPointer, _ body: (JournalLine) -> Void) {
-        lines += 1
-        guard text.count > 0 else { return }
-        guard var line = parser.parse(text) else {
-            return findings.unchecked("\(path), line \(lines): not a journal line")
-        }
-        line.number = lines
-        body(line)
+    /// The bytes from `start` up to the next newline; `nil` if there is none.
+    private static func line(in chunk: UnsafeRawBufferPointer, at start: Int) -> UnsafeRawBufferPointer? {
+        let first = chunk.baseAddress! + start
+        return memchr(first, 0x0A, chunk.count - start).map { chunk.slice(start, UnsafeRawPointer($0) - first) }
     }
 }

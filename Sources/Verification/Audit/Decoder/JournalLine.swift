@@ -23,6 +23,8 @@ struct JournalLine {
     var ledgerTime: UInt64 = 0
     /// The roles in which the subscriber was notified: 1 payer, 2 payee, 4 instructing. `nil` = everybody.
     var roles: UInt8?
+
+    var place: String { "entry \(index), slot \(slot) of shard \(shard)" }
 }
 
 /// Reads the lines of a journal. They are flat JSON objects with keys in any order. Values are numbers, strings without
@@ -35,10 +37,8 @@ struct JournalParser {
 
     init() {
         var answers = Outcome.allCases.map { ($0.name, JournalLine.Answer.decided($0.rawValue)) }
-        answers.append(("unknown", .unknown))
-        answers.append(("idConflict", .decided(nil)))
-        answers.append(("other", .refused))
-        for refusal in RefusalCode.allCases { answers.append((refusal.name, .refused)) }
+        answers += [("unknown", .unknown), ("idConflict", .decided(nil)), ("other", .refused)]
+        answers += RefusalCode.allCases.map { ($0.name, .refused) }
         self.answers = answers.map { (name: Array($0.0.utf8), answer: $0.1) }
     }
 

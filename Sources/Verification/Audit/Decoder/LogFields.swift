@@ -18,15 +18,10 @@ struct LogPosition: Comparable, CustomStringConvertible {
 let fileVersion: UInt32 = 6
 
 extension UnsafeRawBufferPointer {
-    /// The version in a header of 64 bytes of this kind; `nil` if these bytes do not begin with an undamaged one.
-    fileprivate func version(ofHeader magic: UInt64) -> UInt32? {
-        guard count >= 64, little(0, UInt64.self) == magic, little(60, UInt32.self) == slice(0, 60).crc() else {
-            return nil
-        }
-        return little(8)
+    /// Whether these bytes begin with an undamaged header of 64 bytes of this kind.
+    fileprivate func hasHeader(_ magic: UInt64) -> Bool {
+        count >= 64 && little(0, UInt64.self) == magic && little(60, UInt32.self) == slice(0, 60).crc()
     }
-
-    fileprivate func hasHeader(_ magic: UInt64) -> Bool { version(ofHeader: magic) == fileVersion }
 }
 
 /// The header of a segment, or of the file `identity`. It says to which cluster and replica the file belongs.
@@ -37,9 +32,11 @@ struct FileHeader {
     var replica: ReplicaID
     /// The number of the segment.
     var number: UInt64
+    var version: UInt32
 
     private init?(_ bytes: UnsafeRawBufferPointer, _ magic: UInt64) {
         guard bytes.hasHeader(magic) else { return nil }
+        version = bytes.little(8)
         cluster = bytes.cluster(16)
         replica = bytes.replica(32)
         number = bytes.little(40)
@@ -47,19 +44,13 @@ struct FileHeader {
 
     init?(segment bytes: UnsafeRawBufferPointer) {
         self.init(bytes, 0x4745_534E_4150_5553)
-        guard bytes.little(12, UInt32.self) == 4_096 else { return nil }
+        guard version == fileVersion, bytes.little(12, UInt32.self) == 4_096 else { return nil }
     }
 
-    /// The version of a file `identity`, whatever it is; `nil` if the file is damaged.
-    static func version(identity bytes: UnsafeRawBufferPointer) -> UInt32? {
-        bytes.version(ofHeader: 0x4644_494E_4150_5553)
-            ?? bytes.slice(Self.size, 64).version(ofHeader: 0x4644_494E_4150_5553)
-    }
-
-    /// Reads the first of the two blocks that is undamaged.
+    /// Reads the first of the two blocks that is undamaged, whatever its version is.
     init?(identity bytes: UnsafeRawBufferPointer) {
-        let block = bytes.hasHeader(0x4644_494E_4150_5553) ? 0 : Self.size
-        self.init(bytes.slice(block, 64), 0x4644_494E_4150_5553)
+        let magic: UInt64 = 0x4644_494E_4150_5553
+        self.init(bytes.slice(bytes.hasHeader(magic) ? 0 : Self.size, 64), magic)
     }
 }
 
@@ -72,8 +63,8 @@ struct SegmentFooter {
     var tableCRC: UInt32
 
     init?(_ bytes: UnsafeRawBufferPointer, cluster: ClusterID, number: UInt64) {
-        guard bytes.hasHeader(0x4C42_544E_4150_5553), bytes.cluster(16) == cluster,
-            bytes.little(32, UInt64.self) == number
+        guard bytes.hasHeader(0x4C42_544E_4150_5553), bytes.little(8, UInt32.self) == fileVersion,
+            bytes.cluster(16) == cluster, bytes.little(32, UInt64.self) == number
         else { return nil }
         records = Int(bytes.little(12, UInt32.self))
         end = Int(bytes.little(48, UInt32.self))

@@ -1,14 +1,5 @@
 import ClearingModel
 
-/// An entry in a replica's log.
-package struct HeldEntry: Hashable, Sendable {
-    package var term: Term
-    package var checksum: UInt32
-    package var length: Int
-    /// Whether its payload is damaged on this disk.
-    package var isDamaged: Bool
-}
-
 /// The durable part of one replica's log. It follows every write and sync, or reads the files.
 ///
 /// It knows nothing about the process that writes. It regards as durable what the disk has synced.
@@ -142,11 +133,8 @@ package final class LogFollower {
     /// Makes the next scan read all files again, because a process starts or ends. A scan that has just followed a
     /// power loss is reused.
     package func forgetScan() {
-        if isReaderFresh {
-            scannedThrough = Array(repeating: 0, count: shardCount + 1)
-        } else {
-            reader = nil
-        }
+        scannedThrough = Array(repeating: 0, count: shardCount + 1)
+        if !isReaderFresh { reader = nil }
     }
 
     /// Reads what is new in the files since the last scan. `nil` if there is no log.
@@ -160,28 +148,22 @@ package final class LogFollower {
             scannedThrough = Array(repeating: 0, count: shardCount + 1)
         }
         reader?.advance()
-        guard let found = reader, !found.isStale else {
-            reader = nil
-            return nil
-        }
-        return found
+        if reader?.isStale == true { reader = nil }
+        return reader
     }
 
     /// Reads what is new in the files since the last scan, while the process may write to them. Calls `body` with every
     /// entry that is new or was replaced. After `forgetScan` these are all entries.
     ///
     /// - Returns: `false` if no log could be read.
-    package func scan(_ files: any DataFiles, _ body: (ShardID, LogIndex, HeldEntry) -> Void) -> Bool {
+    package func scan(_ files: any DataFiles, _ body: (ShardID, LogIndex, EntryRef) -> Void) -> Bool {
         guard let reader = scan(files) else { return false }
         for (shard, log) in reader.logs.enumerated() {
             // Entries that are not known to be committed may have been replaced.
-            var index = max(log.base, min(scannedThrough[shard], log.hint)) + 1
+            let first = max(log.base, min(scannedThrough[shard], log.hint)) + 1
             scannedThrough[shard] = log.last
-            while index <= log.last {
-                if let ref = log.ref(index), !ref.isHole {
-                    body(ShardID(UInt16(shard)), LogIndex(index), HeldEntry(ref))
-                }
-                index += 1
+            for index in stride(from: first, through: log.last, by: 1) {
+                if let ref = log.ref(index) { body(ShardID(UInt16(shard)), LogIndex(index), ref) }
             }
         }
         return true
@@ -193,9 +175,8 @@ package final class LogFollower {
     package func last(of shard: ShardID) -> LogIndex { LogIndex(logs[Int(shard.rawValue)].last) }
 
     /// A durable entry; `nil` if there is none at this index, or if it cannot be read.
-    package func entry(of shard: ShardID, at index: LogIndex) -> HeldEntry? {
-        guard let ref = logs[Int(shard.rawValue)].ref(index.rawValue), !ref.isHole else { return nil }
-        return HeldEntry(ref)
+    package func entry(of shard: ShardID, at index: LogIndex) -> EntryRef? {
+        logs[Int(shard.rawValue)].ref(index.rawValue)
     }
 
     /// The last entry before the durable start of the log.
@@ -203,10 +184,4 @@ package final class LogFollower {
 
     /// The durable term, vote and commit index.
     package func vote(of shard: ShardID) -> DurableVote { logs[Int(shard.rawValue)].hardState }
-}
-
-extension HeldEntry {
-    init(_ ref: EntryRef) {
-        self.init(term: Term(UInt64(ref.term)), checksum: ref.crc, length: ref.length, isDamaged: ref.isDamaged)
-    }
 }

@@ -39,8 +39,7 @@ final class NodeReader {
 
     func path(ofSegment number: UInt64) -> String { "\(directory)/\(Self.name(ofSegment: number))" }
 
-    /// Where an entry is, for a message.
-    func place(of ref: EntryRef) -> String { "\(path(ofSegment: UInt64(ref.segment))), offset \(ref.offset)" }
+    private func note(_ text: String) { findings.note("node \(node): \(text)") }
 
     /// A file of the directory; `nil` if it cannot be opened.
     private func file(_ name: String) -> DataFile? {
@@ -56,10 +55,8 @@ final class NodeReader {
     static func name(ofSegment number: UInt64) -> String { "segment-\(number.zeroPadded(10)).log" }
 
     /// The numbers of all segments, ascending.
-    var segments: [UInt64] { Self.segments(names() ?? []) }
-
-    private static func segments(_ names: [String]) -> [UInt64] {
-        names.compactMap { name in
+    var segments: [UInt64] {
+        (names() ?? []).compactMap { name in
             guard name.hasPrefix("segment-"), name.hasSuffix(".log"),
                 let number = UInt64(name.dropFirst(8).dropLast(4)), name == Self.name(ofSegment: number),
                 number > 0, number < 1 << 32
@@ -72,32 +69,27 @@ final class NodeReader {
 
     /// Finds out to which node the directory belongs. Returns `false` and adds a finding if it cannot be used.
     func open() -> Bool {
-        guard let names = names() else {
-            findings.note("node \(node): \(directory) cannot be read (\(String(cString: strerror(errno))))")
+        guard names() != nil else {
+            note("\(directory) cannot be read (\(String(cString: strerror(errno))))")
             return false
         }
-        let identity = file("identity")?.bytes(0, 2 * FileHeader.size)
-        if let version = identity?.withUnsafeBytes({ FileHeader.version(identity: $0) }), version != fileVersion {
-            findings.unchecked(
-                "node \(node): \(directory) has format version \(version), this program reads \(fileVersion): use the "
-                    + "program version that wrote it")
-            return false
-        }
-        var found: FileHeader? = identity?.withUnsafeBytes { FileHeader(identity: $0) }
+        var found = file("identity")?.bytes(0, 2 * FileHeader.size)?.withUnsafeBytes { FileHeader(identity: $0) }
         if found == nil {
-            findings.note("node \(node): \(directory)/identity is missing or damaged; its segments are used instead")
-            for number in Self.segments(names) where found == nil { found = header(ofSegment: number) }
+            note("\(directory)/identity is missing or damaged; its segments are used instead")
+            for number in segments where found == nil { found = header(ofSegment: number) }
         }
         guard let found else {
-            findings.note("node \(node): \(directory) contains no log")
+            note("\(directory) contains no log")
             return false
         }
-        guard found.cluster == cluster else {
-            findings.note("node \(node): \(directory) belongs to cluster \(found.cluster); it is ignored")
+        guard found.version == fileVersion else {
+            findings.unchecked(
+                "node \(node): \(directory) has format version \(found.version), this program reads \(fileVersion): "
+                    + "use the program version that wrote it")
             return false
         }
-        guard found.replica.node == node else {
-            findings.note("node \(node): \(directory) belongs to node \(found.replica.node); it is ignored")
+        guard found.cluster == cluster, found.replica.node == node else {
+            note("\(directory) belongs to node \(found.replica.node) of cluster \(found.cluster); it is ignored")
             return false
         }
         replica = found.replica
@@ -121,8 +113,7 @@ final class NodeReader {
             for (at, number) in numbers.enumerated() where number >= current {
                 if number != walk?.number {
                     if let before = walk, number != before.number + 1 {
-                        findings.note(
-                            "node \(node): segments \(before.number + 1) to \(number - 1) are missing in \(directory)")
+                        note("segments \(before.number + 1) to \(number - 1) are missing in \(directory)")
                     }
                     guard let file = segment(number) else { break }
                     check(header: number, replica)
@@ -144,9 +135,9 @@ final class NodeReader {
         let isWhole = damage.contains { $0.record == nil } && logs.allSatisfy(\.isWhole)
         for (text, record) in damage {
             if let record {
-                findings.note(text + (hasGoodCopy(of: record) ? "; repaired since" : ""))
+                note(text + (hasGoodCopy(of: record) ? "; repaired since" : ""))
             } else {
-                findings.note(text + (isWhole ? "; no entry is missing" : ""))
+                note(text + (isWhole ? "; no entry is missing" : ""))
             }
         }
     }
@@ -158,17 +149,16 @@ final class NodeReader {
 
     private func cutBelow() {
         isStale = true
-        findings.note("node \(node): its log was cut while it was being read; the earlier data is used")
+        note("its log was cut while it was being read; the earlier data is used")
     }
 
     private func check(header number: UInt64, _ replica: ReplicaID) {
         guard let header = header(ofSegment: number) else {
-            return findings.note(
-                "node \(node): the header of \(path(ofSegment: number)) is damaged; its write batches are read anyway")
+            return note("the header of \(path(ofSegment: number)) is damaged; its write batches are read anyway")
         }
         if header.cluster != cluster || header.replica != replica || header.number != number {
-            findings.note(
-                "node \(node): \(path(ofSegment: number)) says it is segment \(header.number) of replica "
+            note(
+                "\(path(ofSegment: number)) says it is segment \(header.number) of replica "
                     + "\(header.replica), cluster \(header.cluster): a misplaced file")
         }
     }
@@ -195,9 +185,9 @@ final class NodeReader {
         var records: [WrittenRecord] = []
         let path = path(ofSegment: walk.number)
         bytesRead += walk.advance(bounds, buffer: buffer, records: &records, generations: &generations) {
-            damage.append(("node \(node): \(path), offset \($0): \($1)", $2))
+            damage.append(("\(path), offset \($0): \($1)", $2))
         }
-        if let footer { compare(footer, walk, after: resumedAfter, &records) }
+        if !isActive { compare(footer, walk, after: resumedAfter, &records) }
         for record in records { apply(record, walk) }
         self.walk = walk
     }
@@ -225,10 +215,7 @@ final class NodeReader {
         let footer = walk.file.bytes(size - SegmentFooter.size, SegmentFooter.size)?.withUnsafeBytes {
             SegmentFooter($0, cluster: cluster, number: walk.number)
         }
-        if let footer, footer.end <= size, footer.records <= size / WrittenRecord.size { return footer }
-        findings.note(
-            "node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its write batches were scanned")
-        return nil
+        return footer.flatMap { $0.end <= size && $0.records <= size / WrittenRecord.size ? $0 : nil }
     }
 
     private func firstSynced(of number: UInt64) -> LogPosition? {
@@ -240,16 +227,12 @@ final class NodeReader {
     /// Compares the table of a sealed segment with its write batches. If the write batches are damaged, the records
     /// come from the table.
     private func compare(
-        _ footer: SegmentFooter, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord]
+        _ footer: SegmentFooter?, _ walk: SegmentWalk, after batch: UInt64, _ records: inout [WrittenRecord]
     ) {
-        let size = walk.file.size
-        let start = size - SegmentFooter.size - footer.records * WrittenRecord.size
-        guard let table = walk.file.bytes(start, footer.records * WrittenRecord.size),
+        let length = (footer?.records ?? 0) * WrittenRecord.size
+        guard let footer, let table = walk.file.bytes(walk.file.size - SegmentFooter.size - length, length),
             table.withUnsafeBytes({ $0.crc() }) == footer.tableCRC
-        else {
-            return findings.note(
-                "node \(node): the table of \(path(ofSegment: walk.number)) is damaged; its write batches were scanned")
-        }
+        else { return note("the table of \(path(ofSegment: walk.number)) is damaged; its write batches were scanned") }
         guard walk.isDamaged else {
             if !footer.isIncomplete, footer.records != walk.recordCount || footer.tableCRC != walk.tableCRC {
                 findings.problem(
@@ -288,13 +271,10 @@ final class NodeReader {
 
     /// All checkpoints with a valid header. A live node may delete one while this runs.
     func checkpoints(noting: Bool) -> [CheckpointFile] {
-        guard let names = names() else { return [] }
-        return names.compactMap { name in
-            guard name.hasPrefix("checkpoint-"), name.hasSuffix(".state") else { return nil }
-            let path = "\(directory)/\(name)"
-            guard let file = file(name) else { return nil }
-            let found = file.bytes(0, 4_096)?.withUnsafeBytes { CheckpointFile($0, of: node, path, cluster) }
-            if found == nil, noting { findings.note("node \(node): the header of \(path) is damaged") }
+        (names() ?? []).compactMap { name in
+            guard name.hasPrefix("checkpoint-"), name.hasSuffix(".state"), let file = file(name) else { return nil }
+            let found = file.bytes(0, 4_096)?.withUnsafeBytes { CheckpointFile($0, of: node, file.path, cluster) }
+            if found == nil, noting { note("the header of \(file.path) is damaged") }
             return found
         }
     }

@@ -60,26 +60,24 @@ package struct ReplayedReport: Hashable, Sendable {
 
 extension ByteReader {
     /// Reads a sum of money. No real sum is near the limit of 128 bits, so the model can add such sums.
-    mutating func money<T: FixedWidthInteger & BitwiseCopyable>(
-        _ what: StaticString, _: T.Type = T.self
-    ) throws(DecodeError) -> T {
-        let value = try take(what, T.self)
+    mutating func money<T: FixedWidthInteger & BitwiseCopyable>(_ what: StaticString) throws(DecodeError) -> T {
+        let value = try take(T.self)
         guard value.magnitude >> 104 == 0 else { throw DecodeError("\(what) is out of bounds") }
         return value
     }
 
     mutating func windowTotals() throws(DecodeError) -> WindowTotals {
         WindowTotals(
-            debits: try money("a position"), credits: try money("a position"), debitCount: try take("a position"),
-            creditCount: try take("a position"))
+            debits: try money("a position"), credits: try money("a position"), debitCount: try take(),
+            creditCount: try take())
     }
 
     mutating func report(_ key: SipKey) throws(DecodeError) -> ReplayedReport {
         let window = try window()
         var rows: [ReplayedRow] = []
         for _ in 0..<(try count("rows of a report", atMost: Limits.maximumParticipants)) {
-            let participant: UInt32 = try take("a report")
-            let currency: UInt16 = try take("a report")
+            let participant: UInt32 = try take()
+            let currency: UInt16 = try take()
             try zero(UInt16.self, "a report's reserved field")
             rows.append(
                 ReplayedRow(

@@ -1,16 +1,16 @@
 import ClearingModel
 
 /// The address of one entry in a node's files. It has 20 bytes, because there may be tens of millions of entries.
-struct EntryRef {
+package struct EntryRef: Equatable {
     /// 0 means a hole: the entry cannot be read, and nothing is known about it.
     var segment: UInt32 = 0
     var offset: UInt32 = 0
     /// The low 24 bits are the length. Then comes the kind (noop, data, membership). Bit 31 means that the payload is
     /// damaged.
     private var lengthAndKind: UInt32 = 0
-    var crc: UInt32 = 0
+    package var checksum: UInt32 = 0
     /// Records with terms above 2³² are refused when they are read.
-    var term: UInt32 = 0
+    private var shortTerm: UInt32 = 0
 
     static let hole = EntryRef()
     private init() {}
@@ -19,19 +19,20 @@ struct EntryRef {
         self.segment = UInt32(truncatingIfNeeded: segment)
         offset = UInt32(record.offset)
         lengthAndKind = UInt32(record.length) | UInt32(record.detail & 3) << 24 | (record.isGood ? 0 : 1 << 31)
-        crc = record.checksum
-        term = UInt32(record.term.rawValue)
+        checksum = record.checksum
+        shortTerm = UInt32(record.term.rawValue)
     }
 
+    package var term: Term { Term(UInt64(shortTerm)) }
     var isHole: Bool { segment == 0 }
-    var isDamaged: Bool { lengthAndKind >> 31 != 0 }
+    package var isDamaged: Bool { lengthAndKind >> 31 != 0 }
     var isReadable: Bool { !isHole && !isDamaged }
-    var length: Int { Int(lengthAndKind & 0xFF_FFFF) }
+    package var length: Int { Int(lengthAndKind & 0xFF_FFFF) }
     var kind: UInt8 { UInt8(lengthAndKind >> 24 & 3) }
 
     /// Whether two replicas have the same entry.
     func matches(_ other: EntryRef) -> Bool {
-        term == other.term && crc == other.crc && length == other.length && kind == other.kind
+        shortTerm == other.shortTerm && checksum == other.checksum && length == other.length && kind == other.kind
     }
 }
 
@@ -79,27 +80,23 @@ struct ReplicaLog {
     /// Whether every entry of the node's segments can be read.
     var isWhole: Bool { refs.dropFirst(Int(max(floor, base, startIndex) - floor)).allSatisfy(\.isReadable) }
 
-    /// The entry at an index; `nil` outside the log.
+    /// The entry at an index; `nil` outside the log, and for a hole.
     @inline(__always)
     func ref(_ index: UInt64) -> EntryRef? {
         guard index > floor, index <= last else { return nil }
-        return refs[Int(index - floor - 1)]
+        let ref = refs[Int(index - floor - 1)]
+        return ref.isHole ? nil : ref
     }
 
     /// The term of an entry, or of the log's start; `nil` if it is unknown.
     func term(_ index: UInt64) -> UInt64? {
-        if let ref = ref(index), !ref.isHole { return UInt64(ref.term) }
+        if let ref = ref(index) { return ref.term.rawValue }
         return index == base ? baseTerm : index == startIndex ? startTerm : nil
     }
 
     /// The term of the last entry whose term is known.
     var lastTerm: UInt64 {
-        var index = last
-        while index > floor {
-            if let term = term(index) { return term }
-            index -= 1
-        }
-        return baseTerm
+        stride(from: last, to: floor, by: -1).lazy.compactMap(term).first ?? baseTerm
     }
 
     /// The log that ends with the latest term, and of those the longest one.
@@ -120,12 +117,7 @@ struct ReplicaLog {
         case .hardState:
             hardState.term = record.term
             hardState.isRecovering = record.detail & 1 != 0
-            hardState.vote =
-                record.extra == 0
-                ? nil
-                : ReplicaID(
-                    node: NodeID(UInt32(truncatingIfNeeded: record.extra)),
-                    incarnation: Incarnation(UInt32(record.extra >> 32)))
+            hardState.vote = record.extra == 0 ? nil : withUnsafeBytes(of: record.extra.littleEndian) { $0.replica(0) }
             hardState.hint = max(hardState.hint, record.index)
             if index <= last { vouched = max(vouched, index) }
         case .truncation: return index > 0 && end(at: index - 1, previousTerm)
@@ -191,11 +183,7 @@ struct ReplicaLog {
 
     /// Turns the entries up to `index` into holes, except those that are known to be committed.
     private mutating func distrust(through index: UInt64) {
-        var index = index
-        while index > max(hint, base) {
-            refs[Int(index - floor - 1)] = .hole
-            index -= 1
-        }
+        for index in stride(from: index, to: max(hint, base), by: -1) { refs[Int(index - floor - 1)] = .hole }
     }
 
     /// - Parameters:
@@ -217,7 +205,9 @@ struct ReplicaLog {
         let stays = newLast > index || index < base || (index <= last && self.term(index) == term)
         if stays {
             // The log's start moves to an entry that cannot be read. So the entries before it may be wrong.
-            if index > startIndex, isStarted, ref(index)?.isReadable == false { distrust(through: index) }
+            if index > max(startIndex, floor), index <= last, isStarted, ref(index)?.isReadable != true {
+                distrust(through: index)
+            }
             if newLast < base {
                 truncate(from: base + 1, after: baseTerm)
             } else if !end(at: newLast, lastTerm) {

@@ -146,7 +146,7 @@ struct SegmentWalk {
                 damage(position + at, "the header of a record is damaged", nil)
                 continue
             }
-            record.isGood = isPayloadGood(record, bytes, batchStart: position)
+            record.isGood = isPayloadGood(record, in: bytes)
             if !record.isGood {
                 guard isDurable else { return false }
                 isDamaged = true
@@ -161,9 +161,9 @@ struct SegmentWalk {
         return true
     }
 
-    private func isPayloadGood(_ record: WrittenRecord, _ batch: UnsafeRawBufferPointer, batchStart: Int) -> Bool {
+    private func isPayloadGood(_ record: WrittenRecord, in batch: UnsafeRawBufferPointer) -> Bool {
         guard record.length > 0 else { return true }
-        let start = record.offset - batchStart
+        let start = record.offset - position
         guard start >= WriteBatchHeader.size, start + record.length <= batch.count else { return false }
         return batch.slice(start, record.length).crc() == record.checksum
     }

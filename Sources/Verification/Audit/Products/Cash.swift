@@ -53,8 +53,6 @@ extension ShardModel {
 
     /// Counts money that the central bank gets or pays.
     func tally(_ currency: UInt16, _ add: (inout AuditReport.Cash) -> Void) {
-        let at = cash.firstIndex { $0.currency == currency } ?? cash.count
-        if at == cash.count { cash.append(AuditReport.Cash(currency: currency)) }
-        add(&cash[at])
+        add(&cash[currency, default: AuditReport.Cash(currency: currency)])
     }
 }

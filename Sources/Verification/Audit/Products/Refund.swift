@@ -4,6 +4,7 @@ import Text
 extension RecordBytes {
     /// Of a refund: the amount of the original, as the sender states it.
     fileprivate var statedAmount: UInt64 { field(at: 88) }
+    fileprivate var key: RefundBook.Key { .init(payment: relatedID, participant: ParticipantID(UInt32(debtor))) }
 
     var isRightRefund: Bool { relatedID.isOfPayment && relatedID.debtor == creditor && instructing == debtor }
 }
@@ -15,15 +16,6 @@ struct RefundBook {
         var payment: IDWords
         /// Who refunds the payment.
         var participant: ParticipantID
-
-        init(payment: IDWords, participant: ParticipantID) {
-            self.payment = payment
-            self.participant = participant
-        }
-
-        init(_ refund: RecordBytes) {
-            self.init(payment: refund.relatedID, participant: ParticipantID(UInt32(refund.debtor)))
-        }
 
         static func < (a: Key, b: Key) -> Bool {
             (a.payment.dayAndSequence, a.payment.parties, a.participant)
@@ -55,15 +47,13 @@ struct RefundBook {
 
     /// Why a refund is refused; `nil` if it is not.
     func refusal(of refund: RecordBytes, newestDay: UInt16) -> Outcome? {
-        let (key, newest) = (Key(refund), Int(newestDay))
+        let (key, newest) = (refund.key, Int(newestDay))
         let range = newest - days + 1...newest + 1
         guard range.contains(Int(key.payment.day)) else { return .notRefundable }
         let known = sums[key]
         let refunded = known?.refunded ?? 0
         if let known, refunded > 0, known.amount != refund.statedAmount { return .refundExceeded }
-        if UInt128(refunded) + UInt128(refund.amount) > UInt128(refund.statedAmount) {
-            return .refundExceeded
-        }
+        if UInt128(refunded) + UInt128(refund.amount) > UInt128(refund.statedAmount) { return .refundExceeded }
         guard known == nil else { return nil }
         let participant = key.participant.direct
         var own = 0
@@ -75,8 +65,8 @@ struct RefundBook {
 
     /// A refund was accepted or reserved.
     mutating func add(_ refund: RecordBytes) {
-        let refunded = sums[Key(refund)]?.refunded ?? 0
-        put(Key(refund), Sum(amount: refund.statedAmount, refunded: refunded + refund.amount))
+        let refunded = sums[refund.key]?.refunded ?? 0
+        put(refund.key, Sum(amount: refund.statedAmount, refunded: refunded + refund.amount))
     }
 
     private mutating func put(_ key: Key, _ sum: Sum) {
@@ -100,11 +90,9 @@ struct RefundBook {
 
     mutating func restore(_ reader: inout ByteReader) throws(DecodeError) {
         for _ in 0..<(try reader.count("refunded payments", atMost: Limits.refundedPayments)) {
-            let payment = IDWords(
-                parties: try reader.take("a refunded payment"), dayAndSequence: try reader.take("a refunded payment"))
-            let participant: UInt64 = try reader.take("a refunded payment")
-            let sum = Sum(
-                amount: try reader.take("a refunded payment"), refunded: try reader.take("a refunded payment"))
+            let payment = IDWords(parties: try reader.take(), dayAndSequence: try reader.take())
+            let participant: UInt64 = try reader.take()
+            let sum = Sum(amount: try reader.take(), refunded: try reader.take())
             guard let id = UInt32(exactly: participant), sum.refunded <= sum.amount else {
                 throw DecodeError("\(sum.refunded) refunded of \(sum.amount) by participant \(participant)")
             }
@@ -173,8 +161,7 @@ struct RefundCheck {
         guard let shard = replay.shard(UInt64(owner.rawValue)), let model = shard.model else { return .unknown }
         let outcomes = model.outcomes
         if let ordinal = outcomes.find(id), outcomes[ordinal] == Outcome.accepted.rawValue,
-            let place = outcomes.place(of: ordinal),
-            let record = outcomes.read(Instruction.queryOrVoid(.none), index: place.index, slot: place.slot)
+            let record = outcomes.place(of: ordinal).flatMap(outcomes.instruction)
         {
             return .accepted(record)
         }

@@ -14,10 +14,9 @@ extension ShardModel {
         let id = note.id.withoutNoteBit
         let fingerprint = outcomes.fingerprint(of: id)
         let restored = restored.find(fingerprint)
-        let earlier =
-            collisions?.find(id, fingerprint) ?? outcomes.find(id, fingerprint: fingerprint).ordinal
-            ?? restored?.ordinal
-        guard let earlier else { return .notFailed }
+        guard let earlier = collisions?[id, fingerprint] ?? outcomes.find(id) ?? restored?.ordinal else {
+            return .notFailed
+        }
         let code = outcomes.ordinals.contains(earlier) ? outcomes[earlier] : restored?.outcome
         #if SUANPAN_MUTATIONS
             if Mutation.active == .resumeReserved, code == Outcome.reserved.rawValue { return .noted }

@@ -95,7 +95,7 @@ struct Histories {
     /// different entry before it is damage.
     private static func firstDifference(_ a: ReplicaLog, _ b: ReplicaLog) -> UInt64? {
         func differ(_ index: UInt64) -> Bool? {
-            guard let one = a.ref(index), let other = b.ref(index), !one.isHole, !other.isHole else { return nil }
+            guard let one = a.ref(index), let other = b.ref(index) else { return nil }
             return !one.matches(other)
         }
         let floor = max(a.floor, b.floor)

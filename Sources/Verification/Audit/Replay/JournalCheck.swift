@@ -2,50 +2,36 @@ import ClearingModel
 
 /// Compares the journal of a load generator with the decisions of the replay.
 struct JournalCheck {
-    private var beforeStart = 0
-    /// Acknowledged payments whose id was accepted before, as shard and ordinal.
-    private var duplicated: Set<[UInt64]> = []
-    private let journal: JournalFile
-    private let replay: Replay
-    private let findings: Findings
+    let journal: JournalFile
+    let replay: Replay
+    let findings: Findings
 
-    init(_ journal: JournalFile, replay: Replay, findings: Findings) {
-        self.journal = journal
-        self.replay = replay
-        self.findings = findings
-    }
-
-    mutating func run() {
-        journal.forEachLine { check($0) }
-        if beforeStart > 0 {
-            findings.unchecked(
-                "\(journal.path): \(beforeStart) acknowledged decisions are in entries that no node has any more")
+    func run() {
+        var beforeStart = 0
+        // Acknowledged payments whose id was accepted before, as shard and ordinal.
+        var duplicated: Set<[UInt64]> = []
+        journal.forEachLine { line in
+            switch line.answer {
+            case .decided(let code): confirm(line, code, &beforeStart, &duplicated)
+            case .refused: findings.report.refused += 1
+            case .unknown: resolve(line)
+            }
         }
-    }
-
-    private mutating func check(_ line: JournalLine) {
-        switch line.answer {
-        case .decided(let code): confirm(line, code)
-        case .refused: findings.report.refused += 1
-        case .unknown: resolve(line)
-        }
+        findings.report.duplicated = UInt64(duplicated.count)
+        guard beforeStart > 0 else { return }
+        findings.unchecked(
+            "\(journal.path): \(beforeStart) acknowledged decisions are in entries that no node has any more")
     }
 
     private func name(_ line: JournalLine) -> String { journal.name(line) }
 
     /// Checks that an acknowledged decision is in the committed log, at the same position, with the same id and the
     /// same outcome.
-    private mutating func confirm(_ line: JournalLine, _ code: UInt8?) {
+    private func confirm(_ line: JournalLine, _ code: UInt8?, _ beforeStart: inout Int, _ twice: inout Set<[UInt64]>) {
         findings.report.acknowledged += 1
-        guard let shard = replay.shard(line.shard), let model = shard.model,
-            line.slot < UInt64(Limits.maximumRecords)
-        else {
-            return lose(line, "there is no shard \(line.shard)", in: nil)
-        }
-        guard line.index > shard.start else {
-            beforeStart += 1
-            return
-        }
+        guard let shard = replay.shard(line.shard), let model = shard.model, line.slot < UInt64(Limits.maximumRecords)
+        else { return lose(line, "there is no shard \(line.shard)", in: nil) }
+        guard line.index > shard.start else { return beforeStart += 1 }
         let (outcomes, slot) = (model.outcomes, Int(line.slot))
         guard let ordinal = outcomes.ordinal(index: line.index, slot: slot) else {
             return lose(line, "the log has no such record", in: shard)
@@ -60,27 +46,20 @@ struct JournalCheck {
                 "\(name(line)): acknowledged with ledger time \(line.ledgerTime) and window \(line.window), entry "
                     + "\(line.index) of shard \(line.shard) has \(head.ledgerTime) and \(head.window)")
         }
-        compare(line, code, model, ordinal)
-    }
-
-    private mutating func compare(_ line: JournalLine, _ code: UInt8?, _ model: ShardModel, _ ordinal: UInt64) {
-        let found = model.outcomes[ordinal]
+        let found = outcomes[ordinal]
         if found == 0 {
-            let decision = model.outcomes.find(line.id).flatMap { model.outcomes.place(of: $0) }
+            let decision = outcomes.find(line.id).flatMap(outcomes.place)
             let place = decision.map { "entry \($0.index), slot \($0.slot)" } ?? "an entry before the replay's start"
             let last = model.outcome(of: line.id)
             let accepted = Outcome.accepted.rawValue
-            if code == accepted, last == accepted, duplicated.insert([line.shard, ordinal]).inserted {
-                findings.report.duplicated += 1
-            }
+            if code == accepted, last == accepted { twice.insert([line.shard, ordinal]) }
             findings.problem(
-                "\(name(line)): acknowledged as decided (\(Self.outcome(code))) in entry \(line.index), slot "
-                    + "\(line.slot) "
-                    + "of shard \(line.shard), but the id was decided in \(place) (\(Self.outcome(last ?? 0)))")
+                "\(name(line)): acknowledged as decided (\(Self.outcome(code))) in \(line.place), but the id was "
+                    + "decided in \(place) (\(Self.outcome(last ?? 0)))")
         } else if let code, code != found {
             findings.problem(
-                "\(name(line)): acknowledged as \(Self.outcome(code)), the replay of entry \(line.index), slot "
-                    + "\(line.slot) of shard \(line.shard) gives \(Self.outcome(found))")
+                "\(name(line)): acknowledged as \(Self.outcome(code)), the replay of \(line.place) gives "
+                    + Self.outcome(found))
         } else if found == Outcome.dayClosed.rawValue, let earlier = model.outcome(of: line.id) {
             // The payer may have paid again under another id.
             findings.problem(
@@ -104,9 +83,8 @@ struct JournalCheck {
         findings.report.lost.append(TransactionID(line.id))
         let elsewhere = shard?.log.node(with: line.id, index: line.index, slot: Int(line.slot))
         findings.problem(
-            "\(name(line)): acknowledged in entry \(line.index), slot \(line.slot) of shard \(line.shard), and "
-                + "\(why): an "
-                + "acknowledged decision is lost" + (elsewhere.map { "; it is in the log of node \($0)" } ?? ""))
+            "\(name(line)): acknowledged in \(line.place), and \(why): an acknowledged decision is lost"
+                + (elsewhere.map { "; it is in the log of node \($0)" } ?? ""))
     }
 
     /// Finds out what happened to an attempt without a reply. A payment that is still reserved is not accepted.

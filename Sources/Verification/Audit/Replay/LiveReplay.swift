@@ -108,7 +108,7 @@ package final class LiveReplay {
 
     /// The instruction at a position.
     package func instruction(of shard: ShardID, at index: LogIndex, slot: Int) -> Instruction? {
-        model(shard).outcomes.read(Instruction.queryOrVoid(.none), index: index.rawValue, slot: slot)
+        model(shard).outcomes.instruction(at: (index.rawValue, slot))
     }
 
     /// The last decision of an id; `nil` if there is none. It is final unless the payment is still reserved.
@@ -132,8 +132,7 @@ package final class LiveReplay {
     ) -> (instruction: Instruction, decision: ReplayedDecision)? {
         let outcomes = model(shard).outcomes
         guard let outcome = Outcome(rawValue: outcomes[ordinal.rawValue]), outcome.isKept,
-            let place = outcomes.place(of: ordinal.rawValue),
-            let instruction = instruction(of: shard, at: LogIndex(place.index), slot: place.slot)
+            let place = outcomes.place(of: ordinal.rawValue), let instruction = outcomes.instruction(at: place)
         else { return nil }
         return (instruction, ReplayedDecision(index: LogIndex(place.index), slot: place.slot, outcome: outcome))
     }
@@ -173,7 +172,7 @@ package final class LiveReplay {
 
     private func account(_ participant: ParticipantID, _ shard: ShardID) -> ShardModel.Account? {
         let model = model(shard)
-        let row = model.accountRows.find(UInt64(participant.rawValue))
+        let row = model.row(participant)
         return row >= 0 ? model.accounts[row] : nil
     }
 
@@ -188,8 +187,7 @@ package final class LiveReplay {
         account(participant, shard).map {
             ReplayedPosition(
                 netDebitCap: $0.netDebitCap, prefunded: $0.prefunded, settled: $0.settled, net: $0.net,
-                available: $0.available,
-                reserved: $0.reserved)
+                available: $0.available, reserved: $0.reserved)
         }
     }
 
@@ -202,7 +200,8 @@ package final class LiveReplay {
     /// Checks that all debits were credited or are in flight, and that no money at the central bank is missing. Returns
     /// `nil` if that is true.
     package func imbalance() -> String? {
-        streams.balances(of: models).compactMap(\.fault).first ?? cash.compactMap(\.fault).first
+        streams.balances(of: models).compactMap(\.fault).first
+            ?? directory.windows.cash(of: models).compactMap(\.fault).first
     }
 
     // MARK: Windows
@@ -219,9 +218,6 @@ package final class LiveReplay {
     package func report(of shard: ShardID, window: WindowID) -> ReplayedReport? {
         model(shard).reports.first { $0.window == window }
     }
-
-    /// What the participants of all shards have at the central bank, by currency.
-    package var cash: [AuditReport.Cash] { directory.windows.cash(of: models) }
 }
 
 /// Finds ids by their day and a part of their fingerprint. Needed when tests shorten the fingerprints so that ids
@@ -237,14 +233,9 @@ struct MaskedFingerprints {
 
     init(mask: UInt64) { self.mask = mask }
 
-    private func key(_ id: IDWords, _ fingerprint: UInt64) -> Key {
-        Key(day: id.day, fingerprint: fingerprint & mask)
-    }
-
     /// The record that the index names for this part of the fingerprint, on the id's day.
-    func find(_ id: IDWords, _ fingerprint: UInt64) -> UInt64? { ordinals[key(id, fingerprint)] }
-
-    mutating func insert(_ id: IDWords, _ fingerprint: UInt64, ordinal: UInt64) {
-        ordinals[key(id, fingerprint)] = ordinal
+    subscript(id: IDWords, fingerprint: UInt64) -> UInt64? {
+        get { ordinals[Key(day: id.day, fingerprint: fingerprint & mask)] }
+        set { ordinals[Key(day: id.day, fingerprint: fingerprint & mask)] = newValue }
     }
 }

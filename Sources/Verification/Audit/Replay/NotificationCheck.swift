@@ -9,21 +9,14 @@ struct NotificationCheck {
     private static let hearers = ["payer", "payee", "institution"]
     private static let payee: UInt8 = 0b010
 
-    private let journal: JournalFile
-    private let replay: Replay
-    private let findings: Findings
-    /// For each shard, who was notified of each of its records. The bits are those of `JournalLine.roles`.
-    private var roles: [[UInt8]]
+    let journal: JournalFile
+    let replay: Replay
+    let findings: Findings
 
-    init(_ journal: JournalFile, replay: Replay, findings: Findings) {
-        self.journal = journal
-        self.replay = replay
-        self.findings = findings
-        roles = replay.shards.map { [UInt8](repeating: 0, count: $0.model?.outcomes.ordinals.count ?? 0) }
-    }
-
-    mutating func run() {
-        journal.forEachLine { check($0) }
+    func run() {
+        // For each shard, who was notified of each of its records. The bits are those of `JournalLine.roles`.
+        var roles = replay.shards.map { [UInt8](repeating: 0, count: $0.model?.outcomes.ordinals.count ?? 0) }
+        journal.forEachLine { check($0, &roles) }
         for (shard, roles) in zip(replay.shards, roles) { findMissing(shard, roles) }
     }
 
@@ -37,7 +30,7 @@ struct NotificationCheck {
         hearers.indices.filter { bits >> $0 & 1 == 1 }.map { hearers[$0] }.joined(separator: " and ")
     }
 
-    private mutating func check(_ line: JournalLine) {
+    private func check(_ line: JournalLine, _ roles: inout [[UInt8]]) {
         findings.report.notifications += 1
         let shard = replay.shard(line.shard)
         // Either the entry is past its retention, or nobody knows what the log has there.
@@ -47,8 +40,7 @@ struct NotificationCheck {
             let ordinal = outcomes.ordinal(index: line.index, slot: slot), outcomes[ordinal] == code,
             outcomes.id(index: line.index, slot: slot) == line.id
         else {
-            let place = "entry \(line.index), slot \(line.slot) of shard \(line.shard)"
-            return wrong(line, "a subscriber got this notification for \(place), which decided something else")
+            return wrong(line, "a subscriber got this notification for \(line.place), which decided something else")
         }
         let audience = Self.audience(code)
         let hearers = line.roles ?? audience
@@ -73,27 +65,15 @@ struct NotificationCheck {
         }
         for (ordinal, roles) in zip(outcomes.ordinals, roles) {
             var missing = Self.audience(outcomes[ordinal]) & ~roles
-            if missing & Self.payee != 0, Self.isCash(ordinal, outcomes) { missing &= ~Self.payee }
+            guard missing != 0, let place = outcomes.place(of: ordinal) else { continue }
+            let record = outcomes.instruction(at: place)
+            if record?.kind?.isCash == true { missing &= ~Self.payee }
             guard missing != 0 else { continue }
             findings.report.missingNotifications += 1
-            findings.problem(Self.text(missing, ordinal, outcomes, shard))
+            let (id, outcome) = (record?.id.description ?? "a payment", Outcome(rawValue: outcomes[ordinal])!.name)
+            findings.problem(
+                "\(shard.log.name), entry \(place.index), slot \(place.slot): \(id) is \(outcome), and nobody notified "
+                    + "its \(Self.names(missing))")
         }
-    }
-
-    private static func isCash(_ ordinal: UInt64, _ outcomes: OutcomeStore) -> Bool {
-        let place = outcomes.place(of: ordinal) ?? (0, 0)
-        let record = outcomes.read(Instruction.queryOrVoid(.none), index: place.index, slot: place.slot)
-        return record?.kind?.isCash ?? false
-    }
-
-    private static func text(
-        _ missing: UInt8, _ ordinal: UInt64, _ outcomes: OutcomeStore, _ shard: ShardReplay
-    ) -> String {
-        let place = outcomes.place(of: ordinal) ?? (0, 0)
-        let id = outcomes.id(index: place.index, slot: place.slot).map { "\(TransactionID($0))" } ?? "a payment"
-        let outcome = Outcome(rawValue: outcomes[ordinal])?.name ?? "decided"
-        return
-            "\(shard.log.name), entry \(place.index), slot \(place.slot): \(id) is \(outcome), and nobody notified its "
-            + names(missing)
     }
 }

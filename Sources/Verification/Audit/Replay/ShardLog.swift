@@ -13,17 +13,17 @@ final class ShardLog: EntrySource {
     /// nobody else has them.
     private var reach: [UInt64] = []
     /// The nodes whose log of this shard contradicts that history.
-    private(set) var outsiders: [NodeReader] = []
+    private var outsiders: [NodeReader] = []
     private var contradiction: String?
     /// Everything up to here is certainly committed.
-    private(set) var firm: UInt64 = 0
+    private var firm: UInt64 = 0
     /// Everything up to here is on a quorum or certainly committed. The replay ends here.
     private(set) var through: UInt64 = 0
     /// The replay starts after this entry. Either this entry is past its retention, or no node fetched it after a
     /// snapshot.
     private(set) var base: UInt64 = 0
-    private(set) var voters: Voters?
-    private(set) var readableVoters = 0
+    private var voters: Voters?
+    private var readableVoters = 0
     private var lastHolder = 0
 
     init(shard: Int, readers: [NodeReader], files: FileCache, findings: Findings) {
@@ -101,51 +101,52 @@ final class ShardLog: EntrySource {
     ///
     /// - Parameter hinted: `through` after the first of the two readings. A quorum must still have this entry.
     func compare(hinted: UInt64) {
+        if holders.isEmpty {
+            findings.unchecked("\(name): no node's log could be read")
+        } else if !hasQuorum {
+            findings.unchecked(
+                "\(name): only \(readableVoters) of \(voters?.voters.count ?? 0) voters' logs could be read, no "
+                    + "quorum: which entries after \(firm) are committed is unknown")
+        }
         if let contradiction { findings.problem("\(name): \(contradiction)") }
         let floor = min(base, holders.map { log($0).floor }.min() ?? 0)
         for index in floor + 1..<max(floor, firm) + 1 {
-            var first: (at: Int, ref: EntryRef)?
+            var first: Found?
             for at in holders.indices {
-                guard let ref = ref(index, at), !ref.isHole else { continue }
-                guard let known = first else {
-                    first = (at, ref)
-                    continue
-                }
-                if !known.ref.matches(ref) {
-                    findings.problem(
-                        "\(name), entry \(index): node \(holders[known.at].node) has term \(known.ref.term), checksum "
-                            + "\(known.ref.crc) at \(holders[known.at].place(of: known.ref)); node "
-                            + "\(holders[at].node) has "
-                            + "term \(ref.term), checksum \(ref.crc) at \(holders[at].place(of: ref)). It is "
-                            + "committed and must not differ: keep both disks, rejoin the node that is wrong")
-                }
+                guard let found = copy(index, at) else { continue }
+                if first == nil { first = found }
+                guard let first, !first.ref.matches(found.ref) else { continue }
+                findings.problem(
+                    "\(name), entry \(index): \(first); \(found). It is committed and must not differ: keep both "
+                        + "disks, rejoin the node that is wrong")
             }
         }
         guard let voters, hasQuorum, readableVoters == voters.voters.count else { return }
-        let present = voters.voters.compactMap { voter in holders.first { $0.replica == voter }.map { log($0).last } }
-        let onQuorum = present.sorted(by: >)[voters.quorum - 1]
-        if onQuorum < hinted {
-            findings.problem(
-                "\(name): entries \(onQuorum + 1) to \(hinted) are committed, but fewer than \(voters.quorum) of "
-                    + "\(voters.voters.count) voters hold them: logs end at "
-                    + voters.voters.map { voter in
-                        "\(holders.first { $0.replica == voter }.map { log($0).last } ?? 0) (node \(voter.node))"
-                    }.joined(separator: ", ") + ". Acknowledged entries were removed from disks")
-        }
+        let ends = voters.voters.map { voter in holders.first { $0.replica == voter }.map { log($0).last } ?? 0 }
+        let onQuorum = ends.sorted(by: >)[voters.quorum - 1]
+        guard onQuorum < hinted else { return }
+        let texts = zip(ends, voters.voters).map { "\($0) (node \($1.node))" }
+        findings.problem(
+            "\(name): entries \(onQuorum + 1) to \(hinted) are committed, but fewer than \(voters.quorum) of "
+                + "\(ends.count) voters hold them: logs end at \(texts.joined(separator: ", ")). Acknowledged entries "
+                + "were removed from disks")
     }
 
     // MARK: - Reading entries
 
     /// An entry in the log of one replica.
-    struct Found {
+    struct Found: CustomStringConvertible {
         var ref: EntryRef
         var reader: NodeReader
+
+        var place: String { "\(reader.path(ofSegment: UInt64(ref.segment))), offset \(ref.offset)" }
+        var description: String { "node \(reader.node) has term \(ref.term), checksum \(ref.checksum) at \(place)" }
     }
 
     /// The entry in the log of one holder; `nil` if it has none that belongs to the authoritative history.
     @inline(__always)
-    private func ref(_ index: UInt64, _ holder: Int) -> EntryRef? {
-        index <= reach[holder] ? log(holders[holder]).ref(index) : nil
+    private func copy(_ index: UInt64, _ holder: Int) -> Found? {
+        index <= reach[holder] ? log(holders[holder]).ref(index).map { Found(ref: $0, reader: holders[holder]) } : nil
     }
 
     /// The entry from any replica that can deliver it, and for which `isGood` is true; `nil` if there is none.
@@ -153,12 +154,9 @@ final class ShardLog: EntrySource {
         // The replica of the last entry comes first, because its file is open and its pages are in memory.
         for step in 0..<holders.count {
             let at = (lastHolder + step) % holders.count
-            guard let ref = ref(index, at), ref.isReadable else { continue }
-            let found = Found(ref: ref, reader: holders[at])
-            if isGood(found) {
-                lastHolder = at
-                return found
-            }
+            guard let found = copy(index, at), found.ref.isReadable, isGood(found) else { continue }
+            lastHolder = at
+            return found
         }
         return nil
     }
@@ -170,11 +168,11 @@ final class ShardLog: EntrySource {
             let target = buffer.prefix(found.ref.length)
             payload = UnsafeRawBufferPointer(target)
             if let file = files.file(found.reader, found.ref.segment),
-                file.read(Int(found.ref.offset), into: target) == target.count, payload.crc() == found.ref.crc
+                file.read(Int(found.ref.offset), into: target) == target.count, payload.crc() == found.ref.checksum
             {
                 return true
             }
-            findings.note("\(name), entry \(index) can no longer be read at \(found.reader.place(of: found.ref))")
+            findings.note("\(name), entry \(index) can no longer be read at \(found.place)")
             return false
         }
         return found.map { ($0, payload) }
@@ -202,10 +200,8 @@ final class ShardLog: EntrySource {
 
     /// Describes why the replicas of an entry cannot be read, for a message.
     func copies(of index: UInt64) -> String {
-        let texts = holders.enumerated().map { at, holder -> String in
-            guard let ref = ref(index, at), !ref.isHole else { return "node \(holder.node): not there" }
-            return "node \(holder.node): damaged at \(holder.place(of: ref))"
-        }
-        return texts.joined(separator: "; ")
+        holders.indices.map { at in
+            "node \(holders[at].node): " + (copy(index, at).map { "damaged at \($0.place)" } ?? "not there")
+        }.joined(separator: "; ")
     }
 }

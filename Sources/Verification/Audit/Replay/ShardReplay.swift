@@ -79,11 +79,7 @@ final class ShardReplay {
         guard let state = checkpoint.section(0) else { throw DecodeError("its state is damaged") }
         try state.withUnsafeBufferPointer { bytes throws(DecodeError) in
             let state = UnsafeRawBufferPointer(bytes)
-            if let model {
-                try model.restore(state)
-            } else {
-                try directory.restore(state)
-            }
+            if let model { try model.restore(state) } else { try directory.restore(state) }
         }
         model?.restored = index
     }
@@ -100,10 +96,10 @@ final class ShardReplay {
                 return nil
             }
             index += 1
-            if UInt64(found.ref.term) < term {
+            if found.ref.term.rawValue < term {
                 findings.problem("\(log.name), entry \(index): term \(found.ref.term) after term \(term)")
             }
-            term = UInt64(found.ref.term)
+            term = found.ref.term.rawValue
             guard found.ref.kind == WrittenRecord.data else {
                 compareCheckpoints(through: index)
                 continue
@@ -136,7 +132,7 @@ final class ShardReplay {
 
     private func bad(_ why: String) {
         isStuck = true
-        let place = log.find(index).map { " (\($0.reader.place(of: $0.ref)))" } ?? ""
+        let place = log.find(index).map { " (\($0.place))" } ?? ""
         findings.problem("\(log.name), entry \(index)\(place): its checksum is right, but it is no entry: \(why)")
     }
 
@@ -155,9 +151,8 @@ final class ShardReplay {
             findings.report.checkpointsCompared += 1
             if let fault = state.withUnsafeBytes({ model.fault(inState: $0) }) {
                 findings.problem(
-                    "\(log.name): \(first.path) is the state after entry \(index), and \(fault). A node's ledger "
-                        + "and the "
-                        + "replay disagree: keep its disk, and compare the entries before with those of another node")
+                    "\(log.name): \(first.path) is the state after entry \(index), and \(fault). A node's ledger and "
+                        + "the replay disagree: keep its disk, and compare the entries before with another node's")
             }
         }
     }

@@ -1,8 +1,10 @@
 import ClearingModel
 
 /// What a shard has paid to each participant of another shard since the beginning, or what it has credited from there.
-struct CreditTotals: Equatable {
+struct CreditTotals: Equatable, CustomStringConvertible {
     private var totals: [UInt32: CreditRow] = [:]
+
+    var description: String { "\(rows())" }
 
     /// The total of a participant. Its window is 0.
     subscript(participant: UInt32) -> CreditRow {
@@ -37,8 +39,8 @@ extension ByteReader {
     mutating func creditTotals() throws(DecodeError) -> CreditTotals {
         var totals = CreditTotals()
         for _ in 0..<(try count("totals of credits", atMost: Limits.maximumParticipants)) {
-            let participant: UInt32 = try take("a total")
-            let payments: UInt64 = try take("a total")
+            let participant: UInt32 = try take()
+            let payments: UInt64 = try take()
             totals.add(
                 CreditRow(
                     participant: participant, window: .zero, amount: try money("a total"), payments: payments))

@@ -238,7 +238,7 @@ final class DirectoryModel {
         var reader = ByteReader(state)
         try reader.stateHead(shard: 0, shardCount: 0, cluster: cluster)
         _ = try reader.take(24, "a directory's place")
-        let newest: UInt64 = try reader.take("a directory's version")
+        let newest: UInt64 = try reader.take()
         _ = try reader.take(16, "a directory's counts")
         let calendar = try reader.calendar()
         secret = try reader.secret()
@@ -247,7 +247,7 @@ final class DirectoryModel {
             "directory records", atMost: Limits.maximumParticipants + Limits.maximumPermissions)
         var restored: [UInt64: DirectoryItem] = [:]
         for _ in 0..<count {
-            let version: UInt64 = try reader.take("a directory version")
+            let version: UInt64 = try reader.take()
             guard version <= newest else { throw DecodeError("version \(version) above \(newest)") }
             let item = try reader.directoryItem()
             switch item {

@@ -1,3 +1,5 @@
+import ClearingModel
+
 /// Provides the entries of a replay for reading them again.
 protocol EntrySource: AnyObject {
     /// Copies `target.count` bytes of an entry's payload, from `offset` on. Returns `false` if they cannot be read.
@@ -75,11 +77,7 @@ final class OutcomeStore {
     /// The position of a record.
     func place(of ordinal: UInt64) -> (index: UInt64, slot: Int)? {
         guard ordinal >= baseOrdinal, ordinal < end else { return nil }
-        var (low, high) = (0, firstOrdinals.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if firstOrdinals[middle] <= ordinal { low = middle + 1 } else { high = middle }
-        }
+        let low = (0..<firstOrdinals.count).partitionPoint { firstOrdinals[$0] <= ordinal }
         guard low > 0 else { return nil }
         return (firstIndex + UInt64(low - 1), Int(ordinal - firstOrdinals[low - 1]))
     }
@@ -88,23 +86,24 @@ final class OutcomeStore {
         place(of: ordinal).flatMap { id(index: $0.index, slot: $0.slot) }
     }
 
-    func id(index: UInt64, slot: Int) -> IDWords? { read(IDWords(), index: index, slot: slot) }
+    func id(index: UInt64, slot: Int) -> IDWords? { read(IDWords(), index, Self.offset(of: slot)) }
 
-    /// Reads a record, or its first bytes, from the log into a copy of `value`.
-    func read<T>(_ value: T, index: UInt64, slot: Int) -> T? {
-        var value = value
-        let offset = EntryHead.size + slot * EntryHead.recordSize
-        return withUnsafeMutableBytes(of: &value) { entries.read(index, offset, into: $0) } ? value : nil
+    func instruction(at place: (index: UInt64, slot: Int)) -> Instruction? {
+        read(Instruction.queryOrVoid(.none), place.index, Self.offset(of: place.slot))
     }
 
     /// Ledger time and window of an entry, from its header.
     func head(index: UInt64) -> (ledgerTime: UInt64, window: UInt32)? {
-        var time: UInt64 = 0
-        var window: UInt32 = 0
-        guard withUnsafeMutableBytes(of: &time, { entries.read(index, 8, into: $0) }),
-            withUnsafeMutableBytes(of: &window, { entries.read(index, 36, into: $0) })
-        else { return nil }
+        guard let time = read(UInt64(0), index, 8), let window = read(UInt32(0), index, 36) else { return nil }
         return (time, window)
+    }
+
+    private static func offset(of slot: Int) -> Int { EntryHead.size + slot * EntryHead.recordSize }
+
+    /// Reads bytes of an entry from the log into a copy of `value`.
+    private func read<T>(_ value: T, _ index: UInt64, _ offset: Int) -> T? {
+        var value = value
+        return withUnsafeMutableBytes(of: &value) { entries.read(index, offset, into: $0) } ? value : nil
     }
 
     func fingerprint(of id: IDWords) -> UInt64 { withUnsafeBytes(of: id) { key.hash($0) } }

@@ -10,11 +10,11 @@ extension ShardModel {
             // Entries without a payload change the index and the term, but not the state.
             _ = try reader.take(16, "a state's index and term")
             for (name, expected) in [("ledger time", ledgerTime), ("next ordinal", nextOrdinal)] {
-                let value: UInt64 = try reader.take("a state")
+                let value: UInt64 = try reader.take()
                 if value != expected { return "its \(name) is \(value), the replay has \(expected)" }
             }
-            _ = try reader.take("a state's bytes", UInt64.self)
-            let hash: UInt64 = try reader.take("a state's running hash")
+            _ = try reader.take(8, "a state's bytes")
+            let hash: UInt64 = try reader.take()
             if hash == runningHash { return try differenceOfReports(&reader) }
             return "its running hash \(hash) is not that of the replay, \(runningHash): an outcome, a batch or a "
                 + "report differs"
@@ -60,91 +60,42 @@ extension ShardModel {
         } catch {
             return "it cannot be decoded: \(error)"
         }
-        return differenceOfPosition(other) ?? differenceOfReservations(other) ?? products.difference(to: other.products)
-            ?? differenceOfMoney(other) ?? differenceOfStreams(other)
-    }
-
-    private func differenceOfPosition(_ other: ShardModel) -> String? {
-        let (theirs, mine) = (other.directoryPosition, directoryPosition)
-        if theirs != mine { return "its directory is at \(theirs), the replay's at \(mine)" }
-        if other.calendar != calendar { return "its calendar is different" }
+        var first: String?
+        func compare<Value: Equatable>(_ what: @autoclosure () -> String, _ value: (ShardModel) -> Value) {
+            guard first == nil, value(other) != value(self) else { return }
+            first = "\(what()): it has \(value(other)), the replay \(value(self))"
+        }
         if other.secret != secret { return "its secret is different" }
-        if other.openDays.map(\.day) != openDays.map(\.day) || other.newestDay != newestDay {
-            return "its open days are \(other.openDays.map(\.day)), the replay's \(openDays.map(\.day))"
+        compare("the position in the directory") { [$0.directoryCursor, $0.directoryVersion, $0.newestVersion] }
+        compare("the calendar", \.calendar)
+        compare("the open days and the newest one") { $0.openDays.map(\.day) + [$0.newestDay] }
+        compare("the windows") { [$0.windows.open, $0.windows.settled, $0.closedThrough, $0.settledThrough] }
+        compare("the number of reservations", \.reservations.count)
+        for (id, mine) in reservations.sorted(by: { $0.value.ordinal < $1.value.ordinal }) {
+            compare("the reservation of payment \(mine.payment.id)") { $0.reservations[id] }
         }
-        let (theirWindows, myWindows) = (other.windowPosition, windowPosition)
-        if theirWindows != myWindows { return "its windows are at \(theirWindows), the replay's at \(myWindows)" }
-        return nil
-    }
-
-    private var directoryPosition: [UInt64] { [directoryCursor, directoryVersion, newestVersion] }
-    private var windowPosition: [WindowID] { [windows.open, windows.settled, closedThrough, settledThrough] }
-
-    private func differenceOfReservations(_ other: ShardModel) -> String? {
-        if other.reservations.count != reservations.count {
-            return "it has \(other.reservations.count) reservations, the replay \(reservations.count)"
-        }
-        let different = reservations.filter { other.reservations[$0.key] != $0.value }
-        return different.min { $0.value.ordinal < $1.value.ordinal }.map {
-            "its reservation of payment \($0.value.payment.id) is not that of the replay"
-        }
-    }
-
-    private func differenceOfMoney(_ other: ShardModel) -> String? {
-        guard other.accounts.count == accounts.count else {
-            return "it has \(other.accounts.count) participants, the replay \(accounts.count)"
-        }
-        for row in 0..<accounts.count {
-            let mine = accounts[row]
-            let found = other.accountRows.find(UInt64(mine.id))
-            guard found >= 0 else { return "it does not know participant \(mine.id)" }
-            let theirs = other.accounts[found]
-            if (theirs.net, theirs.settled, theirs.netDebitCap, theirs.prefunded, theirs.sponsored)
-                != (mine.net, mine.settled, mine.netDebitCap, mine.prefunded, mine.sponsored)
-            {
-                return
-                    "participant \(mine.id) stands at \(theirs.net) minor units with net debit cap "
-                    + "\(theirs.netDebitCap), \(theirs.prefunded) "
-                    + "prefunded and \(theirs.settled) settled, in the replay at \(mine.net) with \(mine.netDebitCap), "
-                    + "\(mine.prefunded) and \(mine.settled)"
+        first = first ?? products.difference(to: other.products)
+        compare("the number of participants", \.accounts.count)
+        for id in (0..<accounts.count).map({ ParticipantID(accounts[$0].id) }) {
+            guard other.row(id) >= 0 else { return first ?? "it does not know participant \(id)" }
+            func account(_ model: ShardModel) -> Account { model.accounts[model.row(id)] }
+            compare("net, settled, net debit cap, prefunded and sponsored money of participant \(id)") { model in
+                let one = account(model)
+                return [one.net, one.settled, Int128(one.netDebitCap), one.prefunded, one.sponsored]
             }
-            if theirs.totals != mine.totals {
-                return "participant \(mine.id) has \(theirs.totals) in the open window, in the replay \(mine.totals)"
-            }
-            if theirs.maySend != mine.maySend || theirs.mayReceive != mine.mayReceive {
-                return "participant \(mine.id) has other rights than in the replay"
-            }
-            if theirs.authorisations != mine.authorisations {
-                return
-                    "participant \(mine.id) authorises as \(theirs.authorisations), in the replay as "
-                    + "\(mine.authorisations)"
-            }
+            compare("participant \(id) in the open window") { account($0).totals }
+            compare("whether participant \(id) may send and receive") { [account($0).maySend, account($0).mayReceive] }
+            compare("the authorisations of participant \(id)") { account($0).authorisations }
         }
         // A correction may leave a window without positions.
-        return other.earlierTotals == earlierTotals.filter { !$0.value.isEmpty }
-            ? nil : "its positions in earlier open windows are different"
-    }
-
-    private func differenceOfStreams(_ other: ShardModel) -> String? {
-        for peer in 1..<shardCount + 1 where peer != shard {
-            let (mine, theirs) = (outgoing[peer], other.outgoing[peer])
-            if theirs.totals != mine.totals { return "its totals of credits to shard \(peer) are different" }
-            if other.incoming[peer].totals != incoming[peer].totals {
-                return "its totals of credits from shard \(peer) are different"
-            }
-            if theirs != mine {
-                return
-                    "its stream to shard \(peer) stands at \(theirs.last.name), confirmed \(theirs.confirmed.name); in "
-                    + "the replay at \(mine.last.name), \(mine.confirmed.name)"
-            }
-            if other.incoming[peer] != incoming[peer] {
-                return
-                    "it applied batch \(other.incoming[peer].cursor.name) of shard \(peer), the replay "
-                    + "\(incoming[peer].cursor.name)"
-            }
+        if other.earlierTotals != earlierTotals.filter({ !$0.value.isEmpty }) {
+            return first ?? "its positions in earlier open windows are different"
         }
-        let mine = openCredits.reduce(UInt128(0)) { $0 + $1.amount }
-        let theirs = other.openCredits.reduce(UInt128(0)) { $0 + $1.amount }
-        return mine == theirs ? nil : "its open credits sum to \(theirs), the replay's to \(mine)"
+        for peer in 1..<shardCount + 1 where peer != shard {
+            compare("the stream to shard \(peer)") { $0.outgoing[peer] }
+            compare("the stream from shard \(peer)") { $0.incoming[peer] }
+        }
+        compare("the sum of open credits") { $0.openCredits.reduce(UInt128(0)) { $0 + $1.amount } }
+        return first
     }
 }

@@ -5,8 +5,8 @@ extension ShardModel {
 
     func applyConfirmation(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
-        let source = Int(try reader.take("a confirmation", UInt16.self))
-        let destination = Int(try reader.take("a confirmation", UInt16.self))
+        let source = Int(try reader.take(UInt16.self))
+        let destination = Int(try reader.take(UInt16.self))
         try reader.zero(UInt32.self, "a confirmation's reserved field")
         let cursor = try StreamCursor(&reader)
         try reader.end("a confirmation")
@@ -47,28 +47,19 @@ extension ShardModel {
     /// The open window ends. Its open credits will get their own batches.
     func setAsideOpenCredits() {
         for destination in 1...shardCount where outgoing[destination].openLines > 0 {
-            outgoing[destination].waiting.append(takeOpen(destination, asLines: false))
+            outgoing[destination].waiting.append(takeOpen(destination, atMost: .max) { $0.takeAll() })
         }
     }
 
-    /// Takes credits out of their cells: the lines of the next batch, or everything.
-    private func takeOpen(_ destination: Int, asLines: Bool) -> [CreditRow] {
+    /// Takes credits of the open window out of their cells.
+    private func takeOpen(_ destination: Int, atMost limit: Int, _ take: (inout CreditRow) -> CreditRow) -> [CreditRow]
+    {
         var taken: [CreditRow] = []
         let cells = cells[destination]
-        for at in 0..<cells.count where cells.base[at].payments > 0 {
-            if asLines, taken.count == BatchBytes.maximumLines { break }
-            var rest = CreditRow(
-                participant: cells.base[at].participant, window: windows.open, amount: cells.base[at].amount,
-                payments: cells.base[at].payments)
-            if asLines {
-                taken.append(rest.takeLine())
-            } else {
-                taken.append(rest)
-                (rest.amount, rest.payments) = (0, 0)
-            }
-            cells.base[at].amount = rest.amount
-            cells.base[at].payments = rest.payments
-            if rest.payments == 0 { outgoing[destination].openLines -= 1 }
+        for at in 0..<cells.count where cells.base[at].payments > 0 && taken.count < limit {
+            cells.base[at].window = windows.open
+            taken.append(take(&cells.base[at]))
+            if cells.base[at].payments == 0 { outgoing[destination].openLines -= 1 }
         }
         return taken
     }
@@ -92,7 +83,7 @@ extension ShardModel {
             // Without open credits, a batch only says that the windows before the open one are complete.
             let isTold = outgoing[destination].completeThrough.next >= windows.open
             if outgoing[destination].openLines == 0, isTold { return false }
-            rows = takeOpen(destination, asLines: true)
+            rows = takeOpen(destination, atMost: BatchBytes.maximumLines) { $0.takeLine() }
         } else {
             for at in outgoing[destination].waiting[0].indices.prefix(BatchBytes.maximumLines) {
                 rows.append(outgoing[destination].waiting[0][at].takeLine())
@@ -148,7 +139,8 @@ extension ShardModel {
             for rows in outgoing[destination].waiting { sums += amounts(rows) }
             for at in 0..<cells[destination].count where cells[destination][at].payments > 0 {
                 let cell = cells[destination][at]
-                sums.append((BookKey(window: windows.open, currency: cell.currency), cell.amount))
+                let currency = accounts[row(ParticipantID(cell.participant))].currency
+                sums.append((BookKey(window: windows.open, currency: currency), cell.amount))
             }
         }
         return sums

@@ -27,7 +27,7 @@ extension ShardModel {
         else { return halt(from: source, "batch \(batch.cursor.name) does not continue batch \(cursor.name)") }
         guard batch.directoryVersion <= directoryVersion, batch.window <= windows.open else { return }
         if isRestart {
-            incoming[source].restart(cursor)
+            incoming[source] = Incoming(cursor: cursor, totals: incoming[source].totals, notifiedThrough: 0)
             streams.begin(from: source, to: shard, applied: cursor.number)
         }
         book(batch)

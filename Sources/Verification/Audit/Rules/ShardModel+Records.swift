@@ -28,7 +28,7 @@ extension ShardModel {
                 if day != nil {
                     let found = outcomes.find(id, fingerprint: fingerprint)
                     let restored = restored.find(fingerprint)
-                    if let earlier = collisions?.find(id, fingerprint) ?? found.ordinal ?? restored?.ordinal {
+                    if let earlier = collisions?[id, fingerprint] ?? found.ordinal ?? restored?.ordinal {
                         let code = outcomes.ordinals.contains(earlier) ? outcomes[earlier] : restored?.outcome
                         if code == Outcome.voided.rawValue, rule.isResponse(record) { noteResponse(record, ordinal) }
                         repeated += 1
@@ -44,7 +44,7 @@ extension ShardModel {
             outcomes.append(outcome.rawValue)
             if cell >= 0, outcome != .notReserved, outcome != .notFailed {
                 outcomes.fill(cell, fingerprint: fingerprint, ordinal: ordinal)
-                collisions?.insert(id, fingerprint, ordinal: ordinal)
+                collisions?[id, fingerprint] = ordinal
             }
             hash = Self.mixed(hash, ordinal | UInt64(outcome.rawValue) << 40 | record.bodyCheck << 48)
         }
@@ -68,7 +68,7 @@ extension ShardModel {
     func permission(of instructing: Int, over debtor: Int) -> (row: Int, scope: UInt8)? {
         let holder = UInt64(accounts.base[instructing].id)
         let one = onePermissions.find(holder | UInt64(accounts.base[debtor].id) << 32)
-        if one >= 0, !permissions.base[one].isWithdrawn { return (one, 1) }
+        if one >= 0, permissions.base[one].status != .withdrawn { return (one, 1) }
         let every = classPermissions.find(holder | UInt64(accounts.base[debtor].kind) << 32)
         return every >= 0 ? (every, 2) : nil
     }
@@ -77,8 +77,8 @@ extension ShardModel {
     @inline(__always)
     func missingRight(_ debtor: Int, _ creditor: Int, _ instructing: Int, kind: UInt8) -> Outcome? {
         if instructing != debtor {
-            guard let row = permission(of: instructing, over: debtor)?.row, permissions.base[row].isActive,
-                permissions.base[row].kinds >> kind & 1 == 1
+            guard let row = permission(of: instructing, over: debtor)?.row, case .active = permissions.base[row].status,
+                permissions.base[row].kinds.rawValue >> kind & 1 == 1
             else { return .noPermission }
         }
         let accounts = accounts.base
@@ -204,11 +204,11 @@ struct RecordRule {
         var cap: Cap?
         if instructing != debtor, let (row, scope) = model.permission(of: instructing, over: debtor) {
             let (permission, amount) = (model.permissions.base[row], record.amount)
-            if amount > permission.maximum { return .permissionLimitExceeded }
+            if amount > permission.maximumAmount { return .permissionLimitExceeded }
             if amount > permission.floorLimit, record.authorisedBy != .debtor { return .authorisationRequired }
-            if permission.cap > 0 {
+            if permission.dailyCap > 0 {
                 let key = ShardModel.CapKey(day: model.openDays[day].day, permission: row, debtor: debtor)
-                if UInt128(model.capSums[key] ?? 0) + UInt128(amount) > UInt128(permission.cap) {
+                if UInt128(model.capSums[key] ?? 0) + UInt128(amount) > UInt128(permission.dailyCap) {
                     return .permissionLimitExceeded
                 }
                 cap = Cap(key: key, scope: scope)

@@ -7,31 +7,18 @@ extension ShardModel.Outgoing {
     mutating func restart(_ start: StreamCursor) {
         let credits = unconfirmed.map(\.rows).filter { rows in rows.contains { $0.window > .zero } }
         for row in credits.joined() { totals.remove(row) }
-        waiting = credits + waiting
-        last = start
-        confirmed = start
-        unconfirmed = []
-        completeThrough = .zero
-        notifiedThrough = 0
-        isHalted = false
-    }
-}
-
-extension ShardModel.Incoming {
-    mutating func restart(_ start: StreamCursor) {
-        cursor = start
-        completeThrough = .zero
-        notifiedThrough = 0
-        isHalted = false
+        self = Self(
+            last: start, confirmed: start, waiting: credits + waiting, openLines: openLines, totals: totals,
+            notifiedThrough: 0)
     }
 }
 
 extension ShardModel {
     func applyRestart(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
-        let destination = Int(try reader.take("a restart", UInt16.self))
+        let destination = Int(try reader.take(UInt16.self))
         try reader.zero(UInt16.self, "a restart's reserved field")
-        let number = UInt64(try reader.take("a restart", UInt32.self))
+        let number = UInt64(try reader.take(UInt32.self))
         try reader.end("a restart")
         guard number <= StreamCursor.maximumRestart else { throw DecodeError("restart \(number) of a stream") }
         guard destination >= 1, destination <= shardCount, destination != shard,

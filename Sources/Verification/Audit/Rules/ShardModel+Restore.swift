@@ -4,16 +4,14 @@ import ClearingModel
 // "State"). The audit cannot check what happened before, and the report says so.
 
 extension ByteReader {
-    mutating func window() throws(DecodeError) -> WindowID { WindowID(try take("a window")) }
+    mutating func window() throws(DecodeError) -> WindowID { WindowID(try take()) }
 
     /// Reads a count and that many open credits.
     mutating func openCredits() throws(DecodeError) -> [CreditRow] {
         let count = try count("open credits", atMost: Limits.maximumParticipants)
         var rows: [CreditRow] = []
         for _ in 0..<count {
-            let row = CreditRow(
-                participant: try take("an open credit"), window: try window(), amount: try take("an open credit"),
-                payments: try take("an open credit"))
+            let row = CreditRow(participant: try take(), window: try window(), amount: try take(), payments: try take())
             // A line that is resent may be a part of a larger sum.
             let most = max(UInt128(UInt64.max), UInt128(row.payments) * 1_000_000_000_000)
             guard row.payments > 0, row.amount <= most else {
@@ -26,15 +24,15 @@ extension ByteReader {
 
     /// Reads a line of a credit batch. In a batch of totals, the window is 0, and the sum has 96 bits.
     mutating func line(in window: WindowID) throws(DecodeError) -> CreditRow {
-        let participant: UInt32 = try take("a credit line")
-        let upper: UInt32 = try take("a credit line")
+        let participant: UInt32 = try take()
+        let upper: UInt32 = try take()
         guard upper == 0 || window == .zero else {
             throw DecodeError("a credit line's reserved field is \(upper), not zero")
         }
-        let lower: UInt64 = try take("a credit line")
+        let lower: UInt64 = try take()
         return CreditRow(
             participant: participant, window: window, amount: UInt128(upper) << 64 | UInt128(lower),
-            payments: try take("a credit line"))
+            payments: try take())
     }
 
     /// Reads the first fields of every state: schema, shard, number of shards and cluster.
@@ -51,12 +49,12 @@ extension ShardModel {
     func restore(_ state: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(state)
         try reader.stateHead(shard: shard, shardCount: shardCount, cluster: topology.cluster)
-        index = try reader.take("a state's index")
-        term = try reader.take("a state's term")
-        ledgerTime = try reader.take("a state's ledger time")
-        nextOrdinal = try reader.take("a state's ordinal")
-        _ = try reader.take("a state's bytes", UInt64.self)
-        runningHash = try reader.take("a state's running hash")
+        index = try reader.take()
+        term = try reader.take()
+        ledgerTime = try reader.take()
+        nextOrdinal = try reader.take()
+        _ = try reader.take(8, "a state's bytes")
+        runningHash = try reader.take()
         try restoreDirectory(&reader)
         try restoreWindows(&reader)
         try restoreDays(&reader)
@@ -68,13 +66,13 @@ extension ShardModel {
 
     private func restoreDirectory(_ reader: inout ByteReader) throws(DecodeError) {
         calendar = try reader.calendar()
-        directoryVersion = try reader.take("a directory version")
-        directoryCursor = try reader.take("a directory cursor")
-        newestVersion = try reader.take("a directory version")
+        directoryVersion = try reader.take()
+        directoryCursor = try reader.take()
+        newestVersion = try reader.take()
         learn(try reader.secret())
         let participants = try reader.count("participants", atMost: Limits.maximumParticipants)
         for _ in 0..<participants {
-            _ = try reader.take("a participant's version", UInt64.self)
+            _ = try reader.take(8, "a participant's version")
             guard upsert(try reader.participant()) else { throw DecodeError("a participant appears twice") }
             let last = accounts.count - 1
             accounts[last].settled = try reader.money("a settled sum")
@@ -84,7 +82,7 @@ extension ShardModel {
         }
         let permissions = try reader.count("permissions", atMost: Limits.maximumPermissions)
         for _ in 0..<permissions {
-            _ = try reader.take("a permission's version", UInt64.self)
+            _ = try reader.take(8, "a permission's version")
             upsert(try reader.permission())
         }
         assignCells()
@@ -122,7 +120,7 @@ extension ShardModel {
             let window = try reader.window()
             guard window > closed, window <= windows.open else { throw DecodeError("positions in window \(window)") }
             for _ in 0..<(try reader.count("positions", atMost: Limits.maximumParticipants)) {
-                let id: UInt32 = try reader.take("a position")
+                let id: UInt32 = try reader.take()
                 let (row, totals) = (try known(id), try reader.windowTotals())
                 accounts[row].net += totals.net
                 if window == windows.open {
@@ -136,24 +134,24 @@ extension ShardModel {
     }
 
     private func restoreDays(_ reader: inout ByteReader) throws(DecodeError) {
-        newestDay = try reader.take("a day")
-        let closed = Int(try reader.take("closed days", UInt16.self))
-        let open = Int(try reader.take("open days", UInt16.self))
+        newestDay = try reader.take()
+        let closed = Int(try reader.take(UInt16.self))
+        let open = Int(try reader.take(UInt16.self))
         guard open <= 3 else { throw DecodeError("\(open) days are open") }
-        _ = try reader.take("closed days to keep", UInt16.self)
+        _ = try reader.take(2, "closed days to keep")
         for at in 0..<closed + open {
-            let day: UInt16 = try reader.take("a day")
+            let day: UInt16 = try reader.take()
             try reader.zero(UInt16.self, "a day's reserved field")
-            let sums = Int(try reader.take("sums of a day", UInt32.self))
+            let sums = Int(try reader.take(UInt32.self))
             _ = try reader.take(28, "a day")
             guard day > 0 else { throw DecodeError("day 0") }
             if at >= closed { openDays.append(Day(day: day, start: start(of: day))) }
             for _ in 0..<sums {
-                let instructing: UInt32 = try reader.take("a daily sum")
-                let scope: UInt32 = try reader.take("a daily sum")
-                let value: UInt32 = try reader.take("a daily sum")
-                let debtor = try known(try reader.take("a daily sum", UInt32.self))
-                let used: UInt64 = try reader.take("a daily sum")
+                let instructing: UInt32 = try reader.take()
+                let scope: UInt32 = try reader.take()
+                let value: UInt32 = try reader.take()
+                let debtor = try known(try reader.take(UInt32.self))
+                let used: UInt64 = try reader.take()
                 let permission = (scope == 0 ? onePermissions : classPermissions).find(
                     UInt64(instructing) | UInt64(value) << 32)
                 guard permission >= 0 else { throw DecodeError("a daily sum without permission") }
@@ -164,9 +162,9 @@ extension ShardModel {
 
     private func restoreReservations(_ reader: inout ByteReader) throws(DecodeError) {
         for _ in 0..<(try reader.count("reservations", atMost: Limits.reservations)) {
-            let ordinal: UInt64 = try reader.take("a reservation")
-            let deadline: UInt64 = try reader.take("a reservation")
-            let cap: UInt8 = try reader.take("a reservation")
+            let ordinal: UInt64 = try reader.take()
+            let deadline: UInt64 = try reader.take()
+            let cap: UInt8 = try reader.take()
             let record = RecordBytes(try reader.take(EntryHead.recordSize, "a reservation").baseAddress!)
             let reservation = Reservation(payment: record.instruction, ordinal: ordinal, deadline: deadline, cap: cap)
             for id in [record.debtor, record.creditor, record.instructing] { _ = try known(UInt32(id)) }
@@ -177,9 +175,9 @@ extension ShardModel {
             hold(reservation)
         }
         for _ in 0..<(try reader.count("authorisers", atMost: Limits.maximumParticipants)) {
-            let row = try known(try reader.take("an authoriser", UInt32.self))
-            accounts[row].authorisations.lastResponse = try reader.take("an authoriser")
-            accounts[row].authorisations.next = try reader.take("an authoriser")
+            let row = try known(try reader.take(UInt32.self))
+            accounts[row].authorisations.lastResponse = try reader.take()
+            accounts[row].authorisations.next = try reader.take()
         }
     }
 
@@ -202,13 +200,13 @@ extension ShardModel {
             outgoing[other].last = try StreamCursor(&reader)
             outgoing[other].confirmed = try StreamCursor(&reader)
             incoming[other].cursor = try StreamCursor(&reader)
-            outgoing[other].isHalted = try reader.take("a halt", UInt8.self) != 0
-            incoming[other].isHalted = try reader.take("a halt", UInt8.self) != 0
+            outgoing[other].isHalted = try reader.take(UInt8.self) != 0
+            incoming[other].isHalted = try reader.take(UInt8.self) != 0
             try reader.zero(UInt16.self, "a stream's reserved field")
             outgoing[other].completeThrough = try reader.window()
             incoming[other].completeThrough = try reader.window()
-            outgoing[other].notifiedThrough = try reader.take("the progress of totals")
-            incoming[other].notifiedThrough = try reader.take("the progress of totals")
+            outgoing[other].notifiedThrough = try reader.take()
+            incoming[other].notifiedThrough = try reader.take()
             outgoing[other].totals = try reader.creditTotals()
             incoming[other].totals = try reader.creditTotals()
             for total in outgoing[other].totals.rows() + incoming[other].totals.rows() {
@@ -239,9 +237,7 @@ extension ShardModel {
             for row in try reader.openCredits() {
                 let account = try known(row.participant)
                 guard Int(accounts[account].home) == other else { throw DecodeError("an open credit of another shard") }
-                let cell = Int(accounts[account].cell)
-                cells[other][cell].amount = row.amount
-                cells[other][cell].payments = row.payments
+                cells[other][Int(accounts[account].cell)] = row
                 outgoing[other].openLines += 1
             }
         }

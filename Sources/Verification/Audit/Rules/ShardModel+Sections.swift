@@ -8,7 +8,7 @@ extension ShardModel {
         case 3: apply(try DirectoryPage(body))
         case 4, 5:
             var reader = ByteReader(body)
-            let value: UInt64 = try reader.take("a day")
+            let value: UInt64 = try reader.take()
             try reader.end("a day")
             guard let day = UInt16(exactly: value) else { throw DecodeError("day \(value)") }
             if type == 4 { openDay(day) } else { closeDay(day) }
@@ -84,30 +84,22 @@ extension ShardModel {
             accounts[found] = account
             return false
         }
-        accountRows.insert(UInt64(one.id.rawValue), accounts.count)
+        accountRows.set(UInt64(one.id.rawValue), accounts.count)
         accounts.append(account)
         return true
     }
 
     func upsert(_ one: Permission) {
-        let row = PermissionRow(
-            kinds: one.kinds.rawValue, maximum: one.maximumAmount, floorLimit: one.floorLimit, cap: one.dailyCap,
-            reservedCap: one.reservedCap, isActive: one.status == .active, isWithdrawn: one.status == .withdrawn)
-        switch one.debtors {
-        case .one(let debtor): Self.put(row, UInt64(debtor.rawValue), one.instructing, &onePermissions, permissions)
-        case .every(let kind): Self.put(row, UInt64(kind.rawValue), one.instructing, &classPermissions, permissions)
+        func put(_ debtors: UInt64, _ map: inout RowMap) {
+            let key = UInt64(one.instructing.rawValue) | debtors << 32
+            if map.find(key) >= 0 { return permissions[map.find(key)] = one }
+            map.set(key, permissions.count)
+            permissions.append(one)
         }
-    }
-
-    private static func put(
-        _ row: PermissionRow, _ value: UInt64, _ instructing: ParticipantID, _ map: inout RowMap,
-        _ rows: Column<PermissionRow>
-    ) {
-        let key = UInt64(instructing.rawValue) | value << 32
-        let found = map.find(key)
-        if found >= 0 { return rows[found] = row }
-        map.insert(key, rows.count)
-        rows.append(row)
+        switch one.debtors {
+        case .one(let debtor): put(UInt64(debtor.rawValue), &onePermissions)
+        case .every(let kind): put(UInt64(kind.rawValue), &classPermissions)
+        }
     }
 
     /// Gives every creditor whose home is another shard its cell, in the order in which a batch lists the creditors.
@@ -117,10 +109,10 @@ extension ShardModel {
             rows[Int(accounts[row].home)].append(row)
         }
         for (home, rows) in rows.enumerated() where rows.count != cells[home].count {
-            let placed = Column<Cell>()
+            let placed = Column<CreditRow>()
             for row in rows.sorted(by: { accounts[$0].id < accounts[$1].id }) {
                 let before = Int(accounts[row].cell)
-                let fresh = Cell(participant: accounts[row].id, currency: accounts[row].currency)
+                let fresh = CreditRow(participant: accounts[row].id, window: .zero, amount: 0, payments: 0)
                 accounts[row].cell = Int32(placed.count)
                 placed.append(before >= 0 ? cells[home][before] : fresh)
             }

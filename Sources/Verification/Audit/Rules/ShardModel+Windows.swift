@@ -79,11 +79,9 @@ extension ShardModel {
         closedThrough = report.window
         reports.append(report)
         if reports.count > Limits.keptReports { reports.removeFirst() }
-        var sums: [Book] = []
         for line in report.rows {
-            Self.add(line.totals, BookKey(window: report.window, currency: line.currency), &sums)
+            closedBooks[BookKey(window: report.window, currency: line.currency), default: .init()].add(line.totals)
         }
-        closedBooks += sums
         directory.windows.close(report, by: shard)
     }
 
@@ -99,25 +97,23 @@ extension ShardModel {
         directory.windows.applySettlement(report)
     }
 
-    // MARK: - Sums
-
-    private static func add(_ totals: WindowTotals, _ key: BookKey, _ books: inout [Book]) {
-        let at = books.firstIndex { $0.key == key } ?? books.count
-        if at == books.count { books.append(Book(key: key)) }
-        books[at].debits += totals.debits
-        books[at].credits += totals.credits
-    }
-
     /// Debits and credits by window and currency.
-    var books: [Book] {
-        var sums: [Book] = []
+    var books: [BookKey: WindowTotals] {
+        var sums = closedBooks
         for window in unclosed {
-            for row in 0..<accounts.count {
-                let totals = totals(of: row, in: window)
-                guard totals != WindowTotals() else { continue }
-                Self.add(totals, BookKey(window: window, currency: accounts[row].currency), &sums)
+            for row in 0..<accounts.count where totals(of: row, in: window) != WindowTotals() {
+                let key = BookKey(window: window, currency: accounts[row].currency)
+                sums[key, default: .init()].add(totals(of: row, in: window))
             }
         }
-        return closedBooks + sums
+        return sums
+    }
+}
+
+extension WindowTotals {
+    /// Adds only the money.
+    fileprivate mutating func add(_ other: WindowTotals) {
+        debits += other.debits
+        credits += other.credits
     }
 }

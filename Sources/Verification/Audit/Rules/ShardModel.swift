@@ -50,24 +50,6 @@ final class ShardModel {
         var available: Int128 { Int128(netDebitCap) + prefunded + balance + sponsored }
     }
 
-    struct PermissionRow: BitwiseCopyable {
-        var kinds: UInt64
-        var maximum: UInt64
-        var floorLimit: UInt64
-        var cap: UInt64
-        var reservedCap: UInt64
-        var isActive: Bool
-        var isWithdrawn: Bool
-    }
-
-    /// The credits of one creditor in another shard since the last batch.
-    struct Cell: BitwiseCopyable {
-        var participant: UInt32
-        var currency: UInt16
-        var amount: UInt128 = 0
-        var payments: UInt64 = 0
-    }
-
     /// A closed batch that is not confirmed.
     struct Unconfirmed: Equatable {
         var cursor: StreamCursor
@@ -113,12 +95,6 @@ final class ShardModel {
         var debtor: Int
     }
 
-    struct Book {
-        var key: BookKey
-        var debits: UInt128 = 0
-        var credits: UInt128 = 0
-    }
-
     let shard: Int
     let shardCount: Int
     let topology: ClusterTopology
@@ -146,7 +122,7 @@ final class ShardModel {
     let accounts = Column<Account>()
     var onePermissions = RowMap()
     var classPermissions = RowMap()
-    let permissions = Column<PermissionRow>()
+    let permissions = Column<Permission>()
 
     // Days
     var openDays: [Day] = []
@@ -172,17 +148,18 @@ final class ShardModel {
     var products: ProductBooks
 
     // Credits
-    var cells: [Column<Cell>]
+    /// For each other shard, the credits of each of its participants since the last batch.
+    var cells: [Column<CreditRow>]
     var outgoing: [Outgoing]
     var incoming: [Incoming]
 
     // What was found
     /// The sums of all closed windows since `firstWindow`.
-    var closedBooks: [Book] = []
+    var closedBooks: [BookKey: WindowTotals] = [:]
     /// The replay knows no sums of earlier windows.
     var firstWindow = WindowID(1)
     /// What has changed the money at the central bank, by currency.
-    var cash: [AuditReport.Cash] = []
+    var cash: [UInt16: AuditReport.Cash] = [:]
     /// Deposits and withdrawals among the accepted records.
     var acceptedCash: UInt64 = 0
     var accepted: UInt64 = 0
@@ -208,7 +185,7 @@ final class ShardModel {
         shardCount = topology.shardCount
         calendar = topology.calendar
         key = SipKey(k0: topology.cluster.high, k1: topology.cluster.low)
-        cells = (0...shardCount).map { _ in Column<Cell>() }
+        cells = (0...shardCount).map { _ in Column() }
         outgoing = Array(repeating: Outgoing(), count: shardCount + 1)
         incoming = Array(repeating: Incoming(), count: shardCount + 1)
     }

@@ -17,9 +17,9 @@ extension StreamBook {
             found[row, default: empty][keyPath: sum] += amount
         }
         for model in models {
-            for book in model.books {
-                add(book.key, \.debits, book.debits)
-                add(book.key, \.credits, book.credits)
+            for (key, book) in model.books.sorted(by: { $0.key < $1.key }) {
+                add(key, \.debits, book.debits)
+                add(key, \.credits, book.credits)
             }
             for (key, amount) in model.openCredits { add(key, \.inFlight, amount) }
         }

@@ -1,13 +1,13 @@
 import ClearingModel
 
-/// A growing array of plain values with a stable address: `base` changes only when the array grows.
-final class Column<Element: BitwiseCopyable> {
+/// A growing array with a stable address: `base` changes only when the array grows.
+final class Column<Element> {
     private(set) var base: UnsafeMutablePointer<Element>
     private(set) var count = 0
     private var capacity = 16
 
     init() { base = .allocate(capacity: capacity) }
-    deinit { base.deallocate() }
+    deinit { base.deinitialize(count: count).deallocate() }
 
     subscript(index: Int) -> Element {
         get {
@@ -36,43 +36,34 @@ final class Column<Element: BitwiseCopyable> {
     }
 }
 
-/// Maps 64-bit keys to row numbers. A hash table with open addressing that is at most half full.
+/// Maps 64-bit keys to numbers from 0 on, mostly rows. A hash table with open addressing that is at most half full.
 struct RowMap {
-    private var keys: [UInt64] = Array(repeating: 0, count: 16)
-    private var rows: [Int32] = Array(repeating: -1, count: 16)
+    private var cells: [(key: UInt64, row: Int)] = Array(repeating: (0, -1), count: 16)
     private var shift: UInt64 = 60
-    private var count = 0
+    private(set) var count = 0
+
+    /// The cell of a key, or the free cell for it.
+    @inline(__always)
+    private func place(_ key: UInt64) -> Int {
+        var at = Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) >> shift)
+        while cells[at].row >= 0, cells[at].key != key { at = (at &+ 1) & (cells.count &- 1) }
+        return at
+    }
 
     /// Returns −1 if the key is unknown.
     @inline(__always)
-    func find(_ key: UInt64) -> Int {
-        let mask = keys.count &- 1
-        var at = Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) >> shift)
-        while rows[at] >= 0 {
-            if keys[at] == key { return Int(rows[at]) }
-            at = (at &+ 1) & mask
-        }
-        return -1
-    }
+    func find(_ key: UInt64) -> Int { cells[place(key)].row }
 
-    /// Adds a key, which must be new.
-    mutating func insert(_ key: UInt64, _ row: Int) {
-        if count * 2 >= keys.count {
-            let (oldKeys, oldRows) = (keys, rows)
-            keys = Array(repeating: 0, count: oldKeys.count * 2)
-            rows = Array(repeating: -1, count: oldKeys.count * 2)
+    mutating func set(_ key: UInt64, _ row: Int) {
+        if count * 2 >= cells.count {
+            let old = cells
+            cells = Array(repeating: (0, -1), count: old.count * 2)
             shift -= 1
-            for at in oldKeys.indices where oldRows[at] >= 0 { place(oldKeys[at], oldRows[at]) }
+            for cell in old where cell.row >= 0 { cells[place(cell.key)] = cell }
         }
-        place(key, Int32(row))
-        count += 1
-    }
-
-    private mutating func place(_ key: UInt64, _ row: Int32) {
-        var at = Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) >> shift)
-        while rows[at] >= 0 { at = (at + 1) & (keys.count - 1) }
-        keys[at] = key
-        rows[at] = row
+        let at = place(key)
+        if cells[at].row < 0 { count += 1 }
+        cells[at] = (key, row)
     }
 }
 
@@ -92,16 +83,13 @@ struct IDWords: Hashable, BitwiseCopyable {
 }
 
 extension IDWords {
-    init(_ id: TransactionID) {
-        self.init(parties: id.parties, dayAndSequence: id.dayAndSequence)
-    }
+    init(_ id: TransactionID) { self.init(parties: id.parties, dayAndSequence: id.dayAndSequence) }
 }
 
 extension TransactionID {
     init(_ words: IDWords) {
         self.init(
-            debtor: ParticipantID(UInt32(words.debtor)),
-            instructing: ParticipantID(UInt32(words.instructing)),
+            debtor: ParticipantID(UInt32(words.debtor)), instructing: ParticipantID(UInt32(words.instructing)),
             dayAndSequence: words.dayAndSequence)
     }
 }

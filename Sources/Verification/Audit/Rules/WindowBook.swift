@@ -49,9 +49,9 @@ final class WindowBook {
     /// Applies the body of a `windowOperation` section.
     func apply(_ body: UnsafeRawBufferPointer) throws(DecodeError) {
         var reader = ByteReader(body)
-        let tag: UInt32 = try reader.take("a window order")
+        let tag: UInt32 = try reader.take()
         let window = try reader.window()
-        let value: UInt64 = try reader.take("a window order")
+        let value: UInt64 = try reader.take()
         try reader.end("a window order")
         switch tag {
         case 1 where value == 0:
@@ -71,7 +71,7 @@ final class WindowBook {
     /// Reads the windows in a state of the directory.
     func restore(_ reader: inout ByteReader) throws(DecodeError) {
         state = WindowState(open: try reader.window(), settled: try reader.window())
-        digests = [state.settled: try reader.take("a digest")]
+        digests = [state.settled: try reader.take()]
         _ = try reader.take(16, "a schedule")
         guard state.isPossible else { throw DecodeError("windows \(state.open) and \(state.settled)") }
     }
@@ -142,8 +142,8 @@ final class WindowBook {
     func cash(of models: [ShardModel]) -> [AuditReport.Cash] {
         var found: [UInt16: AuditReport.Cash] = [:]
         for model in models {
-            for cash in model.cash {
-                found[cash.currency, default: AuditReport.Cash(currency: cash.currency)].add(cash)
+            for (currency, cash) in model.cash.sorted(by: { $0.key < $1.key }) {
+                found[currency, default: AuditReport.Cash(currency: currency)].add(cash)
             }
             for row in 0..<model.accounts.count {
                 let account = model.accounts[row]

@@ -24,7 +24,7 @@ struct LogMatching: Invariant {
 
     /// A scan found an entry in a node's files. `wasHarmed` means that they were once damaged by an injected fault.
     mutating func found(
-        _ entry: HeldEntry, _ shard: ShardID, _ index: LogIndex, on replica: ReplicaID, known: KnownEntry?,
+        _ entry: EntryRef, _ shard: ShardID, _ index: LogIndex, on replica: ReplicaID, known: KnownEntry?,
         wasHarmed: Bool
     ) -> String? {
         var place: String { "shard \(shard), entry \(index) of term \(entry.term)" }

@@ -1,14 +1,12 @@
 /// What the worlds of a sweep have checked and reached, by name. A sweep proves nothing about things that it never
 /// reached.
-package struct SweepCoverage: Sendable {
-    package typealias Row = (name: String, count: UInt64)
-
+package struct SweepCoverage: Codable, Sendable {
     /// How often each invariant was checked.
-    package var checks: [Row] = []
+    package var checks: [String: UInt64] = [:]
     /// How often each rare event in the code happened.
-    package var rareEvents: [Row] = []
+    package var rareEvents: [String: UInt64] = [:]
     /// How often each kind of fault had an effect.
-    package var faults: [Row] = []
+    package var faults: [String: UInt64] = [:]
 
     /// From this number of seeds on, a sweep must reach everything. The rarest event happens once or a few times in ten
     /// thousand seeds.
@@ -16,29 +14,28 @@ package struct SweepCoverage: Sendable {
 
     package init() {}
 
+    /// What one world has checked and reached.
+    package init(_ result: SimulationResult) {
+        for row in result.coverage.rows { checks[row.invariant, default: 0] += row.checks }
+        rareEvents = Dictionary(result.rareEvents.map { ($0.name, $0.count) }, uniquingKeysWith: +)
+        faults = Dictionary(result.faults.map { ($0.name, $0.count) }, uniquingKeysWith: +)
+    }
+
     package mutating func add(_ more: SweepCoverage) {
-        Self.add(more.checks, to: &checks)
-        Self.add(more.rareEvents, to: &rareEvents)
-        Self.add(more.faults, to: &faults)
+        checks.merge(more.checks, uniquingKeysWith: +)
+        rareEvents.merge(more.rareEvents, uniquingKeysWith: +)
+        faults.merge(more.faults, uniquingKeysWith: +)
     }
 
-    private static func add(_ more: [Row], to sum: inout [Row]) {
-        for (name, count) in more {
-            if let place = sum.firstIndex(where: { $0.name == name }) {
-                sum[place].count += count
-            } else {
-                sum.append((name, count))
-            }
-        }
+    package static func text(_ counts: [String: UInt64]) -> String {
+        counts.sorted(by: <).map { "\($0.key) \($0.value)" }.joined(separator: ", ")
     }
-
-    package static func text(_ rows: [Row]) -> String { rows.map { "\($0.name) \($0.count)" }.joined(separator: ", ") }
 
     /// A line for each list with the names that were never reached.
     package var missed: [String] {
         let lists = [("checked", checks), ("reached", rareEvents), ("injected", faults)]
         return lists.compactMap { verb, rows in
-            let names = rows.filter { $0.count == 0 }.map(\.name)
+            let names = rows.filter { $0.value == 0 }.keys.sorted()
             return names.isEmpty ? nil : "never \(verb)        " + names.joined(separator: ", ")
         }
     }
